@@ -25,6 +25,8 @@ QUESTIONS: dict[str, type[Request[Any]]] = {
     kind.__name__: kind for kind in (Header, Block, BlockLogs, Logs, OutgoingIn, Receipt, Load, LeavingStorage, Creator)
 }
 """Requests that peers may ask."""
+UNDECODABLE = (msgspec.MsgspecError, UnicodeDecodeError, RecursionError)
+"""Errors that a decoder raises for the bytes of a peer."""
 _REASONS = {reason.code: reason for reason in QueryReason}
 _encode = msgspec.msgpack.Encoder().encode
 _decode_pooled = msgspec.msgpack.Decoder(tuple[PooledTransaction, ...]).decode
@@ -66,7 +68,7 @@ async def ask(elsewhere: Elsewhere, shard: int, question: Request[Result]) -> Re
         if error.data in _REASONS:
             raise InvalidQuery(_REASONS[error.data], error.message) from error
         raise
-    except msgspec.MsgspecError as error:
+    except UNDECODABLE as error:
         raise _malformed(shard) from error
     if len(results) > 1 and results[1] is None:
         raise RpcError(BUSY, f"busy: the peer that was asked for shard {shard} does not have the block yet, try again")
@@ -83,7 +85,7 @@ async def ask_pooled(elsewhere: Elsewhere, shard: int, age_ms: int) -> tuple[Poo
     (answer,) = await elsewhere.call(shard, POOLED, [(age_ms,)])
     try:
         return _decode_pooled(_bytes(answer))
-    except msgspec.MsgspecError as error:
+    except UNDECODABLE as error:
         raise _malformed(shard) from error
 
 

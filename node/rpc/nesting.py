@@ -1,4 +1,4 @@
-"""How deep JSON nests, found without recursion and in short stretches: decoders recurse in C, and the stack must not end first."""
+"""Bounds on the nesting of JSON and MessagePack, checked without recursion: decoders recurse in C, and the stack must not end first."""
 
 from __future__ import annotations
 
@@ -11,6 +11,16 @@ SLICE_BYTES = 64 * 1024
 """Looked at between two turns of the event loop."""
 _OTHERS = bytes(set(range(256)) - set(b"[]{}"))
 _STEPS = {ord("["): 1, ord("{"): 1, ord("]"): -1, ord("}"): -1}
+_LENGTH_BYTES = {first + i: 1 << i for first in (0xC4, 0xC7, 0xD9) for i in range(3)}
+"""By MessagePack marker (bin, ext, str): the size of the length that follows it."""
+_FIXED_BYTES = (
+    {0xA0 + size: size for size in range(32)}  # fixstr
+    | {0xC7: 1, 0xC8: 1, 0xC9: 1, 0xCA: 4, 0xCB: 8}  # type of an ext, float
+    | {first + i: 1 << i for first in (0xCC, 0xD0) for i in range(4)}  # uint, int
+    | {0xD4 + i: 1 + (1 << i) for i in range(5)}  # fixext
+    | {0xDC: 2, 0xDD: 4, 0xDE: 2, 0xDF: 4}  # count of an array or map
+)
+"""By MessagePack marker: the other bytes before the next marker."""
 
 
 async def is_deeper(body: bytes, levels_max: int) -> bool:
@@ -27,6 +37,18 @@ async def is_deeper(body: bytes, levels_max: int) -> bool:
 def is_deeper_at_once(body: bytes, levels_max: int) -> bool:
     """As `is_deeper`, for a thread."""
     return any(deepest > levels_max for deepest in _deepest(body))
+
+
+def has_more_values(packed: bytes, values_max: int) -> bool:
+    """Whether MessagePack has more than `values_max` values. Arrays and maps count too, so this bounds its depth."""
+    at = 0
+    for _ in range(values_max):
+        if at >= len(packed):
+            break
+        marker = packed[at]
+        end = at + 1 + _LENGTH_BYTES.get(marker, 0)
+        at = end + int.from_bytes(packed[at + 1 : end], "big") + _FIXED_BYTES.get(marker, 0)
+    return at < len(packed)
 
 
 def _deepest(body: bytes) -> Iterator[int]:

@@ -9,14 +9,17 @@ import msgspec
 from node.executors.requests.base import Request, request_decoder
 from node.executors.requests.calls import Logs
 from node.executors.requests.reads import Receipt
-from node.rpc.elsewhere import ASK, POOLED, QUESTIONS
+from node.rpc.elsewhere import ASK, POOLED, QUESTIONS, UNDECODABLE
 from node.rpc.errors import RpcError, invalid_params, of_query
 from node.rpc.forms import TAGS
 from node.rpc.methods.context import Context, Method
+from node.rpc.nesting import has_more_values
 from primitives.errors import InvalidQuery
 
 HASH_BYTES = 32
 HEIGHT_BITS = 64
+VALUES_MAX = 6000
+"""In one question. The largest log filter has 5,000 addresses and topics."""
 _encode = msgspec.msgpack.Encoder().encode
 
 
@@ -37,8 +40,11 @@ def _question(name: object, encoded: object) -> Request[Any]:
     if kind is None:
         raise invalid_params(f"invalid argument 0: want one of {', '.join(QUESTIONS)}")
     try:
-        question: Request[Any] = request_decoder(kind).decode(msgspec.convert(encoded, bytes))
-    except msgspec.MsgspecError as error:
+        packed = msgspec.convert(encoded, bytes)
+        if has_more_values(packed, VALUES_MAX):
+            raise invalid_params(f"invalid argument 1: a question has at most {VALUES_MAX} values")
+        question: Request[Any] = request_decoder(kind).decode(packed)
+    except UNDECODABLE as error:
         raise invalid_params(f"invalid argument 1: not a question: {error}") from error
     blocks = (question.wanted.first, question.wanted.last) if isinstance(question, Logs) else (getattr(question, "selector", 0),)
     if not all(map(_is_block, blocks)):

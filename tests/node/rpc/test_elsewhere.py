@@ -3,7 +3,8 @@
 import msgspec
 import pytest
 
-from node.rpc.elsewhere import ask_leaving
+from node.rpc.elsewhere import ask_leaving, ask_pooled
+from node.rpc.errors import RpcError
 from shard.moving.records import Lacking
 from shard.results import Leaving
 
@@ -28,3 +29,16 @@ async def test_a_hash_of_another_length_is_no_answer(field, size):
     """No honest peer could be asked for such a node, and each would be blamed for not having it."""
     lie = msgspec.structs.replace(HONEST.storage, **{field: bytes(size)})
     assert await ask_leaving(Peer((HONEST, msgspec.structs.replace(HONEST, storage=lie))), 1) == ()
+
+
+class NestingPeer(Peer):
+    async def call(self, shard, name, calls):
+        return [msgspec.Raw(msgspec.json.encode(b"\x91\x81\xa1x" + self.told * 200_000 + b"\0"))]
+
+
+@pytest.mark.parametrize("level", [b"\x91", b"\x81\x00"], ids=["arrays", "maps"])
+async def test_an_unknown_field_that_nests_too_deeply_is_no_answer(level):
+    """The node asks in tasks of its own, where any other error would end it."""
+    assert await ask_leaving(NestingPeer(level), 1) == ()
+    with pytest.raises(RpcError, match="no valid answer"):
+        await ask_pooled(NestingPeer(level), 1, 0)
