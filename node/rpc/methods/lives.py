@@ -9,6 +9,7 @@ from node.rpc.elsewhere import ask
 from node.rpc.errors import RpcError
 from node.rpc.forms import data, moment, quantity
 from node.rpc.history import begins_late
+from node.rpc.limits import CROSSINGS_PER_TRANSACTION_MAX
 from node.rpc.methods.beacon import ref
 from node.rpc.methods.callbacks import callback_of
 from node.rpc.methods.context import Context
@@ -106,7 +107,7 @@ async def completed(context: Context, told: msgspec.Raw) -> object:
     try:
         place = msgspec.json.decode(told, type=_Told)
         lacking = next((one for one in place.receipts if one.state == "crosslinked"), None)
-        if lacking is None:
+        if lacking is None or len(place.receipts) > CROSSINGS_PER_TRANSACTION_MAX:
             return told
         source, block_hash = int(lacking.source, 16), bytes.fromhex(lacking.sent.block.hash.removeprefix("0x"))
     except (msgspec.MsgspecError, ValueError):

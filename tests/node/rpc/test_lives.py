@@ -1,8 +1,11 @@
 """The life of a message is whole at every node, although each node runs only some of the shards."""
 
+import msgspec
 import pytest
 
 from node.rpc.app import Application
+from node.rpc.limits import CROSSINGS_PER_TRANSACTION_MAX
+from node.rpc.methods import crossing
 from shard.system import sent_log
 from tests.node.rpc.fake import FORM, RECEIPT, RECEIPT_ID, Client, FakeNode
 from tests.node.rpc.late import LateShard
@@ -54,3 +57,15 @@ async def test_a_delivery_before_the_history_here_is_found_at_a_peer(whole):
 async def test_a_message_whose_destination_nobody_runs_is_told_as_far_as_it_is_known(whole):
     told = await life_of(asking(part_of(whole, 1), part_of(whole, 1)))
     assert (told["state"], told["delivery"]) == ("crosslinked", None)
+
+
+async def test_a_peer_cannot_cause_a_question_for_each_of_any_number_of_messages(whole, monkeypatch):
+    monkeypatch.setattr(crossing, "CROSSINGS_PER_TRANSACTION_MAX", 1000)  # the peer ignores the limit
+    source, asked, call = whole.node.shards[1], [], Peers.call
+    for number in range(300):
+        id = number.to_bytes(32, "big")
+        source.outgoing[id] = msgspec.structs.replace(source.outgoing[RECEIPT_ID], id=id)
+    monkeypatch.setattr(Peers, "call", lambda *arguments: asked.append(arguments) or call(*arguments))
+    client = asking(part_of(whole), part_of(whole, 0), part_of(whole, 1))
+    await client.result("shard_getCrossShardTransaction", "0x" + TRANSACTION.hex())
+    assert len(asked) <= CROSSINGS_PER_TRANSACTION_MAX
