@@ -12,8 +12,9 @@ from node.cli.outbox import Ordinary
 from node.cli.rollups.posted import Batch, read_post
 from node.cli.rollups.urgent import send_urgently
 from node.cluster.client import CallRefused, Client
+from primitives.callbacks import CALLBACK_GAS_BYTES
 from primitives.errors import UserError
-from primitives.receipts import CrossShardReceipt
+from primitives.receipts import CrossShardReceipt, ReceiptKind
 from shard.contracts import REPLAY
 from shard.contracts.artefacts import DEPLOYER, artefact, created_address
 from shard.rollup.rules import CONTRACT, ROLLUP
@@ -188,7 +189,10 @@ class Settlement:
 
     def _batch(self, index: int, transaction: str) -> Batch:
         call = self.ask("eth_getTransactionByHash", transaction)
-        return read_post(index, call["from"], bytes.fromhex(call["input"][2:]))
+        data = bytes.fromhex(call["input"][2:])
+        if call.get("kind") == hex(ReceiptKind.CALL_WITH_CALLBACK):
+            data = data[CALLBACK_GAS_BYTES:]  # the contract does not see the callback's gas
+        return read_post(index, call["from"], data)
 
     def forget(self, end: int) -> None:
         """Drops the batches before a place."""

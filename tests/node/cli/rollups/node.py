@@ -5,9 +5,10 @@ import re
 from node.cli.journey import NotDone
 from node.cli.rollups.contract import Settlement
 from node.cluster.client import CallRefused
+from node.rpc.render import render_transaction
 from primitives.errors import InvalidTransaction
 from shard.transactions import decode_transaction, recover_sender
-from shard.views import CallRequest
+from shard.views import CallRequest, TransactionView
 from tests.shard.engine.support import address, key
 
 
@@ -84,7 +85,7 @@ class Node:
 
     def get_transaction_by_hash(self, transaction):
         outcome = self.transactions[bytes.fromhex(transaction[2:])]
-        return {"from": "0x" + outcome.sender.hex(), "input": "0x" + decode_transaction(outcome.raw).data.hex()}
+        return render_transaction(TransactionView(outcome.hash, outcome.raw, outcome.sender, 0, bytes(32), 0, b"", 0))
 
     def send_raw_transaction(self, raw):
         transaction = decode_transaction(bytes.fromhex(raw[2:]))

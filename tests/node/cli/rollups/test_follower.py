@@ -6,6 +6,8 @@ from node.cli.rollups import follower as module
 from node.cli.rollups import urgent
 from node.cli.rollups.follower import Follower, follow
 from node.cli.rollups.ledger import Ledger
+from node.cli.rollups.posted import read_post
+from primitives.receipts import CrossShardReceipt, ReceiptKind
 from shard.database import MemoryDatabase
 from tests.node.cli.rollups.lab import BOND, CHAIN_ID, GAS, SEQUENCER, USER, VERIFIER
 from tests.node.cli.rollups.node import DirectSettlement, secret
@@ -127,3 +129,25 @@ def test_more_deposits_than_fit_into_an_answer(lab):
     assert list(settlement.deposits()) == lab.queue
     lab.deposit(USER, 9)
     assert list(settlement.deposits(6)) == lab.queue[6:]
+
+
+@pytest.mark.parametrize(("kind", "head"), [(ReceiptKind.CALL, b""), (ReceiptKind.CALL_WITH_CALLBACK, (50_000).to_bytes(8, "big"))])
+def test_a_lie_that_is_posted_from_another_shard_is_found(lab, monkeypatch, kind, head):
+    """After an hour of silence anybody can post. The input of a call with a callback begins with the callback's gas."""
+    lab.skip(3601)
+    entry = lab.block(deposits=lab.queue)
+    false = entry.output._replace(hash=b"\x66" * 32)
+    data = head + lab.contract.data("post", tuple(lab.last), [entry.data], [false.id], tuple(false))
+    shard, user = lab.world.shard, address(USER)
+    block = shard.begin()
+    block.deliver(CrossShardReceipt(1, 0, 0, kind, user, lab.contract.at, BOND, shard.parameters.receipt_gas_max, COIN, user, data))
+    shard.finish(block)
+    assert lab.contract.ask("count") == 1
+
+    def read(place, poster, found):
+        assert head + found == data, "reading shifted data would use all memory"
+        return read_post(place, poster, found)
+
+    monkeypatch.setattr("node.cli.rollups.contract.read_post", read)
+    Verifier(lab, lab.node).look()
+    assert lab.contract.ask("count") == 0
