@@ -32,6 +32,8 @@ class Guard:
         """`party` is None for a watchtower, which only acts for others."""
         self._key, self._homes, self._store, self._party = key, homes, store, party
         self._told: dict[str, str] = {}
+        self._closing: dict[tuple[bytes, int], int] = {}
+        """By closing payment channel and payer: the version that a watchtower claims. Each newer one would cost it gas again."""
 
     @property
     def handlers(self) -> Handlers:
@@ -53,6 +55,8 @@ class Guard:
         require_contract(home, terms)
         if not self._store.has_kept(terms.id) and not any(home.state(terms.id).deposits):
             raise Refused("the payment channel has no deposit: wait until it is in a block")
+        if voucher.version > self._closing.get((terms.id, voucher.payer), voucher.version):
+            raise Refused("the payment channel is closing: end it with pay close, and open another one")
         self._store.keep(kept)
         return Agreed()
 
@@ -144,8 +148,11 @@ class Guard:
     def _look_after(self, kept: Kept, now: int) -> Iterator[str]:
         """Does what is due for somebody else."""
         home, id = self._homes(kept.terms.home), kept.terms.id
-        state = home.state(id)
+        state, voucher = home.state(id), kept.signed.voucher
+        if state.until:
+            self._closing[id, voucher.payer] = voucher.version
         if state.is_over:
+            self._closing.pop((id, voucher.payer), None)
             if home.state(id, "finalized").is_over:
                 self._store.drop(kept)
         elif (state.until or self._is_due(home, kept, now, TOWER_SECONDS)) and self._is_worth_it(home, kept):

@@ -13,7 +13,7 @@ from msgspec.structs import replace
 
 from node.cli.options import show_coins
 from node.cli.payments.home import Home
-from node.cli.payments.rules import LOCK_SECONDS_MIN, Channel, Refused, balances_at_end, check_terms, next_voucher
+from node.cli.payments.rules import CLOCK_SECONDS, LOCK_SECONDS_MIN, Channel, Refused, balances_at_end, check_terms, next_voucher
 from node.cli.payments.store import Store
 from node.cli.payments.terms import (
     Lock,
@@ -138,10 +138,13 @@ class Payer:
 
     def refresh(self, id: bytes) -> Channel:
         """Learns the deposits in final blocks, and whether the payment channel closes."""
-        home = self.homes(self.store.channel(id).terms.home)
+        terms = self.store.channel(id).terms
+        home = self.homes(terms.home)
         final, latest = home.state(id, "finalized"), home.state(id)
         with self.store.changing():
             known = self.store.channel(id)
+            if known.terms != terms:  # the id does not depend on the home shard
+                raise Refused("an offer with another home shard has replaced this payment channel: open another one")
             deposits = max(known.deposits[0], final.deposits[0]), max(known.deposits[1], final.deposits[1])  # 0 once it is over
             is_closing = known.is_closing or latest.until > 0
             return self._change(id, deposits=deposits, is_closing=is_closing, is_over=known.is_over or final.is_over)
@@ -182,6 +185,8 @@ class Payer:
                 channel = self.store.channel(id)
                 if lock not in channel.newest(channel.me).locks:
                     return secret  # another command has paid for it
+                if lock.expiry + CLOCK_SECONDS <= self._now():
+                    return secret  # nothing is owed any more, and a hub may be too late to claim its own lock
                 paid = self._sign(channel, next_voucher(channel, amount, self._now(), paid=hash))
                 self.store.put(replace(channel, given=paid))
             self._deliver(channel, [paid])

@@ -120,11 +120,13 @@ class Store:
         """Stores a payment channel that may be new. Returns it as this party knows it.
 
         Raises:
-            Refused: there are too many.
+            Refused: there are too many, or one with another home shard has its id.
         """
         with self.changing():
             found = self.channels()
             if known := [each for each in found if each.terms.id == channel.terms.id]:
+                if known[0].terms != channel.terms:
+                    raise Refused("a payment channel with this id has another home shard: open another one")
                 return known[0]
             over = [each for each in found if each.is_over]
             offers = [each for each in found if not (each.is_over or each.url or each.given or any(each.deposits))]
