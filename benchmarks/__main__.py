@@ -25,6 +25,7 @@ from benchmarks.measures import MEASURES
 from benchmarks.moving import measure_moving
 from benchmarks.partition import measure_partition
 from benchmarks.payments import measure_payments
+from benchmarks.placement import measure_placement
 from benchmarks.precompiles import measure_precompiles
 from benchmarks.replay_worst import measure_replay_worst
 from benchmarks.scaling.command import scaling
@@ -36,8 +37,9 @@ from node.cli.main import CONTEXT_SETTINGS, run_to_end
 
 WITHOUT_NETWORK: dict[str, Callable[[], list[Figure]]] = {
     "economy": measure_economy, "engines": measure_engines, "inbound-worst": measure_inbound_worst, "logs": measure_logs,
-    "moving": measure_moving, "partition": measure_partition, "payments": measure_payments, "precompiles": measure_precompiles,
-    "replay-worst": measure_replay_worst, "simulation": measure_simulation, "state-sync": measure_state_sync, "tracing": measure_tracing,
+    "moving": measure_moving, "partition": measure_partition, "payments": measure_payments, "placement": measure_placement,
+    "precompiles": measure_precompiles, "replay-worst": measure_replay_worst, "simulation": measure_simulation,
+    "state-sync": measure_state_sync, "tracing": measure_tracing,
 }  # fmt: skip
 """What needs no network, or makes its own."""
 MATRIX = "cross-shard"

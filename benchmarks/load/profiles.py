@@ -111,9 +111,7 @@ def send_load(
     profile: Profile, stage: Stage, bank: Account, transactions: int, per_second: float, told: Callable[[int], None]
 ) -> None:
     """Sends the load of new users, whom `bank` pays. They go to the pool on its shard as soon as it lives there."""
-    users = [Account(bank.client, bank.chain_id, coincurve.PrivateKey(keccak256(secrets.token_bytes(32)))) for _ in range(USERS)]
-    share = -(-transactions // USERS) * MESSAGE_GAS * MAX_FEE_WEI * 2
-    bank.finish([bank.send(21_000, user.address, share, b"") for user in users])
+    users = _new_users(bank, transactions)
     began, sent = time.monotonic(), list[str]()
     for user, gas, to, value, data in islice(_uses(profile, stage, users), transactions):
         due = began + len(sent) / per_second
@@ -121,3 +119,18 @@ def send_load(
         sent.append(user.send(gas, to, value, data))
         told(len(sent))
     users[0].finish(sent[-USERS:], may_fail=True)  # a pool that is moving refuses them
+
+
+def send_burst(profile: Profile, stage: Stage, bank: Account, transactions: int) -> None:
+    """Sends the same load as `send_load` in one batch, so that only the network sets its pace."""
+    users = _new_users(bank, transactions)
+    signed = [user.signed(gas, to, value, data) for user, gas, to, value, data in islice(_uses(profile, stage, users), transactions)]
+    bank.finish(bank.client.batch([("eth_sendRawTransaction", (raw,)) for raw in signed])[-USERS:])
+
+
+def _new_users(bank: Account, transactions: int) -> list[Account]:
+    """Accounts with the coins for so many transactions together."""
+    users = [Account(bank.client, bank.chain_id, coincurve.PrivateKey(keccak256(secrets.token_bytes(32)))) for _ in range(USERS)]
+    share = -(-transactions // USERS) * MESSAGE_GAS * MAX_FEE_WEI * 2
+    bank.finish([bank.send(21_000, user.address, share, b"") for user in users])
+    return users

@@ -1,0 +1,101 @@
+"""What following the advice brings: the same load of the profile `defi` on four shards, before and after the move."""
+
+from __future__ import annotations
+
+import tempfile
+import time
+from collections import Counter
+from contextlib import closing
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+import coincurve
+
+from benchmarks.cluster import CHAIN_ID_BASE, Cluster
+from benchmarks.load.profiles import Profile, send_burst
+from benchmarks.load.stage import AWAY, HOME, POLL_SECONDS, Account, Stage, set_up
+from benchmarks.load.target import running_network
+from benchmarks.statistics import Figure
+from node.cli.applying import Application
+from node.cluster.client import Client
+from node.hosting.accounts import FAUCET_ACCOUNT
+from primitives.errors import UserError
+from shard.contracts import OUTBOX, OUTBOX_CONTRACT
+
+SHARDS, EPOCH_LENGTH = 4, 10
+TRANSACTIONS = 960
+SECONDS_MAX = 300.0
+OWNER = coincurve.PrivateKey(bytes.fromhex(FAUCET_ACCOUNT.key.removeprefix("0x")))
+
+
+@dataclass(frozen=True, slots=True)
+class Burst:
+    """What a load took that was sent all at once."""
+
+    blocks: int
+    """Of the users' shard, from the first transaction to the last swap or answer."""
+    crossing_percent: float
+    delivered_max: int
+    """The most swaps that came from another shard in one block."""
+
+
+def measure_placement() -> list[Figure]:
+    """Sends the load, applies the first advice, and sends the load again."""
+    with tempfile.TemporaryDirectory(prefix="shardnet-bench-") as folder:
+        cluster = Cluster.make(Path(folder), SHARDS, options=("--epoch-length", str(EPOCH_LENGTH)))
+        with cluster.running():
+            target = running_network(cluster.url(0, HOME), CHAIN_ID_BASE, SHARDS)
+            with closing(Client(target.url(HOME), SECONDS_MAX)) as home, closing(Client(target.url(AWAY), SECONDS_MAX)) as away:
+                stage, _ = set_up(target, [home, away], OWNER)
+                before = _burst(stage, home, away)
+                with closing(Client(cluster.url(0, HOME), SECONDS_MAX)) as node:
+                    began = time.monotonic()
+                    moves = node.call("shard_advisePlacement")["moves"]
+                    advice_ms = 1000 * (time.monotonic() - began)
+                    promised = _apply_first(node, moves)
+                after = _burst(stage, home, away)
+    return [
+        Figure("placement", "most swaps from another shard in a block", before.delivered_max, "swaps"),
+        Figure("placement", "time for advice", advice_ms, "ms", 250.0),
+        Figure("placement", "crossing before the move", before.crossing_percent, "%"),
+        Figure("placement", "crossing after the move", after.crossing_percent, "%"),
+        Figure("placement", "its distance from the advice", abs(after.crossing_percent - promised), "points", 5.0),
+        Figure("placement", f"{TRANSACTIONS} transactions before the move", before.blocks, "blocks"),
+        Figure("placement", "the same after the move", after.blocks, "blocks", 2 * before.blocks // 3),
+    ]
+
+
+def _apply_first(node: Client, moves: list[Any]) -> float:
+    """Moves the contracts of the first advice. Returns the crossing that it promised, in percent."""
+    if not moves:
+        raise UserError("the node advises no move for this load: run the benchmark again on an idle machine")
+    move = moves[0]
+    group = [end["address"] for end in move["contracts"]]
+    list(Application(node, FAUCET_ACCOUNT.key, SECONDS_MAX).steps(group, int(move["target"], 16), []))
+    return 100 * int(move["after"]["crossing"], 16) / int(move["after"]["transactions"], 16)
+
+
+def _burst(stage: Stage, home: Client, away: Client) -> Burst:
+    first, first_away = (int(client.call("eth_blockNumber"), 16) + 1 for client in (home, away))
+    send_burst(Profile.DEFI, stage, Account(home, CHAIN_ID_BASE, OWNER), TRANSACTIONS)
+    sent = _heights(home, first, OUTBOX, OUTBOX_CONTRACT.topics["Sent"])
+    deadline = time.monotonic() + SECONDS_MAX
+    while len(answered := _heights(home, first, stage.orders)) < len(sent):
+        if time.monotonic() > deadline:
+            raise UserError(f"orders have no answer after {SECONDS_MAX:g} s: run the benchmark again on an idle machine")
+        time.sleep(POLL_SECONDS)
+    local = _heights(home, first, stage.pool_home) + _heights(home, first, stage.pool_away)
+    delivered = _heights(away, first_away, stage.pool_away)
+    assert len(local) + len(delivered) == TRANSACTIONS, "each transaction has made one swap"
+    heights = sent + answered + local
+    return Burst(max(heights) - min(heights) + 1, 100 * len(sent) / TRANSACTIONS, max(Counter(delivered).values(), default=0))
+
+
+def _heights(client: Client, first: int, contract: bytes, *topics: bytes) -> list[int]:
+    """The block of each event of a contract, from block `first` on."""
+    last = int(client.call("eth_blockNumber"), 16)
+    if last < first:
+        return []
+    wanted = {"address": "0x" + contract.hex(), "topics": ["0x" + topic.hex() for topic in topics], "fromBlock": hex(first)}
+    return [int(log["blockNumber"], 16) for log in client.call("eth_getLogs", wanted)]
