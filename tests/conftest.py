@@ -1,6 +1,7 @@
 """What every test shares: the keccak implementation, who runs it, and the rule that CI skips nothing unannounced."""
 
 import os
+import signal
 import tomllib
 from collections.abc import Iterator
 from pathlib import Path
@@ -15,6 +16,8 @@ os.environ["ETH_HASH_BACKEND"] = "pysha3"
 # A test gets its configuration from its own arguments.
 for _name in [name for name in os.environ if name.startswith("SHARDNET_")]:
     del os.environ[_name]
+# A shell starts background jobs with Ctrl-C ignored. Commands that tests interrupt would inherit that.
+signal.signal(signal.SIGINT, signal.default_int_handler)
 
 # A machine that is busy with something else must fail no test.
 settings.register_profile("untimed", deadline=None)
