@@ -1,12 +1,13 @@
 """Brings the storage of contracts that move to the shards here, from the request on (PROTOCOL 6, "Contracts that move").
 
 It comes by hash from this node's executor of the other shard, or from peers that run one of the two. What a peer says of a contract that
-has not left yet is not proven. It costs no more than one contract may.
+has not left yet is not proven. All such copies share one budget.
 """
 
 from __future__ import annotations
 
 import logging
+import math
 from collections.abc import Awaitable, Callable, Mapping
 from itertools import cycle
 from typing import TypeVar
@@ -27,6 +28,10 @@ COPIES_MAX = 8
 """Contracts that are copied to one shard at the same time."""
 EARLY_COPIES_MAX = 4
 """If so many are under way, none that is still at home begins. Peers can invent such contracts, and those that have arrived need room."""
+UNPROVEN_BYTES_MAX = 256 * 1024 * 1024
+"""Budget of all copies that rest on a peer's word. While it is used up, those contracts are copied only after they arrive."""
+UNPROVEN_BYTES_PER_DAY = 32 * 1024 * 1024
+"""Refills that budget. An arrival refunds nothing, because it does not prove the storage that a peer named earlier."""
 AGAIN_BLOCKS = 8
 """A contract that is still at home is copied again after so many blocks, at the end of its notice."""
 LAST_BLOCKS = 2
@@ -36,6 +41,7 @@ ASK_PEERS_BLOCKS = 8
 REMEMBERED_MAX = 1024
 """Contracts that were copied or refused. The oldest are forgotten first."""
 
+_DAY_SECONDS = 86_400
 _LOG = logging.getLogger("shardnet.node")
 Key = TypeVar("Key")
 Value = TypeVar("Value")
@@ -58,6 +64,8 @@ class Carrier:
         """By target shard and contract, the height of its own shard at which it was copied last."""
         self._refused: dict[tuple[int, Lacking], None] = {}
         self._nursery: trio.Nursery | None = None
+        self._refilled_at = -math.inf
+        """Time at which the budget of unproven copies is full again."""
 
     def after_turn(self) -> None:
         """The core has taken a turn."""
@@ -100,29 +108,42 @@ class Carrier:
             return  # the next block says it again
         for one in found.arrived:
             self._begin(shard, one)
-        self._begin_early(found.leaving, height)
+        self._begin_early(found.leaving, height, is_proven=True)
 
     async def _look_elsewhere(self, height: int) -> None:
         """Contracts that come from shards of other nodes."""
         for shard in range(self._core.context.parameters.shard_count):
             if shard not in self._links:
                 told = await self._ask_leaving(shard)
-                self._begin_early(tuple(one for one in told if one.storage.source == shard), height)
+                self._begin_early(tuple(one for one in told if one.storage.source == shard), height, is_proven=False)
 
-    def _begin_early(self, leaving: tuple[Leaving, ...], height: int) -> None:
+    def _begin_early(self, leaving: tuple[Leaving, ...], height: int, *, is_proven: bool) -> None:
         """Copies what is still at home: at once, and again when it is about to leave."""
         for one in leaving:
             place = one.target, one.storage.contract
             last = self._copied.get(place)
             if self._has_begun(one.target) and (last is None or (one.blocks <= LAST_BLOCKS and height - last >= AGAIN_BLOCKS)):
-                if self._begin(one.target, one.storage, EARLY_COPIES_MAX) is not None:
+                if not is_proven and not self._has_budget():
+                    return
+                if self._begin(one.target, one.storage, EARLY_COPIES_MAX, is_proven=is_proven) is not None:
                     _remember(self._copied, place, height)
+
+    def _has_budget(self) -> bool:
+        """Whether an unproven copy may ask for more. A refusal counts as a limit hit."""
+        used = (self._refilled_at - trio.current_time()) * UNPROVEN_BYTES_PER_DAY / _DAY_SECONDS
+        if max(used, 0) < UNPROVEN_BYTES_MAX:
+            return True
+        self._observe("limit_hits", {"limit": "unproven_storage_bytes_max"}, 1)
+        return False
+
+    def _spend(self, size: int) -> None:
+        self._refilled_at = max(self._refilled_at, trio.current_time()) + size * _DAY_SECONDS / UNPROVEN_BYTES_PER_DAY
 
     def _has_begun(self, shard: int) -> bool:
         """Whether a shard has blocks here. One that is about to join must have nothing yet but what comes with its state."""
         return any(chain.number == shard and chain.tree.head.info.height for chain in self._core.chains)
 
-    def _begin(self, shard: int, wanted: Lacking, copies_max: int = COPIES_MAX) -> trio.Event | None:
+    def _begin(self, shard: int, wanted: Lacking, copies_max: int = COPIES_MAX, *, is_proven: bool = True) -> trio.Event | None:
         """The end of a copy, which begins unless it is under way; None where it cannot, or `copies_max` are under way."""
         name = shard, wanted
         if name in self._under_way:
@@ -133,13 +154,13 @@ class Carrier:
             self._observe("limit_hits", {"limit": "storage_copies_max"}, 1)
             return None
         ended = self._under_way[name] = trio.Event()
-        self._nursery.start_soon(self._copy, shard, wanted, ended)
+        self._nursery.start_soon(self._copy, shard, wanted, ended, is_proven)
         return ended
 
-    async def _copy(self, shard: int, wanted: Lacking, ended: trio.Event) -> None:
+    async def _copy(self, shard: int, wanted: Lacking, ended: trio.Event, is_proven: bool) -> None:
         contract = "0x" + wanted.contract.hex()
         try:
-            last = await self._fetch(shard, wanted)
+            last = await self._fetch(shard, wanted, is_proven)
             if last is None:
                 _LOG.warning("storage_not_served shard=%d contract=%s source=%d", shard, contract, wanted.source)
                 await trio.sleep(PAUSE_SECONDS)
@@ -155,13 +176,15 @@ class Carrier:
             del self._under_way[shard, wanted]
             ended.set()
 
-    async def _fetch(self, shard: int, wanted: Lacking) -> CopyStep | None:
+    async def _fetch(self, shard: int, wanted: Lacking, is_proven: bool) -> CopyStep | None:
         link, begins, had = self._links[shard], True, 0
         turns = cycle((wanted.source, wanted.source, wanted.source, shard))
 
         async def take(asked: Parts, nodes: bytes, requests: int) -> CopyStep:
             nonlocal begins, had
             is_first, begins = begins, False
+            if not is_proven:
+                self._spend(len(nodes))
             step = await link.ask(work.CopyStorage(wanted, asked, nodes, requests, is_first))
             self._observe("state_nodes", {"shard": str(shard)}, step.nodes - had)
             had = step.nodes
@@ -176,6 +199,8 @@ class Carrier:
                     nodes = b""
                 if nodes:
                     return "", nodes
+            if not is_proven and not self._has_budget():
+                return "", b""  # the copy ends as if nobody had the rest
             # peers of the target have it too, if it is open there
             return await self._peers.state_of(next(turns), asked)
 

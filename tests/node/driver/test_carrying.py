@@ -6,6 +6,7 @@ from types import SimpleNamespace
 import pytest
 import trio
 
+from node.driver import carrying
 from node.driver.asking import Asker
 from node.driver.carrying import AGAIN_BLOCKS, Carrier
 from node.driver.pieces import EMPTY_ANSWERS_MAX
@@ -55,14 +56,14 @@ class Node:
         self.contract = Contract(400)
         self.links = {HERE: Executor(self.contract)} | ({HOME: Executor(self.contract)} if has_home else {})
         self.names, self.kinds, self.blamed, self.asked = list(names), kinds, [], []
-        self.told = ()
+        self.told, self.observed = (), []
         self.heads = {chain: SimpleNamespace(info=SimpleNamespace(height=1)) for chain in (*self.links, 2)}
         chains = [SimpleNamespace(number=chain, tree=SimpleNamespace(head=head)) for chain, head in self.heads.items()]
         parameters = SimpleNamespace(shard_count=2)
         core = SimpleNamespace(chains=chains, beacon=chains[-1], context=SimpleNamespace(parameters=parameters))
         penalize = lambda peer, reason: self.blamed.append((peer, reason))  # noqa: E731
         asker = Asker(lambda shard: self.names, self.request, lambda *observed: None, penalize)
-        self.carrier = Carrier(core, self.links, asker, lambda *observed: None, penalize, self.leaving)
+        self.carrier = Carrier(core, self.links, asker, lambda *observed: self.observed.append(observed), penalize, self.leaving)
 
     @property
     def wanted(self):
@@ -262,3 +263,41 @@ async def test_a_shard_that_is_given_up_while_a_block_lacks_something_ends_no_no
         del node.links[HERE]
         await node.carrier.bring(HERE, b"parent", 5.0)
     assert node.asked == []
+
+
+async def invent(node, numbers):
+    """A peer announces and serves one new contract after another. Returns the bytes that the node has stored."""
+    for number in numbers:
+        node.contract.write(range(400), offset=1000 * number)
+        node.told = (Leaving(HERE, 20, Lacking(bytes([number]) * 20, node.contract.code, node.contract.root, HOME)),)
+        await node.blocks(2, 8)
+        await trio.sleep(5)
+    return sum(map(len, node.links[HERE].database.copy().values()))
+
+
+@pytest.mark.parametrize("then", ["it arrives", "a day passes"])
+async def test_contracts_that_peers_announce_share_a_budget(autojump_clock, monkeypatch, then):
+    monkeypatch.setattr(carrying, "UNPROVEN_BYTES_MAX", 100_000)
+    monkeypatch.setattr(carrying, "UNPROVEN_BYTES_PER_DAY", 100_000)
+    node = Node(["inventor"])
+    async with node.running():
+        await trio.sleep(10 * 86_400)  # an idle node saves nothing up
+        assert await invent(node, range(1, 11)) < 120_000
+        assert ("limit_hits", {"limit": "unproven_storage_bytes_max"}, 1) in node.observed
+        assert not node.is_here
+        if then == "it arrives":
+            node.arrives()
+            await node.blocks(HERE)
+        else:
+            await trio.sleep(86_400)
+            await invent(node, [11])
+        assert node.is_here
+
+
+async def test_a_contract_of_a_shard_that_runs_here_needs_no_budget(monkeypatch):
+    monkeypatch.setattr(carrying, "UNPROVEN_BYTES_MAX", 0)
+    node = Node(has_home=True)
+    async with node.running():
+        node.links[HOME].found = MovingStorage((), (Leaving(HERE, 20, node.wanted),))
+        await node.blocks(HOME)
+        assert node.is_here
