@@ -116,7 +116,7 @@ class Guard:
         if state.is_over or not (state.until or (claim is not None and self._is_due(home, claim, now, CLAIM_SECONDS))):
             return
         claim = claim if channel.is_closing else party.claim_of(party.mark_closing(id))  # the payer cannot replace it any more
-        if claim is not None and self._is_worth_it(home, claim):
+        if claim is not None and self._is_worth_it(home, claim, state):
             yield from self._defend(claim, state, now)
         elif state.until and home.is_period_over(state) and channel.balances()[channel.me] >= home.fee(CLAIM_GAS):
             yield from self._settle(home, channel.terms)
@@ -155,7 +155,7 @@ class Guard:
             self._closing.pop((id, voucher.payer), None)
             if home.state(id, "finalized").is_over:
                 self._store.drop(kept)
-        elif (state.until or self._is_due(home, kept, now, TOWER_SECONDS)) and self._is_worth_it(home, kept):
+        elif (state.until or self._is_due(home, kept, now, TOWER_SECONDS)) and self._is_worth_it(home, kept, state):
             yield from self._defend(kept, state, now)
 
     def _is_due(self, home: Home, claim: Kept, now: int, seconds: int) -> bool:
@@ -164,9 +164,10 @@ class Guard:
         due = [lock for lock in claim.signed.voucher.locks if lock.hash in known and now + LATE_SECONDS < lock.expiry <= now + seconds]
         return bool(due) and max(lock.amount for lock in due) >= home.fee(CLAIM_GAS)
 
-    def _is_worth_it(self, home: Home, claim: Kept) -> bool:
+    def _is_worth_it(self, home: Home, claim: Kept, state: State) -> bool:
         """Whether there is more to get than the gas costs. Otherwise strangers could spend this account's coins."""
-        return claim.signed.voucher.total + claim.signed.voucher.locked >= home.fee(CLAIM_GAS)
+        voucher = claim.signed.voucher
+        return min(voucher.total + voucher.locked, sum(state.deposits)) >= home.fee(CLAIM_GAS)
 
     def _defend(self, claim: Kept, state: State, now: int) -> Iterator[str]:
         """Reveals secrets, claims once, and settles when the period is over."""

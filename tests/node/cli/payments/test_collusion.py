@@ -5,6 +5,7 @@ from contextlib import suppress
 import pytest
 from msgspec.structs import replace
 
+from node.cli.journey import carry_out
 from node.cli.payments import store
 from node.cli.payments.home import State
 from node.cli.payments.rules import Refused
@@ -89,3 +90,14 @@ def test_a_payee_cannot_change_the_home_shard_of_an_offer(play, monkeypatch):
     answers(play, monkeypatch, BOB, "offer", lambda offer: play.alice.agree(Offer(replace(offer.terms, **there))))
     with pytest.raises(Refused, match="another home shard"):
         play.alice.open(play.servers[BOB].url, 0, 600)
+
+
+def test_a_watchtower_pays_no_gas_for_a_voucher_that_no_deposit_covers(play):
+    terms, voucher = play.alice.open(play.servers[BOB].url, 0, 600).terms, Voucher(0, 1, 100 * COIN)
+    carry_out(play.home.deposit("", terms, 0, 1, 0))
+    given, taken = (sign(KEYS[each], voucher_digest(terms, terms.id, voucher)) for each in (ALICE, BOB))
+    play.tower.keep(store.Kept(terms, Signed(voucher, given), taken))
+    play.closes(ALICE, terms.id)
+    sent = play.home.sent
+    assert list(play.tower.look(play.home.now)) == []
+    assert play.home.sent == sent
