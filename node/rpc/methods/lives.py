@@ -160,7 +160,10 @@ def _delivery(context: Context, delivered: ReceiptView, shard: int) -> Json:
 async def _returned(context: Context, receipt: OutgoingReceipt, delivered: ReceiptView, returns_max: int) -> Json | None:
     """The life of the credit that a delivered call sent home, which only the network itself sends: its last one of all."""
     for log in reversed(delivered.logs):
-        sent = receipt_of_log(Log(log.address, log.topics, log.data), receipt.destination)
+        try:
+            sent = receipt_of_log(Log(log.address, log.topics, log.data), receipt.destination)
+        except (IndexError, OverflowError):
+            continue  # Outbox writes no such log, but a peer can invent one
         if sent is not None and sent.sender == OUTBOX and sent.destination == receipt.source:
             outgoing = await _sent_home(context, receipt.destination, delivered, log.topics[1])
             return None if outgoing is None else await life(context, outgoing, hex(delivered.transaction.timestamp), returns_max)

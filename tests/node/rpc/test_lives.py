@@ -69,3 +69,16 @@ async def test_a_peer_cannot_cause_a_question_for_each_of_any_number_of_messages
     client = asking(part_of(whole), part_of(whole, 0), part_of(whole, 1))
     await client.result("shard_getCrossShardTransaction", "0x" + TRANSACTION.hex())
     assert len(asked) <= CROSSINGS_PER_TRANSACTION_MAX
+
+
+@pytest.mark.parametrize("fault", ["few topics", "long address", "large destination"])
+async def test_a_malformed_outbox_log_of_a_peer_is_no_refund(whole, fault):
+    delivered = whole.shard.receipts[RECEIPT_ID]
+    log = delivered.logs[-1]
+    change = {
+        "few topics": {"topics": log.topics[:2]}, "long address": {"data": b"\xff" * len(log.data)},
+        "large destination": {"topics": (*log.topics[:2], b"\xff" * 32, log.topics[3])},
+    }[fault]  # fmt: skip
+    whole.shard.receipts[RECEIPT_ID] = msgspec.structs.replace(delivered, logs=(msgspec.structs.replace(log, **change),))
+    told = await life_of(asking(part_of(whole, 1), part_of(whole, 0)))
+    assert (told["outcome"], told["returned"]) == ("failed", None)
