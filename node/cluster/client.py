@@ -14,6 +14,8 @@ from node.cluster.command import Place
 from primitives.errors import InvalidConfig, UserError
 
 ANSWER_BYTES_MAX = 32 * 1024 * 1024
+ANSWER_LEVELS_MAX = 4096
+"""Nesting of an answer. A trace has two levels for each of 1,024 calls."""
 CALL_SECONDS_MAX = 15.0
 ADVICE = {
     -32601: "the node is of another version, or its network not for development",
@@ -87,7 +89,7 @@ class Client:
         body = [{"jsonrpc": "2.0", "id": i, "method": method, "params": list(arguments)} for i, (method, arguments) in enumerate(calls)]
         answer = self._exchange(path or self._path, json.dumps(body).encode())
         try:
-            given = json.loads(answer)
+            given = _decode(answer)
             if isinstance(given, dict) and given.get("id") is None and "error" in given:
                 error = given["error"]  # of the request as a whole
                 raise CallRefused(calls[0][0], int(error["code"]), str(error["message"]))
@@ -127,6 +129,16 @@ class Client:
         if len(content) > ANSWER_BYTES_MAX:
             raise http.client.HTTPException(f"an answer over {ANSWER_BYTES_MAX} bytes")
         return content
+
+
+def _decode(answer: bytes) -> Any:
+    """Parses JSON. The recursion limit does not protect the stack, because importing eth_account raises it to 100,000."""
+    if answer.count(b"[") + answer.count(b"{") > ANSWER_LEVELS_MAX:
+        from node.rpc.nesting import is_deeper_at_once  # slow to import
+
+        if is_deeper_at_once(answer, ANSWER_LEVELS_MAX):
+            raise ValueError("nested too deeply")
+    return json.loads(answer.decode())  # the check above holds only for UTF-8
 
 
 def _outcome(entry: dict[str, Any]) -> tuple[Any, tuple[int, str, object] | None]:

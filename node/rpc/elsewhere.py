@@ -15,6 +15,7 @@ from node.executors.requests.base import Request, Result, result_decoder
 from node.executors.requests.calls import Creator, Logs
 from node.executors.requests.reads import Block, BlockLogs, Header, LeavingStorage, Load, OutgoingIn, Receipt
 from node.rpc.errors import BUSY, RESPONSE_TOO_LARGE, RpcError
+from node.rpc.nesting import is_packed_deeper
 from node.views.values import PooledTransaction
 from primitives.errors import InvalidQuery, QueryReason
 from shard.results import Leaving
@@ -27,6 +28,8 @@ QUESTIONS: dict[str, type[Request[Any]]] = {
 """Requests that peers may ask."""
 UNDECODABLE = (msgspec.MsgspecError, UnicodeDecodeError, RecursionError)
 """Errors that a decoder raises for the bytes of a peer."""
+RESULT_LEVELS_MAX = 64
+"""Nesting of a peer's MessagePack. A deeper result is no answer."""
 _REASONS = {reason.code: reason for reason in QueryReason}
 _encode = msgspec.msgpack.Encoder().encode
 _decode_pooled = msgspec.msgpack.Decoder(tuple[PooledTransaction, ...]).decode
@@ -61,7 +64,7 @@ async def ask(elsewhere: Elsewhere, shard: int, question: Request[Result]) -> Re
         asked.append(Header(question.block_hash))
     answers = await elsewhere.call(shard, ASK, [(type(one).__name__, _encode(one)) for one in asked])
     try:
-        results = [result_decoder(type(one)).decode(_bytes(answer)) for one, answer in zip(asked, answers, strict=True)]
+        results = [result_decoder(type(one)).decode(await _bytes(answer)) for one, answer in zip(asked, answers, strict=True)]
     except RpcError as error:
         if error.code == RESPONSE_TOO_LARGE:
             raise InvalidQuery(QueryReason.OVER_LIMIT, error.message) from error
@@ -84,7 +87,7 @@ async def ask_pooled(elsewhere: Elsewhere, shard: int, age_ms: int) -> tuple[Poo
     """
     (answer,) = await elsewhere.call(shard, POOLED, [(age_ms,)])
     try:
-        return _decode_pooled(_bytes(answer))
+        return _decode_pooled(await _bytes(answer))
     except UNDECODABLE as error:
         raise _malformed(shard) from error
 
@@ -97,11 +100,14 @@ async def ask_leaving(elsewhere: Elsewhere, shard: int) -> tuple[Leaving, ...]:
         return ()
 
 
-def _bytes(answer: object) -> bytes:
+async def _bytes(answer: object) -> bytes:
     if isinstance(answer, RpcError):
         raise answer
     assert isinstance(answer, msgspec.Raw), "a result is JSON"
-    return msgspec.json.decode(answer, type=bytes)
+    packed = msgspec.json.decode(answer, type=bytes)
+    if await is_packed_deeper(packed, RESULT_LEVELS_MAX):
+        raise msgspec.DecodeError("nested too deeply")
+    return packed
 
 
 def _malformed(shard: int) -> RpcError:

@@ -9,6 +9,8 @@ import trio
 
 SLICE_BYTES = 64 * 1024
 """Looked at between two turns of the event loop."""
+SLICE_VALUES = 4096
+"""The same for MessagePack."""
 _OTHERS = bytes(set(range(256)) - set(b"[]{}"))
 _STEPS = {ord("["): 1, ord("{"): 1, ord("]"): -1, ord("}"): -1}
 _LENGTH_BYTES = {first + i: 1 << i for first in (0xC4, 0xC7, 0xD9) for i in range(3)}
@@ -21,6 +23,10 @@ _FIXED_BYTES = (
     | {0xDC: 2, 0xDD: 4, 0xDE: 2, 0xDF: 4}  # count of an array or map
 )
 """By MessagePack marker: the other bytes before the next marker."""
+_CHILDREN = {0x90 + count: count for count in range(16)} | {0x80 + count: 2 * count for count in range(16)}
+"""By marker of a short array or map: the values in it."""
+_CHILDREN_PER_ENTRY = {0xDC: 1, 0xDD: 1, 0xDE: 2, 0xDF: 2}
+"""By marker of a long array or map."""
 
 
 async def is_deeper(body: bytes, levels_max: int) -> bool:
@@ -45,10 +51,34 @@ def has_more_values(packed: bytes, values_max: int) -> bool:
     for _ in range(values_max):
         if at >= len(packed):
             break
-        marker = packed[at]
-        end = at + 1 + _LENGTH_BYTES.get(marker, 0)
-        at = end + int.from_bytes(packed[at + 1 : end], "big") + _FIXED_BYTES.get(marker, 0)
+        at = _next_marker(packed, at)
     return at < len(packed)
+
+
+async def is_packed_deeper(packed: bytes, levels_max: int) -> bool:
+    """Whether a MessagePack value lies within more than `levels_max` arrays and maps."""
+    at, seen, left = 0, 0, [1]  # values still to come, by level
+    while left and at < len(packed):
+        marker, end = packed[at], _next_marker(packed, at)
+        per_entry = _CHILDREN_PER_ENTRY.get(marker)
+        children = per_entry * int.from_bytes(packed[at + 1 : end], "big") if per_entry else _CHILDREN.get(marker)
+        left[-1] -= 1
+        if children:
+            if len(left) > levels_max:
+                return True
+            left.append(children)
+        while left and not left[-1]:
+            left.pop()
+        at, seen = end, seen + 1
+        if seen % SLICE_VALUES == 0:
+            await trio.lowlevel.checkpoint()
+    return False
+
+
+def _next_marker(packed: bytes, at: int) -> int:
+    marker = packed[at]
+    end = at + 1 + _LENGTH_BYTES.get(marker, 0)
+    return end + int.from_bytes(packed[at + 1 : end], "big") + _FIXED_BYTES.get(marker, 0)
 
 
 def _deepest(body: bytes) -> Iterator[int]:

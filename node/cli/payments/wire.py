@@ -18,9 +18,12 @@ from eth_abi.exceptions import EncodingError
 
 from node.cli.payments.rules import Refused
 from node.cli.payments.terms import Signed, Terms
+from node.rpc.nesting import is_deeper_at_once
 from primitives.errors import InvalidConfig, StartupRefused, UserError
 
 BODY_BYTES_MAX = 256 * 1024
+LEVELS_MAX = 64
+"""Nesting of a message or an answer."""
 CONNECTIONS_MAX = 64
 """One more is closed at once."""
 REQUEST_SECONDS_MAX = 60.0
@@ -148,8 +151,8 @@ class Peer:
             reason = "".join(each if each.isprintable() else " " for each in content.decode(errors="replace").strip())
             raise Refused(f"{self.url} refuses: {reason[:REASON_CHARACTERS_MAX]}")
         try:
-            return msgspec.json.decode(content, type=kind)
-        except (msgspec.MsgspecError, RecursionError) as error:
+            return _decode(content, kind)
+        except msgspec.MsgspecError as error:
             raise Refused(f"{self.url} answers, but not as a party of payment channels does: see that it is one") from error
 
     def _exchange(self, name: str, body: bytes) -> tuple[int, bytes]:
@@ -266,11 +269,9 @@ class _Connection(BaseHTTPRequestHandler):
             return HTTPStatus.NOT_FOUND, f"there are {', '.join(self.server.handlers)}\n".encode()
         kind, answer = known
         try:
-            return HTTPStatus.OK, msgspec.json.encode(answer(msgspec.json.decode(body, type=kind)))
+            return HTTPStatus.OK, msgspec.json.encode(answer(_decode(body, kind)))
         except msgspec.MsgspecError as error:
             return HTTPStatus.BAD_REQUEST, f"{error}\n".encode()
-        except RecursionError:
-            return HTTPStatus.BAD_REQUEST, b"the message is nested too deeply\n"
         except (EncodingError, OverflowError):
             return HTTPStatus.BAD_REQUEST, b"a number or an address is out of range\n"
         except UserError as error:
@@ -278,3 +279,9 @@ class _Connection(BaseHTTPRequestHandler):
 
     def log_message(self, format: str, *args: Any) -> None:
         """Says nothing: parties tell what they do."""
+
+
+def _decode(body: bytes, kind: type[Answer]) -> Answer:
+    if is_deeper_at_once(body, LEVELS_MAX):
+        raise msgspec.DecodeError("the message is nested too deeply")
+    return msgspec.json.decode(body, type=kind)

@@ -6,7 +6,7 @@ import pytest
 from node.executors.requests.calls import Logs
 from node.rpc.elsewhere import ASK, ask
 from node.rpc.limits import LOGS_ADDRESSES_MAX, LOGS_TOPICS_MAX
-from node.rpc.nesting import has_more_values
+from node.rpc.nesting import has_more_values, is_packed_deeper
 from shard.views import LogFilter
 from tests.node.rpc.fake import FakeNode
 from tests.node.rpc.subscriptions.test_elsewhere import Peers
@@ -35,3 +35,12 @@ def test_values_of_every_format_are_counted():
         packed = msgspec.msgpack.encode([value, 0])
         assert has_more_values(packed, count + 1)
         assert not has_more_values(packed, count + 2)
+
+
+@pytest.mark.parametrize("size", [1, 15, 16, 65_536])
+async def test_levels_of_every_format_are_counted(size):
+    for value in ([[b"\x91"]] * size, dict.fromkeys(range(size), (0x91,))):
+        for whole, levels in (([value, [], value], 3), ([value, {0: value}], 4)):
+            packed = msgspec.msgpack.encode(whole)
+            assert await is_packed_deeper(packed, levels - 1)
+            assert not await is_packed_deeper(packed, levels)

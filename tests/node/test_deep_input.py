@@ -1,0 +1,48 @@
+"""Deeply nested input at the recursion limit that py_ecc sets. Each case has its own process, because a stack overflow ends it."""
+
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+START = """
+import sys, threading, pytest
+from concurrent.futures import ThreadPoolExecutor
+sys.setrecursionlimit(100_000)
+DEEP = b'{"x":' + b"[" * 250_000
+threading.stack_size(2 * 1024 * 1024)  # the default of glibc after `ulimit -s unlimited`
+ThreadPoolExecutor().submit(exec, sys.argv[1], globals()).result()
+"""
+CASES = {
+    "answer of a peer": r"""
+import trio
+from tests.node.rpc.test_elsewhere import NestingPeer, RpcError, ask_leaving, ask_pooled
+for level in (b"\x91", b"\x81\x00"):
+    assert trio.run(ask_leaving, NestingPeer(level), 1) == ()
+    pytest.raises(RpcError, trio.run, ask_pooled, NestingPeer(level), 1, 0)
+""",
+    "message to a party": """
+from tests.node.cli.payments.test_wire import post, serving, talk
+with serving() as server:
+    assert "nested too deeply" in talk(server, post(DEEP))
+""",
+    "answer of a party": """
+from node.cli.payments.wire import Agreed, Peer, Refused
+Peer._exchange = lambda *_: (200, DEEP)
+pytest.raises(Refused, Peer("http://127.0.0.1:1").ask, "bill", Agreed(), Agreed)
+""",
+    "answer of a node": r"""
+from node.cluster.client import Client, Unreachable
+for answer in (DEEP, ('["\u0122",' + "[" * 250_000).encode("utf-16")):
+    Client._exchange = lambda *_: answer
+    pytest.raises(Unreachable, Client("http://127.0.0.1:1").call, "eth_chainId")
+""",
+}
+
+
+@pytest.mark.parametrize("case", CASES)
+def test_it_is_refused(case):
+    command = [sys.executable, "-c", START, CASES[case]]
+    done = subprocess.run(command, cwd=Path(__file__).parents[2], capture_output=True, text=True, timeout=120, check=False)
+    assert done.returncode == 0, done.stderr
