@@ -52,6 +52,9 @@ def judge_block(computation: ComputationAPI) -> None:
     except (BadWitness, DecodingError) as error:
         computation.output = str(error).encode()[:64]
         raise Revert(computation.output) from None
+    except OverflowError:
+        # The ABI decoder raises it for a length of 2**63 or more.
+        raise Revert(b"") from None
     finally:
         state.is_judging = False
     raise Halt("replay")

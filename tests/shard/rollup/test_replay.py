@@ -191,3 +191,11 @@ def test_version_1_has_none_and_nobody_else_has_the_instruction():
     new = Shard({b"\x0c" * 20: bytes([REPLAY_OPCODE])}, rules_version=2)
     made = new.begin()
     assert new.send(made, 0, b"\x0c" * 20).status == 0
+
+
+@pytest.mark.parametrize("engine", ENGINES)
+@pytest.mark.parametrize("length", [2**62, 2**63, 2**256 - 1])
+def test_input_with_an_impossible_length_reverts(engine, length):
+    shard = Shard(engine=engine, rules_version=2)
+    data = encode(["uint256"] * 5, [CHAIN_ID, 0, 128, 128, length])
+    assert shard.send(shard.begin(), 0, REPLAY, data=data, gas=3_000_000).status == 0
