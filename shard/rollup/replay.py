@@ -24,6 +24,7 @@ from shard.executor.terms import Terms
 from shard.inbound import Room
 from shard.rollup.rules import CONTRACT, EXTRA, ROLLUP, Output, PostedBlock, parameters_of, reference_of
 from shard.transactions import check_stateless, decode_transaction, recover_sender
+from shard.transactions.rlp import items, outer_list, text
 
 READ_BYTES_MAX = 90_000
 """What a block and all that it reads may come to. With one more node or contract, and all that a challenge needs besides, this still fits
@@ -77,6 +78,17 @@ def encode_witness(header: bytes, nodes: dict[bytes, bytes]) -> bytes:
     return bytes(rlp.encode([header, list(nodes.values())]))
 
 
+def _decode_witness(witness: bytes) -> tuple[bytes, list[bytes]]:
+    """Reads two levels only. The memory that `rlp.decode` takes grows with the square of the nesting."""
+    if len(witness) > WITNESS_BYTES_MAX:
+        raise BadWitness("too large")
+    header, listed = items(witness, outer_list(witness, 0), "witness", 2)
+    nodes = items(witness, listed, "nodes")
+    if len(nodes) > NODES_MAX:
+        raise BadWitness("too large")
+    return text(witness, header, "header"), [text(witness, node, "node") for node in nodes]
+
+
 def replay(chain_id: int, gas_limit: int, before: bytes, block: bytes, witness: bytes, meter: Meter | None = None) -> bytes:
     """The output of a block, or zero if it is invalid.
 
@@ -93,9 +105,7 @@ def replay(chain_id: int, gas_limit: int, before: bytes, block: bytes, witness: 
         Interrupted: raised by `meter`.
     """
     try:
-        header, nodes = rlp.decode(witness)
-        if len(witness) > WITNESS_BYTES_MAX or len(nodes) > NODES_MAX:
-            raise BadWitness("too large")
+        header, nodes = _decode_witness(witness)
         parent = ShardHeader.decode(header)
         found: dict[bytes, bytes] = {bytes(keccak256(node)): node for node in nodes}
     except Exception as error:

@@ -1,5 +1,7 @@
 """Replay: what it says of valid, invalid and impossible blocks, and who can call it when."""
 
+import tracemalloc
+
 import pytest
 from eth_abi import encode
 
@@ -16,7 +18,7 @@ from shard.executor.rules import genesis_header
 from shard.rollup.replay import BadWitness, InvalidPosted, Recorder, encode_witness, judge, replay
 from shard.rollup.rules import CONTRACT, ROLLUP, Output, PostedBlock
 from shard.system import receipt_of_log
-from shard.transactions.rlp import creation_address
+from shard.transactions.rlp import creation_address, encode_list
 from tests.node.cli.rollups.lab import CHAIN_ID, GAS, Lab
 from tests.shard.engine.support import COINBASE, Shard, address
 from tests.shard.rollup.claims import CALLED, Claim, calling
@@ -199,3 +201,16 @@ def test_input_with_an_impossible_length_reverts(engine, length):
     shard = Shard(engine=engine, rules_version=2)
     data = encode(["uint256"] * 5, [CHAIN_ID, 0, 128, 128, length])
     assert shard.send(shard.begin(), 0, REPLAY, data=data, gas=3_000_000).status == 0
+
+
+def test_a_nested_witness_takes_little_memory():
+    witness = b""
+    for _ in range(5000):
+        witness = encode_list(witness)
+    tracemalloc.start()
+    try:
+        with pytest.raises(BadWitness):
+            replay(CHAIN_ID, GAS, bytes(32), b"", encode_list(b"\x80" + witness))
+        assert tracemalloc.get_traced_memory()[1] < 1_000_000
+    finally:
+        tracemalloc.stop()
