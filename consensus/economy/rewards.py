@@ -13,6 +13,8 @@ FULL_VOTES = 2, 3
 def issuance(ledger: Ledger, staked: int) -> int:
     """Wei that this epoch may issue with so many staked."""
     rules, policy, coins = ledger.rules, ledger.policy, ledger.coins
+    if coins <= 0:
+        return 0  # coins of developer accounts do not count, but burning them does
     share = min(staked * BP // coins, policy.issuance_target_bp)
     rate = policy.issuance_max_bp - (policy.issuance_max_bp - policy.issuance_min_bp) * share // policy.issuance_target_bp
     issued = min(coins * rate, staked * rules.yield_max_bp) // (BP * rules.year)

@@ -108,6 +108,8 @@ def replay(chain_id: int, gas_limit: int, before: bytes, block: bytes, witness: 
         header, nodes = _decode_witness(witness)
         parent = ShardHeader.decode(header)
         found: dict[bytes, bytes] = {bytes(keccak256(node)): node for node in nodes}
+    except MemoryError:
+        raise
     except Exception as error:
         raise BadWitness(str(error)) from error
     try:
@@ -128,15 +130,17 @@ def judge(
     engine = RollupEngine(parameters_of(chain_id, gas_limit), ROLLUP, reader)
     try:
         output = Output.of(parent, engine.summary(parent.state_root))
+    except MemoryError:
+        raise
     except Exception as error:
         raise BadWitness("the parent's totals are not in the witness") from error
     if output.id != before:
         raise BadWitness("it is about another parent")
     try:
         return _run(engine, parent, block, meter)
-    except (MissingNodeError, Interrupted) as error:
-        if isinstance(error, Interrupted):
-            raise
+    except (Interrupted, MemoryError):
+        raise  # these depend on the machine, and say nothing of the block
+    except MissingNodeError as error:
         raise BadWitness(str(error)) from error
     except Exception as error:
         # Whatever else stops it, a refusal or an impossible state: no honest sequencer posts such a block.

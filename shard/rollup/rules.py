@@ -14,6 +14,7 @@ from primitives.headers import ShardHeader
 from primitives.parameters import Parameters
 from primitives.receipts import EMPTY_CHANNEL, ChannelTotals, CrossShardReceipt, Summary
 from primitives.types import ZERO_ROOT
+from shard.transactions.rlp import items, number, outer_list, text
 
 CONTRACT, ROLLUP = 0, 1
 """Chain numbers."""
@@ -80,11 +81,13 @@ class PostedBlock(NamedTuple):
         """Raises some error for whatever is no block."""
         if len(data) > BLOCK_BYTES_MAX:
             raise ValueError("a block is too long")
-        timestamp, coinbase, receipts, transactions = rlp.decode(data)
-        if len(coinbase) != 20 or len(timestamp) > 8 or not all(type(raw) is bytes for raw in transactions):
+        timestamp, coinbase, receipts, transactions = items(data, outer_list(data, 0), "block", 4)
+        address = text(data, coinbase, "coinbase")
+        if len(address) != 20:
             raise ValueError("no block of a rollup")
-        decoded = tuple(CrossShardReceipt.decode(receipt) for receipt in receipts)
-        return cls(int.from_bytes(timestamp, "big"), coinbase, decoded, tuple(transactions))
+        decoded = tuple(CrossShardReceipt.decode(text(data, span, "receipt")) for span in items(data, receipts, "receipts"))
+        raw = tuple(text(data, span, "transaction") for span in items(data, transactions, "transactions"))
+        return cls(number(data, timestamp, "timestamp", 64), address, decoded, raw)
 
 
 class Output(NamedTuple):

@@ -49,11 +49,8 @@ def judge_block(computation: ComputationAPI) -> None:
         if not 1 < chain_id < CHAIN_ID_END:
             raise BadWitness("no chain id")
         computation.output = replay(chain_id, gas, before, block, witness, state.meter)
-    except (BadWitness, DecodingError) as error:
-        computation.output = str(error).encode()[:64]
-        raise Revert(computation.output) from None
-    except OverflowError:
-        # The ABI decoder raises it for a length of 2**63 or more.
+    except (BadWitness, DecodingError, OverflowError):
+        # The ABI decoder overflows at a length of 2**63. Contracts can read revert data, so it must hold no text of a library.
         raise Revert(b"") from None
     finally:
         state.is_judging = False

@@ -2,7 +2,7 @@
 
 import pytest
 
-from consensus.economy import owners
+from consensus.economy import owners, rewards
 from consensus.economy.ledger import Payment
 from consensus.economy.messages import Message, Outcome, encode_order, take_in
 from consensus.economy.records import RequestKind, ResultKind
@@ -132,3 +132,11 @@ def test_a_hundred_thousand_delegators_are_one_entry():
     number, entries = world.staking[0].on_settlement(type("Empty", (), {"wei": 0, "results": ()})(), 10**6, is_corrupt=False)
     assert (number > 0, entries) == (True, [(2, 100_000 * COIN, 0)])
     assert len(encode_order(number, entries)) == 41
+
+
+@pytest.mark.parametrize("beyond", [0, COIN])
+def test_nothing_is_issued_once_developer_accounts_have_burned_as_much_as_all_others_hold(beyond):
+    ledger = stage().ledger
+    assert rewards.issuance(ledger, COIN) > 0
+    ledger.banked += ledger.coins + beyond
+    assert rewards.issuance(ledger, COIN) == 0

@@ -1,6 +1,7 @@
 """Replay: what it says of valid, invalid and impossible blocks, and who can call it when."""
 
 import tracemalloc
+from unittest.mock import Mock
 
 import pytest
 from eth_abi import encode
@@ -203,7 +204,7 @@ def test_input_with_an_impossible_length_reverts(engine, length):
     assert shard.send(shard.begin(), 0, REPLAY, data=data, gas=3_000_000).status == 0
 
 
-def test_a_nested_witness_takes_little_memory():
+def test_a_nested_witness_or_block_takes_little_memory():
     witness = b""
     for _ in range(5000):
         witness = encode_list(witness)
@@ -211,6 +212,24 @@ def test_a_nested_witness_takes_little_memory():
     try:
         with pytest.raises(BadWitness):
             replay(CHAIN_ID, GAS, bytes(32), b"", encode_list(b"\x80" + witness))
+        with pytest.raises(InvalidTransaction, match="block: 1 items"):
+            PostedBlock.decode(witness)
         assert tracemalloc.get_traced_memory()[1] < 1_000_000
     finally:
         tracemalloc.stop()
+
+
+@pytest.mark.parametrize("engine", ENGINES)
+def test_contracts_learn_no_reason_of_a_revert(engine):
+    """A reason in the words of a library could differ between nodes."""
+    # calls Replay without input, and logs as many bytes as it returned
+    caller = b"\x5f" * 5 + b"\x73" + REPLAY + b"\x5a\xf1\x3d\x5f\xa0"
+    shard = Shard({CALLED: caller}, engine=engine, rules_version=2)
+    assert [log.data for log in shard.send(shard.begin(), 0, CALLED).logs] == [b""]
+
+
+def test_a_machine_without_memory_says_nothing_of_the_block(ledger, block, monkeypatch):
+    witness = ledger.witness(1, block.encode())
+    monkeypatch.setattr(PostedBlock, "decode", Mock(side_effect=MemoryError))
+    with pytest.raises(MemoryError):
+        run(ledger, block, witness)
