@@ -472,7 +472,7 @@ class Core:
     def _finish_turn(self) -> list[Effect]:
         state = self.beacon.tree.head.outcome
         assert state is not None
-        for chain in self.context.returning.decide(self.chains, state.epoch):
+        for chain in self.context.returning.decide(self.chains, state):
             chain.begin_engine(chain.instances.engine_records())
         while (busy := [chain for chain in self.chains if chain.is_busy]) or self._speak():
             for chain in busy:

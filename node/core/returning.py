@@ -2,6 +2,8 @@
 
 A store without a beacon block is that of a new network, or was lost. Until peers have told which, and this node has caught up, its
 validators are silent. Where votes may be lost, they cast only nullify votes until the views are over in which they may have voted.
+
+Sampled committees begin one by one. So a validator that starts late can find blocks on one chain, while another one waits for its votes.
 """
 
 from __future__ import annotations
@@ -16,6 +18,7 @@ from primitives.genesis import Genesis
 from primitives.votes import Instance
 
 if TYPE_CHECKING:
+    from consensus.beacon.state import BeaconState
     from node.core.chain import Chain
     from node.core.context import Context
 
@@ -84,21 +87,20 @@ class Returning:
         now_ms = self._context.now.monotonic_ms
         return now_ms - self._since_ms.setdefault(awaited, now_ms) >= most_ms
 
-    def _is_new(self, peers: Iterable[Peer]) -> bool:
-        """Whether the network is new, as far as peers tell."""
-        mute = [peer for peer in peers if peer not in self._told]
-        claiming = [peer for peer, rows in self._told.items() if any(row.height for row in rows)]
-        is_told = len(self._told) > len(claiming)
-        return (not mute or self._is_overdue("answers", ANSWER_MS_MAX if is_told else CLAIM_MS_MAX)) and (
-            not claiming or self._is_overdue("blocks")
-        )
+    def _is_new(self, chain: int) -> bool:
+        """Whether a chain has no final block yet, as far as peers tell."""
+        is_awaited = any(peer not in self._told for peer in self._context.fetcher.peers)
+        heights = [row.height for rows in self._told.values() for row in rows if row.chain == chain]
+        if is_awaited and not self._is_overdue(f"answers {chain}", ANSWER_MS_MAX if 0 in heights else CLAIM_MS_MAX):
+            return False
+        return not any(heights) or self._is_overdue(f"blocks {chain}")
 
-    def decide(self, chains: Iterable[Chain[Any]], epoch: int) -> list[Chain[Any]]:
+    def decide(self, chains: Iterable[Chain[Any]], state: BeaconState) -> list[Chain[Any]]:
         """Looks at what peers have told.
 
         Args:
             chains: that this node follows.
-            epoch: of its final beacon head.
+            state: of its final beacon head.
 
         Returns:
             The chains whose validators need no longer be silent. Their engines must begin anew.
@@ -110,25 +112,34 @@ class Returning:
         self._told = {peer: self._told[peer] for peer in peers if peer in self._told}
         if self._until is None:
             beacon = next(chain for chain in chains if chain.number == self._context.parameters.beacon)
+            begun = {row.chain for rows in self._told.values() for row in rows if row.height}
             if beacon.tree.head.info.height:
-                if beacon.is_behind or not any(row.height for rows in self._told.values() for row in rows):
+                if beacon.is_behind or not begun:
                     return []
-                self._note(epoch)
-            elif not self._is_new(peers):
+                self._note(state.epoch)
+            elif not self._is_new(beacon.number):
                 return []
+            elif begun - {beacon.number}:
+                self._note(state.epoch)
             else:
                 self._note(NOTHING_LOST)
                 return list(chains)
-        return [chain for chain in chains if self._is_over(chain)]
+        return [chain for chain in chains if self._is_over(chain, state)]
 
     def _note(self, until: int) -> None:
         self._until = until
         self._context.persist(EPOCH_KEY, (until + 1).to_bytes(8, "big"))
 
-    def _is_over(self, chain: Chain[Any]) -> bool:
+    def _has_caught_up(self, chain: Chain[Any], state: BeaconState) -> bool:
+        if chain.tree.head.info.height:
+            return not chain.is_behind
+        is_recorded = chain.number != self._context.parameters.beacon and state.shards[chain.number].height > 0
+        return not is_recorded and self._is_new(chain.number)
+
+    def _is_over(self, chain: Chain[Any], state: BeaconState) -> bool:
         """Whether a chain whose validators are silent has caught up; then it is known which views to be careful in."""
         instance = chain.instance
-        if not self.is_silent(instance) or chain.is_behind or not chain.tree.head.info.height:
+        if not self.is_silent(instance) or not self._has_caught_up(chain, state):
             return False
         views = [row.view for rows in self._told.values() for row in rows if (row.chain, row.epoch) == (instance.chain, instance.epoch)]
         proven = chain.engine.view

@@ -4,11 +4,12 @@ import pytest
 
 from node.core.returning import CAREFUL_VIEWS
 from node.simulator.storage import SimulatedStore
-from node.simulator.world import World
+from node.simulator.world import World, newest_parameters
 from primitives.parameters import Parameters
 
 LOST_AT_HEIGHT = 3
 DEAF_MS = 3000
+LATE_MS = 15_000
 
 
 def lose_all(world, node):
@@ -45,3 +46,26 @@ def test_a_new_network_begins_at_once():
     world = World(1, 4, 2, "none")
     assert world.run_until_finalized(1, 5_000)
     assert not any(node.core.context.returning.careful_below(chain.instance) for node in world.nodes for chain in node.core.chains)
+
+
+@pytest.mark.parametrize("seed", range(2))
+@pytest.mark.parametrize(("late", "begun"), [((2, 1), {1}), ((2, 0), {1, 2}), ((4, 0), {1})])
+def test_validators_that_start_late_vote_on_the_chains_that_have_waited_for_them(seed, late, begun):
+    """Sampled committees begin one by one. `late` has the late members of each shard, and `begun` the chains that do without them."""
+    world = World(seed, 8, 2, "none", parameters=newest_parameters(2, 60))
+    assert world.run_until(lambda: all(node.is_alive for node in world.nodes), LATE_MS)
+    members = {chain.number: chain.instances.committee for chain in world.nodes[0].core.chains}
+    for node in world.nodes:
+        node.follows_seats = True
+    for shard, count in enumerate(late):
+        for node in [node for node in world.nodes if members[shard].position(node.index) is not None][:count]:
+            world.crash(node, down_ms=LATE_MS)
+            lose_all(world, node)
+
+    def with_blocks():
+        return {chain.number for node in world.nodes if node.is_alive for chain in node.core.chains if chain.tree.head.info.height}
+
+    assert not world.run_until(lambda: len(with_blocks()) == 3, LATE_MS - 1)
+    assert with_blocks() == begun
+    assert world.run_until(lambda: len(with_blocks()) == 3, 30_000)
+    assert world.checks.violations == []

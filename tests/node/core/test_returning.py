@@ -38,7 +38,7 @@ class Node:
 
     def votes(self, now_ms=0):
         self.context.now = Now(now_ms, 0)
-        self.returning.decide([self.beacon], 0)
+        self.returning.decide([self.beacon], SimpleNamespace(epoch=0))
         return not self.returning.is_silent(BEACON)
 
 
@@ -88,3 +88,15 @@ def test_what_peers_tell_takes_bounded_memory():
         node.returning.hear("1", rows)
         node.returning.hear(f"gone {epoch}", rows)
     assert sum(map(len, node.returning._told.values())) == 1 + CHAINS_MAX
+
+
+@pytest.mark.parametrize(("told", "recorded", "votes"), [(0, 0, True), (9, 0, False), (0, 9, False)])
+def test_a_shard_without_blocks_here_gets_votes_only_if_it_has_none_elsewhere(told, recorded, votes):
+    node = Node("peer")
+    node.head.info.height = 3
+    tree = SimpleNamespace(head=SimpleNamespace(info=SimpleNamespace(height=0)))
+    shard = SimpleNamespace(number=0, instance=Instance(0, 0), is_behind=False, tree=tree, engine=SimpleNamespace(view=1))
+    node.returning.hear("peer", [ChainStatus(0, 0, told + 1, told, ZERO_ROOT), ChainStatus(2, 0, 4, 3, ZERO_ROOT)])
+    node.returning.decide([shard, node.beacon], SimpleNamespace(epoch=0, shards=[SimpleNamespace(height=recorded)]))
+    assert node.returning.is_silent(shard.instance) != votes
+    assert node.returning.careful_below(shard.instance) == (1 + CAREFUL_VIEWS if votes else 0)
