@@ -60,6 +60,10 @@ class Result:
     mined_at_equal_load: float
     """Transfers per second in blocks at the equal load: less than was sent means that the nodes could not keep up."""
 
+    def __str__(self) -> str:
+        equal = f"{self.node_seconds:.2f} s of processor time per node at {self.mined_at_equal_load:.0f} transfers per second"
+        return equal if self.per_second is None else f"{equal}; {self.per_second:,.0f} per second at full load"
+
 
 def rate_of(shards: Sequence[Seen], begin: float, end: float) -> float:
     """Transfers per second in the blocks of all shards. Counts whole block times between two moments, shard by shard."""
@@ -73,6 +77,9 @@ def rate_of(shards: Sequence[Seen], begin: float, end: float) -> float:
 
 def measure(network: Running, shares: Shares | None, plan: Plan) -> Result:
     """Measures one network; without `shares` only its processor time at the equal load."""
+    # The equal load comes first. The full load leaves transfers in the pools, whose processor time would count for it.
+    lanes = CONNECTIONS * network.setup.shards
+    mined, equal = _load(network, plan, EQUAL_RAMP_BLOCKS, plan.equal_rate, Pace(POOL_SHARE // CONNECTIONS, plan.equal_rate / lanes))
     per_second = used = None
     if shares is not None:
         shares.apply(network.groups())
@@ -80,8 +87,6 @@ def measure(network: Running, shares: Shares | None, plan: Plan) -> Result:
         waiting = min(POOL_SHARE, int(rate_max * plan.block_seconds * WAITING_BLOCKS))
         per_second, used = _load(network, plan, FULL_RAMP_BLOCKS, rate_max * network.setup.shards, Pace(waiting // CONNECTIONS))
         shares.lift()
-    lanes = CONNECTIONS * network.setup.shards
-    mined, equal = _load(network, plan, EQUAL_RAMP_BLOCKS, plan.equal_rate, Pace(POOL_SHARE // CONNECTIONS, plan.equal_rate / lanes))
     return Result(network.setup, per_second, None if used is None else used / plan.seconds, equal, mined)
 
 
