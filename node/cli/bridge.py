@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any, TypeVar
 import click
 
 from node.cli.bridges.answers import sensible
-from node.cli.options import ADDRESS, COINS, CONTRACT, SENDER, SHARD, counted, on_network, open_client, print_json, show_coins
+from node.cli.options import ADDRESS, AMOUNT, CONTRACT, SENDER, SHARD, counted, on_network, open_client, print_json, show_coins
 from node.cli.steps import told
 from node.cluster.command import Place, own_command
 from primitives.errors import InvalidConfig, UserError
@@ -155,7 +155,7 @@ def _trust(road: Road) -> str:
 
 
 @bridge.command(epilog="Example: shardnet bridge send --amount 2 --to 1")
-@click.option("--amount", type=COINS, required=True, help="Coins, or tokens.")
+@click.option("--amount", type=AMOUNT, required=True, help="Coins, or tokens.")
 @click.option("--to", "to", type=ADDRESS, required=True, help="Account on the other chain, or number of a test account.")
 @click.option("--token", type=CONTRACT, default=COIN_ORIGIN, help="Token (ERC-20) of this network, in place of coins.")
 @click.option("--back", is_flag=True, help="Return coins or tokens of this network from the other chain.")

@@ -123,6 +123,9 @@ class Coins(click.ParamType[int]):
 
     name = "coins"
 
+    def __init__(self, *, allows_zero: bool = True) -> None:
+        self._allows_zero = allows_zero
+
     def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> int:
         """Wei."""
         if isinstance(value, int):
@@ -131,6 +134,8 @@ class Coins(click.ParamType[int]):
             coins = Decimal(value)
         except InvalidOperation:
             self.fail(f"{value!r} is not a number of coins: write it as 1.5", param, ctx)
+        if not self._allows_zero and coins.is_finite() and coins <= 0:
+            self.fail(f"{value} coins pay nothing: write a number above 0 like 1.5", param, ctx)
         if not coins.is_finite() or coins < 0 or coins.adjusted() > 20:
             self.fail(f"{value} coins cannot be sent: write 0, or a number below 1e21 like 1.5", param, ctx)
         if coins and coins.adjusted() < -18:
@@ -209,6 +214,7 @@ class SenderType(click.ParamType[str]):
 
 
 ADDRESS, COINS, CONTRACT, SENDER = AddressType(), Coins(), ContractType(), SenderType()
+AMOUNT = Coins(allows_zero=False)
 SHARD = click.IntRange(0, SHARDS_MAX - 1)
 
 

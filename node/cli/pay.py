@@ -13,9 +13,8 @@ from typing import TYPE_CHECKING, Any, TypeVar
 import click
 
 from node.cli.journey import NotDone, Step, await_value
-from node.cli.options import COINS, SENDER, SHARD, counted, on_network, open_client, print_json, show_coins
+from node.cli.options import AMOUNT, COINS, SENDER, SHARD, counted, on_network, open_client, print_json, show_coins
 from node.cli.steps import told
-from primitives.errors import InvalidConfig
 
 if TYPE_CHECKING:
     from node.cli.payments.party import Party
@@ -193,7 +192,7 @@ def open_channel(
 @pay.command(epilog="Example: shardnet pay send 0x…id… --from 0 --amount 0.01 --count 1000")
 @click.argument("channel", type=_ID)
 @_KEY
-@click.option("--amount", type=COINS, required=True, help="Coins of each payment, like 0.01.")
+@click.option("--amount", type=AMOUNT, required=True, help="Coins of each payment, like 0.01.")
 @click.option("--count", type=click.IntRange(1, 10_000_000), default=1, show_default=True, help="Number of payments.")
 @click.option("--to", "url", metavar="URL", help="Pay this party through the hub at the other end.")
 @on_network
@@ -201,8 +200,6 @@ def send(
     channel: bytes, key: str, amount: int, count: int, url: str | None, data_dir: Path, node: int, rpc: str | None, as_json: bool
 ) -> None:
     """Pay through a payment channel."""
-    if not amount:
-        raise InvalidConfig("--amount", "0 coins pay nothing: write a number above 0 like 0.01")
     account = _Account(key, 0, data_dir, node, rpc)
     began = time.monotonic()
     if url is None:

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any, TypeVar
 import click
 
 from node.cli.journey import Journey, NotDone, Step, Wanted
-from node.cli.options import ADDRESS, COINS, CONTRACT, SENDER, SHARD, counted, on_network, open_client, print_json, show_coins
+from node.cli.options import ADDRESS, AMOUNT, COINS, CONTRACT, SENDER, SHARD, counted, on_network, open_client, print_json, show_coins
 from node.cli.steps import told
 from node.cluster.client import Client
 from node.hosting.accounts import COIN
@@ -26,7 +26,7 @@ SEQUENCER_HINT = "see that rollup start runs, and give the URL that it prints as
 _KEY = click.option("--from", "key", type=SENDER, default="0", show_default=True, help="Secret key, or number of a test account.")
 _ON = click.option("--on", "shard", type=SHARD, default=0, show_default=True, help="Shard that the rollup settles on.")
 _ROLLUP = click.argument("contract", metavar="ROLLUP", type=CONTRACT)
-_AMOUNT = click.option("--amount", type=COINS, required=True, help="Coins, like 1.5.")
+_AMOUNT = click.option("--amount", type=AMOUNT, required=True, help="Coins, like 1.5.")
 _TO = click.option("--to", type=ADDRESS, help="Receiver.  [default: the sender]")
 
 

@@ -68,6 +68,7 @@ def run(
         return yes or click.confirm(question, err=as_json)
 
     results = []
+    left_out: dict[str, list[str]] = {}
     for each in NAMES if name == ALL else [name]:
         began = time.monotonic()
 
@@ -80,11 +81,13 @@ def run(
         except WrongNetwork as error:
             if name != ALL:
                 raise
-            click.echo(f"{each} is left out: {error}\n", err=True)
+            left_out.setdefault(str(error), []).append(each)
             continue
         results.append(outcome.adds_up)
         if as_json:
             print_json(outcome.as_json())
         else:
             click.echo("\n" + "\n".join(outcome.lines()))
+    for reason, names in left_out.items():
+        click.echo(f"left out ({', '.join(names)}): {reason}", err=True)
     return 0 if results and all(results) else 1

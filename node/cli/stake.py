@@ -89,6 +89,7 @@ def delegate(
 ) -> None:
     """Delegate coins to a validator, and wait for the shares."""
     staking = Staking(open_client(data_dir, node, rpc), shard, timeout)
+    staking.require_active(validator)
     _run(staking, _both(staking.call(key, "delegate", validator, value=value), staking.settled(key, _address(key), validator)), as_json)
 
 
@@ -176,6 +177,7 @@ def top_up(
 ) -> None:
     """Add coins of the owner to a validator's stake."""
     staking = Staking(open_client(data_dir, node, rpc), shard, timeout)
+    staking.require_active(validator)
     _run(staking, _owner_call(staking, staking.call(key, "topUp", validator, value=value + staking.call_fee), "added"), as_json)
 
 

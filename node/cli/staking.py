@@ -54,12 +54,34 @@ class Staking:
         wanted = Wanted(key, "0x" + STAKING.hex(), value, self.shard, self.shard, b"", "included", through=through)
         return Journey(self.client, wanted, self._seconds_max).steps()
 
-    def tickets(self, account: str, validator: int) -> dict[int, dict[str, Any]]:
-        """Open tickets of an account by order."""
-        for one in self.client.call("beacon_getDelegations", account):
-            if (int(one["shard"], 16), int(one["validator"], 16)) == (self.shard, validator):
-                return {int(ticket["order"], 16): ticket for ticket in one["tickets"]}
-        return {}
+    def validator(self, index: int) -> Any:
+        """A validator as `beacon_getStakes` has it.
+
+        Raises:
+            InvalidConfig: there is none with this number.
+        """
+        known = self.client.call("beacon_getStakes")["validators"]
+        if index >= len(known):
+            raise InvalidConfig("--validator", f"there is no validator {index}: shardnet stake list shows them")
+        return known[index]
+
+    def require_active(self, index: int) -> None:
+        """Raises `InvalidConfig` for a validator whose new stake the beacon chain would send back."""
+        found = self.validator(index)
+        if found["leaving"] or found["slashed"]:
+            raise InvalidConfig("--validator", f"validator {index} has left or was slashed: choose another one of shardnet stake list")
+
+    def tickets(self, account: str, validator: int) -> dict[int, bool]:
+        """Whether each open ticket of an account can be settled, by order. The contract also has those for unknown validators."""
+        from eth_abi import decode
+
+        from shard.contracts import STAKING_CONTRACT
+
+        call = {"to": "0x" + STAKING.hex(), "data": "0x" + STAKING_CONTRACT.encode_call("positionOf", account, validator).hex()}
+        answer = bytes.fromhex(self.client.batch([("eth_call", (call, "latest"))], f"/shard/{self.shard}")[0][2:])
+        if not answer:
+            return {}  # networks of version 1 have no such contract
+        return {order: is_ready for order, _, _, is_ready in decode(["uint256", "(uint32,uint256,uint256,bool)[]"], answer)[1]}
 
     def settled(self, key: str, account: str, validator: int) -> Iterator[Step]:
         """Waits for the account's newest ticket, and turns it into shares or coins.
@@ -70,11 +92,12 @@ class Staking:
         order = max(self.tickets(account, validator), default=0)
 
         def ready() -> bool:
-            ticket = self.tickets(account, validator).get(order)
-            return ticket is None or ticket["ready"]
+            return self.tickets(account, validator).get(order, True)
 
         command = self.client.place.command(f"stake settle --from KEY --validator {validator} --shard {self.shard}")
         why = f"the beacon chain has not answered order {order}: finish it later with {command}"
+        if not ready():
+            yield Step(ADVICE, f"the beacon chain answers in about two epochs; you can stop, and later run {command}")
         self.wait(lambda: ready() or (self.shard, validator, order) in releases(self.client), why)
         if not ready():
             release = releases(self.client).get((self.shard, validator, order), 0)
@@ -125,10 +148,7 @@ class Staking:
         """Signs an instruction with the validator's key, sends it, and waits for its answer."""
         from node.cluster.instructing import sign_instruction
 
-        known = self.client.call("beacon_getStakes")["validators"]
-        if validator >= len(known):
-            raise InvalidConfig("--validator", f"there is no validator {validator}: shardnet stake list shows them")
-        signed = sign_instruction(secret_key, self.client.call("beacon_getParameters"), known[validator], kind, **values)
+        signed = sign_instruction(secret_key, self.client.call("beacon_getParameters"), self.validator(validator), kind, **values)
         operation = str(self.client.call("beacon_sendOperation", signed))
         yield Step("sent", f"sent to the beacon chain: {operation}", {"hash": operation})
         yield self.answered(operation, "done")
@@ -171,5 +191,6 @@ def shares_text(entry: dict[str, Any], released: Mapping[tuple[int, int, int], i
         order = int(ticket["order"], 16)
         epoch = released.get((shard, validator, order)) if int(ticket["undelegated"], 16) else None
         state = "can be settled" if ticket["ready"] else "waits for the beacon chain"
-        text += f"; order {order} " + (state if epoch is None else f"is released after epoch {epoch}")
+        coins = f"of {about(ticket['delegated'])} coins " if int(ticket["delegated"], 16) else ""
+        text += f"; order {order} {coins}" + (state if epoch is None else f"is released after epoch {epoch}")
     return text

@@ -11,8 +11,9 @@ import pytest
 
 from node.cluster.configs import settle_configs
 from node.hosting.accounts import TEST_ACCOUNTS
-from primitives.economy import COIN
-from tests.e2e.harness import ROOT, Cluster, make_options, running, wait_for
+from primitives.economy import COIN, STAKING
+from shard.contracts import STAKING_CONTRACT
+from tests.e2e.harness import ROOT, Cluster, balance, make_options, running, wait_for
 
 TRAITOR = 2
 
@@ -52,8 +53,7 @@ def test_a_delegation_earns_and_is_paid_a_slashing_costs_and_a_vote_counts(clust
     steps = run(cluster, "stake", "undelegate", "--from", 3, "--validator", 1, "--shard", 1)
     assert steps[-1]["step"] == "settled"
     assert worth(cluster, 3) == 0
-    balance = int(cluster.client(0, 1).call("eth_getBalance", TEST_ACCOUNTS[3].address, "latest"), 16)
-    assert balance > 10_000 * COIN, "more than it began with, after the gas of all calls"
+    assert balance(cluster.client(0, 1), TEST_ACCOUNTS[3].address) > 10_000 * COIN, "more than it began with, after the gas of all calls"
 
     cluster.kill(TRAITOR)
     settle_configs(cluster.layout, cluster.options, {TRAITOR: "equivocating-proposer"})
@@ -61,8 +61,23 @@ def test_a_delegation_earns_and_is_paid_a_slashing_costs_and_a_vote_counts(clust
     cluster.start(TRAITOR)
     wait_for("slashing", lambda: cluster.client().call("beacon_getStakes")["validators"][TRAITOR]["slashed"] or None)
     assert 0.49 * before < worth(cluster, 4) < 0.55 * before
+    assert "was slashed" in cluster.command("stake", "delegate", "--from", "5", "--validator", str(TRAITOR), "--value", "5").stderr
 
     wait_for("decision", lambda: int(cluster.client().call("beacon_getStakes")["policy"]["burn_bp"], 16) == 8000 or None)
     [accounts] = run(cluster, "economy", "--epochs", 200)
     assert accounts["ok"]
     assert len(accounts["epochs"]) > 18
+
+
+@pytest.mark.long
+def test_coins_for_a_validator_that_does_not_exist_stay_or_come_back(cluster: Cluster) -> None:
+    account = TEST_ACCOUNTS[5].address
+    for name in ("delegate", "top-up"):
+        assert "there is no validator 99" in cluster.command("stake", name, "--from", "5", "--validator", "99", "--value", "5").stderr
+    assert balance(cluster.client(), account) == 10_000 * COIN
+
+    as_a_wallet = "0x" + STAKING_CONTRACT.encode_call("delegate", 99).hex()
+    run(cluster, "send", "--from", 5, "--to", "0x" + STAKING.hex(), "--value", 5, "--data", as_a_wallet)
+    assert balance(cluster.client(), account) < 9_995 * COIN
+    assert run(cluster, "stake", "settle", "--from", 5, "--validator", 99)[-1]["step"] == "settled"
+    assert balance(cluster.client(), account) > 9_999 * COIN

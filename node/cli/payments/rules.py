@@ -88,6 +88,8 @@ def next_voucher(channel: Channel, amount: int, now: int, *, lock: Lock | None =
     Raises:
         Refused: the deposit is too small, or the payment channel closes.
     """
+    if channel.is_over:
+        raise Refused("the payment channel is over: open another one")
     if channel.is_closing:
         raise Refused("the payment channel is closing: end it with pay close, and open another one")
     if lock is not None and lock.expiry > now + channel.terms.period // 2:

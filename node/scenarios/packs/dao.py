@@ -25,7 +25,7 @@ def play(stage: Stage, cast: dict[str, Actor]) -> Story:
     maker, whale, greedy, builder = cast["maker"], cast["whale"], cast["greedy"], cast["builder"]
     holders = [actor for name, actor in cast.items() if name.startswith("holder")]
 
-    stage.tell("A token with 100 votes: one holder has 40, and eight have the rest. They fill a treasury.")
+    stage.tell(f"A whale has {WHALE // COIN} votes, and {HOLDERS} holders have {HOLDER // COIN} each. The maker fills a treasury.")
     token = stage.create_token(maker, "Vote", "VOTE", WHALE + HOLDERS * HOLDER + BORROWED, HOME)
     dao = stage.deploy(maker, "kit/dao", token, FEE, VOTING_SECONDS, DELAY_SECONDS, QUORUM_BP)
     stage.together(maker.plans(token, "transfer", each, WHALE if each is whale else HOLDER) for each in [whale, *holders])
@@ -45,7 +45,7 @@ def play(stage: Stage, cast: dict[str, Actor]) -> Story:
     late = len(voters) + 1
     refusal = stage.refusal(greedy.plans(dao, "vote", 2, late, True))
 
-    stage.tell("Five holders vote for the grant, and the whale against it. Nobody else votes for the raid.")
+    stage.tell("Six holders vote for the grant, and the whale against it. Nobody else votes for the raid.")
     votes = [each.plans(dao, "vote", 1, tickets[each.address], each is not whale, shard=HOME) for each in [whale, *holders[:6]]]
     stage.together([*votes, whale.plans(dao, "vote", 2, tickets[whale.address], False)])
     stage.wait(VOTING_SECONDS + DELAY_SECONDS)

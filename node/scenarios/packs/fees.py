@@ -1,4 +1,4 @@
-"""A crowd fills one shard, until its fees make some wait. Then half of it moves to another shard, and both become cheap again."""
+"""A crowd fills one shard, until its fees reach what payers accept. Then half of it moves to another shard, and the fees fall."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ def play(stage: Stage, cast: dict[str, Actor]) -> Story:
     crowd, others = ([actor for name, actor in cast.items() if name.startswith(kind)] for kind in ("crowd", "other"))
     epochs, payers = Epochs(stage), Crowd(stage)
     raise_fees(stage)
-    stage.tell(f"{CROWD} accounts pay on shard {stage.number(BUSY)} and {OTHERS} on the other, until the fee makes some wait.")
+    stage.tell(f"{CROWD} accounts pay on shard {stage.number(BUSY)} and {OTHERS} on the other, until the fee reaches their limit.")
     payers.pay(TOGETHER, dict.fromkeys(crowd, BUSY) | dict.fromkeys(others, QUIET), lambda: payers.is_waiting(BUSY))
     stage.tell("Half of the crowd moves to the other shard, and everybody pays as often as before.")
     end, moved = epochs.now + PHASE_EPOCHS, CROWD // 2
@@ -48,7 +48,7 @@ def play(stage: Stage, cast: dict[str, Actor]) -> Story:
             Table(("base fees went to", "coins"), [(who, period.flow(name)) for who, name in SHARES.items()]),
             _proposers(stage, period),
         ],
-        "A fee is the price of a place in a block. A second shard has places, too, so both become cheaper.",
+        "A fee is the price of a place in a block. A second shard has places, too, so the fee at the end is lower.",
         others=period.accounts(stage),
     )
 

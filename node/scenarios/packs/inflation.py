@@ -52,7 +52,7 @@ def play(stage: Stage, cast: dict[str, Actor]) -> Story:
     after = slice(change - epochs.first, change - epochs.first + EPOCHS)
     columns = ("per epoch", f"burning {old // 100} %", f"burning {new // 100} %")
     year = int(stakes(stage)["year"], 16)
-    stage.tell(f"{YEARS} years of both policies are simulated.")
+    stage.tell(f"{YEARS} years of both policies are simulated, for a network that begins with {COINS:,} coins.")
     return Story(
         [
             Table(columns, _compared(_figures(period, before, year), _figures(period, after, year))),

@@ -78,7 +78,7 @@ def test_all_leaves_out_what_the_network_cannot_play(network, capsys, monkeypatc
     monkeypatch.setattr(packs, "NAMES", {"fees": "", "art": ""})
     assert run("scenario", "run", "all", "--from", PAYER) == 0
     said = capsys.readouterr()
-    assert said.err.startswith("fees is left out: this scenario needs small blocks and short epochs")
+    assert said.err.startswith("left out (fees): this scenario needs small blocks and short epochs")
     assert said.out.splitlines()[-1] == "adds up: yes"
     monkeypatch.setattr(packs, "NAMES", {"fees": ""})
     assert run("scenario", "run", "all", "--from", PAYER) == 1
