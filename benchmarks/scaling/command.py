@@ -35,9 +35,9 @@ DELTA_BLOCK_SHARE = 4
     "--share", type=click.FloatRange(SHARE_LEAST, 1), default=0.1, show_default=True, help="Share of one processor that each node gets.",
 )
 @click.option("--block-time", type=click.FloatRange(4, 60), default=8.0, show_default=True, metavar="SECONDS", help="Time between blocks.")
-@click.option("--seconds", type=click.FloatRange(20, 600), default=40.0, show_default=True, help="Length of each measurement.")
+@click.option("--seconds", type=click.FloatRange(20, 600), default=64.0, show_default=True, help="Length of each measurement.")
 @click.option(
-    "--rate", type=click.FloatRange(1, 1_000), default=120.0, show_default=True,
+    "--rate", type=click.FloatRange(1, 1_000), default=50.0, show_default=True,
     help="Transfers per second while processor time is compared.",
 )
 @click.option("--growth-only", is_flag=True, help="Do not measure networks in which everyone serves on every shard.")
