@@ -33,9 +33,10 @@ def test_an_observer_of_a_long_chain_begins_with_a_snapshot(tmp_path: Path) -> N
 
 
 def same_answers(cluster: Cluster, guest: Guest, first: dict[int, int]) -> None:
+    wait_for("the blocks that are compared", lambda: all(heights(cluster)[shard] >= height + 2 for shard, height in first.items()))
+    wait_past(guest, heights(cluster))
     for shard, height in first.items():
         assert height > REPLAY_BLOCKS_MAX
-        wait_past(guest, heights(cluster))
         with guest.client(f"/shard/{shard}") as client:
             for method, arguments in (
                 ("eth_getBlockByNumber", [hex(height), True]), ("eth_getBlockReceipts", [hex(height + 1)]),
