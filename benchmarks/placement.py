@@ -24,7 +24,8 @@ from primitives.errors import UserError
 from shard.contracts import OUTBOX, OUTBOX_CONTRACT
 
 SHARDS, EPOCH_LENGTH = 4, 10
-TRANSACTIONS = 960
+TRANSACTIONS = 576
+"""Three quarters of them cross. The outbox refuses more than 434 such messages in one block."""
 SECONDS_MAX = 300.0
 OWNER = coincurve.PrivateKey(bytes.fromhex(FAUCET_ACCOUNT.key.removeprefix("0x")))
 
