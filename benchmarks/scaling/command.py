@@ -12,7 +12,7 @@ from rich.console import Console
 from rich.table import Table
 
 from benchmarks.scaling.comparison import COST_MOST, GROWTH_LEAST, Row, compare
-from benchmarks.scaling.measure import Plan, Result, measure
+from benchmarks.scaling.measure import FULL_LENGTH_FACTOR, Plan, Result, measure
 from benchmarks.scaling.network import Setup, cores, require_memory, running
 from benchmarks.scaling.shares import SHARE_LEAST, Shares
 from node.cli.main import CONTEXT_SETTINGS
@@ -35,29 +35,35 @@ DELTA_BLOCK_SHARE = 4
     "--share", type=click.FloatRange(SHARE_LEAST, 1), default=0.1, show_default=True, help="Share of one processor that each node gets.",
 )
 @click.option("--block-time", type=click.FloatRange(4, 60), default=8.0, show_default=True, metavar="SECONDS", help="Time between blocks.")
-@click.option("--seconds", type=click.FloatRange(20, 600), default=64.0, show_default=True, help="Length of each measurement.")
+@click.option(
+    "--seconds", type=click.FloatRange(20, 600), default=64.0, show_default=True,
+    help=f"How long processor time is counted. Transfers per second are counted {FULL_LENGTH_FACTOR} times as long.",
+)
 @click.option(
     "--rate", type=click.FloatRange(1, 1_000), default=50.0, show_default=True,
     help="Transfers per second while processor time is compared.",
 )
-@click.option("--growth-only", is_flag=True, help="Do not measure networks in which everyone serves on every shard.")
+@click.option("--growth-only", "only", flag_value="growth", help="Do not measure networks in which everyone serves on every shard.")
+@click.option("--cost-only", "only", flag_value="cost", help="Only compare processor time. This needs no control groups.")
 @as_json
-def scaling(up_to: str, share: float, block_time: float, seconds: float, rate: float, growth_only: bool, as_json: bool) -> None:
+def scaling(up_to: str, share: float, block_time: float, seconds: float, rate: float, only: str | None, as_json: bool) -> None:
     """Measure how a network grows with its shards.
 
     Starts networks of 4 nodes and 1 shard, 8 nodes and 2 shards, and 16 nodes and 4 shards. Every node gets the same small share of a
     processor, as if each had a slow machine of its own. Then compares the processor time per node with and without sampled committees.
     """
-    sizes = [nodes for nodes in SETUPS if nodes <= int(up_to)]
+    sizes = [nodes for nodes in SETUPS if nodes <= int(up_to) and (only != "cost" or SETUPS[nodes] > 1)]
+    if not sizes:
+        raise InvalidConfig("--cost-only", "one shard has nothing to compare: choose --up-to 8 or 16")
     need = sizes[-1] * share + CLIENT_SHARE
-    if need > cores():
+    if only != "cost" and need > cores():
         reason = f"{sizes[-1]} nodes and the client need {need:.1f} processors, and this machine has {cores()}"
         raise InvalidConfig("--share", f"{reason}: choose less, or a smaller --up-to")
     sampled = [Setup(nodes, SETUPS[nodes], "sampled") for nodes in sizes]
-    everyone = [] if growth_only else [Setup(nodes, SETUPS[nodes], "everyone") for nodes in sizes if SETUPS[nodes] > 1]
+    everyone = [] if only == "growth" else [Setup(nodes, SETUPS[nodes], "everyone") for nodes in sizes if SETUPS[nodes] > 1]
     require_memory(sampled + everyone)
     plan = Plan(share, block_time, seconds, rate)
-    results = measure_all(sampled, everyone, plan)
+    results = measure_all(sampled, everyone, plan, with_full_load=only != "cost")
     rows = compare(results, plan.equal_rate)
     if as_json:
         click.echo(json.dumps({"plan": asdict(plan), "networks": [row.as_json() for row in rows]}, indent=2))
@@ -65,11 +71,11 @@ def scaling(up_to: str, share: float, block_time: float, seconds: float, rate: f
         Console().print(make_table(rows, plan))
 
 
-def measure_all(sampled: Sequence[Setup], everyone: Sequence[Setup], plan: Plan) -> list[Result]:
+def measure_all(sampled: Sequence[Setup], everyone: Sequence[Setup], plan: Plan, *, with_full_load: bool) -> list[Result]:
     """Measures one network after the other."""
     results = []
     with ExitStack() as stack:
-        shares = stack.enter_context(Shares.of(plan.share))
+        shares = stack.enter_context(Shares.of(plan.share)) if with_full_load else None
         for setup in (*sampled, *everyone):
             click.echo(f"starting {setup} ...", err=True)
             with running(setup, plan.block_seconds, round(plan.block_seconds * 1000 / DELTA_BLOCK_SHARE)) as network:
@@ -80,15 +86,17 @@ def measure_all(sampled: Sequence[Setup], everyone: Sequence[Setup], plan: Plan)
 
 def make_table(rows: Sequence[Row], plan: Plan) -> Table:
     """The figures, with a mark where an aim is missed."""
+    limit = "" if rows[0].per_second is None else f", {plan.share:.0%} of a processor per node"
     table = Table(
-        title=f"{plan.share:.0%} of a processor per node, blocks of {plan.block_seconds:g} s",
+        title=f"Blocks of {plan.block_seconds:g} s{limit}",
         caption=f"Processor time: average node, {plan.seconds:g} s, {plan.equal_rate:g} transfers per second in all",
     )
     for column in ("nodes", "shards", "transfers per second", "growth", "processor time, sampled", "everyone", "ratio"):
         table.add_column(column, justify="right")
     for row in rows:
         table.add_row(
-            str(row.nodes), str(row.shards), f"{row.per_second:,.0f}", _aimed(row.growth, GROWTH_LEAST, at_least=True),
+            str(row.nodes), str(row.shards), "" if row.per_second is None else f"{row.per_second:,.0f}",
+            _aimed(row.growth, GROWTH_LEAST, at_least=True),
             f"{row.sampled_seconds:.2f} s", "" if row.everyone_seconds is None else f"{row.everyone_seconds:.2f} s",
             _aimed(row.cost, COST_MOST.get(row.nodes), at_least=False) if row.is_load_met else "load not met: choose a lower --rate",
         )  # fmt: skip

@@ -19,10 +19,10 @@ class Row:
 
     nodes: int
     shards: int
-    per_second: float
+    per_second: float | None
     """Transfers."""
     growth: float | None
-    used_share: float
+    used_share: float | None
     sampled_seconds: float
     """Processor time per node at the equal load."""
     everyone_seconds: float | None
@@ -37,12 +37,16 @@ class Row:
     def as_json(self) -> dict[str, object]:
         """For programs."""
         return {
-            "nodes": self.nodes, "shards": self.shards, "transfers_per_second": round(self.per_second, 1),
-            "growth": None if self.growth is None else round(self.growth, 3), "used_share": round(self.used_share, 4),
+            "nodes": self.nodes, "shards": self.shards, "transfers_per_second": _rounded(self.per_second, 1),
+            "growth": _rounded(self.growth, 3), "used_share": _rounded(self.used_share, 4),
             "sampled_cpu_seconds_per_node": round(self.sampled_seconds, 3),
-            "everyone_cpu_seconds_per_node": None if self.everyone_seconds is None else round(self.everyone_seconds, 3),
-            "cost": None if self.cost is None else round(self.cost, 3), "is_load_met": self.is_load_met,
+            "everyone_cpu_seconds_per_node": _rounded(self.everyone_seconds, 3),
+            "cost": _rounded(self.cost, 3), "is_load_met": self.is_load_met,
         }  # fmt: skip
+
+
+def _rounded(value: float | None, digits: int) -> float | None:
+    return None if value is None else round(value, digits)
 
 
 LOAD_MET_LEAST = 0.9
@@ -54,13 +58,14 @@ def compare(results: Sequence[Result], equal_rate: float) -> list[Row]:
     rows: list[Row] = []
     everyone = {result.setup.nodes: result for result in results if result.setup.committees == "everyone"}
     for result in results:
-        if result.per_second is None or result.used_share is None:
+        if result.setup.committees == "everyone":
             continue
         setup, other = result.setup, everyone.get(result.setup.nodes)
-        before = rows[-1].per_second if rows else 0.0
+        before = rows[-1].per_second if rows else None
+        growth = result.per_second / before if before and result.per_second is not None else None
         rows.append(
             Row(
-                setup.nodes, setup.shards, result.per_second, result.per_second / before if before else None, result.used_share,
+                setup.nodes, setup.shards, result.per_second, growth, result.used_share,
                 result.node_seconds, None if other is None else other.node_seconds,
                 all(each.mined_at_equal_load >= LOAD_MET_LEAST * equal_rate for each in (result, other) if each is not None),
             )

@@ -6,7 +6,7 @@ import secrets
 import time
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from statistics import mean
 
 import coincurve
@@ -25,11 +25,13 @@ from node.hosting.accounts import FAUCET_ACCOUNT
 SENDERS, CONNECTIONS, BATCH = 100, 4, 25
 LOOK_SECONDS = 0.5
 """Between two questions for new blocks. Asking more often would use up the share of the node that answers."""
-FULL_RAMP_BLOCKS, EQUAL_RAMP_BLOCKS = 3, 2
+FULL_RAMP_BLOCKS, EQUAL_RAMP_BLOCKS = 5, 2
 """Block times before counting begins, at full and at equal load. By then a block holds what it can."""
-RATE_MAX = 3_500
+FULL_LENGTH_FACTOR = 4
+"""The full load is counted so many times as long. Overloaded nodes need up to three block times for a block, and its size varies widely."""
+RATE_MAX = 6_000
 """Transfers per second that a shard takes at most, if its nodes have a whole processor each. More are not signed."""
-WAITING_BLOCKS = 3
+WAITING_BLOCKS = 1.5
 """Block times for which transfers may wait, at the highest rate that is expected."""
 
 
@@ -41,7 +43,7 @@ class Plan:
     """Of one processor, for each node."""
     block_seconds: float
     seconds: float
-    """Length of each measurement."""
+    """Length of the measurement at the equal load."""
     equal_rate: float
     """Transfers per second of all shards together while processor time is compared."""
 
@@ -62,7 +64,9 @@ class Result:
 
     def __str__(self) -> str:
         equal = f"{self.node_seconds:.2f} s of processor time per node at {self.mined_at_equal_load:.0f} transfers per second"
-        return equal if self.per_second is None else f"{equal}; {self.per_second:,.0f} per second at full load"
+        if self.per_second is None:
+            return equal
+        return f"{equal}; {self.per_second:,.0f} per second at full load, with {self.used_share:.1%} of a processor per node"
 
 
 def rate_of(shards: Sequence[Seen], begin: float, end: float) -> float:
@@ -85,9 +89,11 @@ def measure(network: Running, shares: Shares | None, plan: Plan) -> Result:
         shares.apply(network.groups())
         rate_max = RATE_MAX * plan.share
         waiting = min(POOL_SHARE, int(rate_max * plan.block_seconds * WAITING_BLOCKS))
-        per_second, used = _load(network, plan, FULL_RAMP_BLOCKS, rate_max * network.setup.shards, Pace(waiting // CONNECTIONS))
+        full = replace(plan, seconds=FULL_LENGTH_FACTOR * plan.seconds)
+        per_second, seconds = _load(network, full, FULL_RAMP_BLOCKS, rate_max * network.setup.shards, Pace(waiting // CONNECTIONS))
+        used = seconds / full.seconds
         shares.lift()
-    return Result(network.setup, per_second, None if used is None else used / plan.seconds, equal, mined)
+    return Result(network.setup, per_second, used, equal, mined)
 
 
 def _load(network: Running, plan: Plan, ramp_blocks: int, per_second: float, pace: Pace) -> tuple[float, float]:

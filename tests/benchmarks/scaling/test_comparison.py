@@ -32,3 +32,9 @@ def test_networks_are_compared_with_the_next_smaller_one_and_with_everyone() -> 
     assert (middle.growth, middle.cost, middle.is_load_met) == (1.8, 0.5, True)
     assert large.growth == pytest.approx(5 / 3)
     assert not large.is_load_met
+
+
+def test_processor_time_is_compared_without_a_full_load() -> None:
+    results = [Result(Setup(8, 2, "sampled"), None, None, 1.5, 40.0), Result(Setup(8, 2, "everyone"), None, None, 3.0, 40.0)]
+    (row,) = compare(results, 40.0)
+    assert [row.as_json()[name] for name in ("transfers_per_second", "growth", "cost")] == [None, None, 0.5]
