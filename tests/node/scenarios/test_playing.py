@@ -6,7 +6,7 @@ import pytest
 
 from node.cluster.client import CallRefused, Unreachable
 from node.scenarios.chain import NotPlayed, WrongNetwork
-from node.scenarios.packs import OF_CONTRACTS, OF_NETWORK, load
+from node.scenarios.packs import OF_CONTRACTS, OF_NETWORK
 from node.scenarios.playing import Wanted, perform
 from tests.node.scenarios.network import PAYER, Network
 
@@ -31,8 +31,7 @@ def is_near(name, a, b):
 @pytest.mark.parametrize("name", OF_CONTRACTS)
 def test_earnings_are_the_same_on_any_number_of_shards(name):
     earned = []
-    # those that use one shard are the same everywhere, and none uses more than two
-    for shards in (1, 4) if load(name).SHARDS > 1 else (4,):
+    for shards in (1, 2, 4):
         network = Network(shards)
         outcome = play(name, network)
         for chain in network.chains:
