@@ -23,6 +23,8 @@ LATE_SECONDS = 2
 """A secret is not revealed so shortly before its lock is over: everybody would know it, and nobody would pay for it."""
 CLAIM_GAS = 300_000
 """For a secret, a claim and the settlement."""
+TOLD_MAX = 10_000
+"""Errors that are remembered, so that each is reported once."""
 
 
 class Guard:
@@ -79,10 +81,18 @@ class Guard:
                 homes = {each.terms.home for each in channels}
                 yield from self._safely(f"secret {lock.hash.hex()}", self._learn(lock.hash, paid[1], homes))
         for id in here:
-            yield from self._safely(_name(id), self.look_at(id, now))
+            yield from self._safely(_name(id), self._look_if_known(id, now))
         for kept in self._store.kept():
             if kept.terms.home == shard:
                 yield from self._safely(_name(kept.terms.id), self._look_after(kept, now))
+
+    def _look_if_known(self, id: bytes, now: int) -> Iterator[str]:
+        """Newer offers can push an offer out of the store at any time. That is no error."""
+        try:
+            yield from self.look_at(id, now)
+        except Refused:
+            if self._store.has_channel(id):
+                raise
 
     def _safely(self, name: str, steps: Iterator[str]) -> Iterator[str]:
         """What is wrong with one payment channel must not keep the guard from the others. It is told once."""
@@ -92,6 +102,8 @@ class Guard:
         except Exception as error:
             sentence = f"{name} cannot be guarded now: {str(error) or repr(error)}"
             if self._told.get(name) != sentence:
+                if len(self._told) >= TOLD_MAX:
+                    self._told.clear()
                 self._told[name] = sentence
                 yield sentence
 

@@ -106,6 +106,10 @@ class Store:
             raise Refused(f"there is no payment channel 0x{id[:32].hex()} here: see pay list, or let its payer use pay open again")
         return _CHANNEL.decode(rows[0][0])
 
+    def has_channel(self, id: bytes) -> bool:
+        """Whether a payment channel is stored."""
+        return bool(self._rows("select 1 from channels where id = ?", id))
+
     def channels(self) -> list[Channel]:
         """All of them."""
         return [_CHANNEL.decode(body) for (body,) in self._rows("select body from channels order by rowid")]
