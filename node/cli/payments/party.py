@@ -28,18 +28,24 @@ LAST_LOCK_SECONDS = FIRST_LOCK_SECONDS - 60
 """Of a payment through a hub, from it."""
 HUB_SECONDS = 60
 """Between the ends of the lock from a hub and the one towards it. The hub needs them to claim what it has paid."""
+RECHECK_SECONDS = 5
+"""A voucher is taken only if the contract was read this recently. It is well below the shortest period."""
 
 
 class Party(Payer):
     """An account with its payment channels."""
 
     def __init__(
-        self, key: coincurve.PrivateKey, shard: int, store: Store, homes: Callable[[int], Home], *, forwards: bool = False, tower: str = ""
-    ) -> None:
-        """`shard` is where the account is paid; `tower` the address of a watchtower."""
+        self, key: coincurve.PrivateKey, shard: int, store: Store, homes: Callable[[int], Home], *, forwards: bool = False, tower: str = "",
+        rechecks: bool = False,
+    ) -> None:  # fmt: skip
+        """`shard` is where the account is paid; `tower` the address of a watchtower. Only a party without a chain omits `rechecks`."""
         super().__init__(key, shard, store, homes)
         self._forwards = forwards
         self._tower = Peer(tower) if tower else None
+        self._rechecks = rechecks
+        self._checked: dict[bytes, int] = {}
+        """By payment channel: when `_take` last read the contract."""
 
     @property
     def handlers(self) -> Handlers:
@@ -145,9 +151,12 @@ class Party(Payer):
         """Stores what the other party has paid. A watchtower has it first."""
         channel, newest = self.store.channel(id), vouchers[-1].voucher
         payer = 1 - channel.me
-        if newest.total + newest.locked > channel.deposits[payer] + channel.newest(channel.me).total and has_signed(
-            channel.terms.parties[payer], voucher_digest(channel.terms, id, newest), vouchers[-1].signature
-        ):
+        is_short = newest.total + newest.locked > channel.deposits[payer] + channel.newest(channel.me).total
+        # The guard may not have seen the end of the payment channel: the command has just started, or a claim holds it up.
+        if self._rechecks and not channel.is_closing and not _is_recent(self._checked.get(id, 0), now := self._now()):
+            channel = self.refresh(id)
+            self._checked = {each: at for each, at in self._checked.items() if _is_recent(at, now)} | {id: now}
+        elif is_short and has_signed(channel.terms.parties[payer], voucher_digest(channel.terms, id, newest), vouchers[-1].signature):
             channel = self.refresh(id)
         if self._tower is not None and (claim := self.claim_of(self._taken(channel, vouchers))) is not None:
             self._tower.ask("keep", claim, Agreed)
@@ -172,3 +181,7 @@ class Party(Payer):
                 return channel.terms.id
         wanted = f"to 0x{address[:20].hex()} with {show_coins(amount)} coins left"
         raise Refused(f"the hub has no payment channel {wanted}: ask its operator to open one")
+
+
+def _is_recent(at: int, now: int) -> bool:
+    return 0 <= now - at < RECHECK_SECONDS

@@ -72,6 +72,7 @@ def test_a_deposit_does_not_count_for_the_same_terms_on_another_shard(tmp_path, 
 
 
 def test_a_watchtower_does_not_pay_for_one_claim_after_another(play):
+    play.bob._rechecks = False  # he colludes, and takes vouchers although it closes
     id = play.open(ALICE, BOB)
     play.closes(ALICE, id)
     sent = play.home.sent

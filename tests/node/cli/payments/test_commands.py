@@ -4,10 +4,14 @@ import shutil
 
 import pytest
 from click.testing import CliRunner
+from msgspec.structs import replace
 
 from node.cli import pay as pay_module
 from node.cli.payments import guard, home
+from node.cli.payments.terms import Voucher
+from node.cli.payments.wire import Pay
 from tests.node.cli.payments.chain import COIN, playing
+from tests.node.cli.payments.test_cheats import bill, lock
 from tests.node.cli.payments.world import ADDRESSES, KEYS
 
 ALICE, HUB, BOB = range(3)
@@ -48,3 +52,39 @@ def test_coins_that_could_not_be_paid_out_are_shown_and_tried_again(play, tmp_pa
     listed = run(tmp_path, ALICE, "list")
     assert f"{id}  over" in listed
     assert "100 coins could not be paid to shard 9: pay close tries it again" in listed
+
+
+def serving(tmp_path, monkeypatch, party, command, meanwhile):
+    """Starts `serve` or `hub`. `meanwhile` gets its party before its guard has looked at the chain."""
+    monkeypatch.setattr(pay_module, "_serve", lambda account, *_: meanwhile(account.party))
+    return run(tmp_path, party, command)
+
+
+def test_a_hub_that_was_away_forwards_nothing_for_a_payment_channel_that_ended_meanwhile(play, tmp_path, monkeypatch):
+    """The payer has its deposit back, and the payee is its second account."""
+    first, second = play.open(ALICE, HUB), play.open(HUB, BOB)
+    play.closes(ALICE, first)
+    play.settle(first)
+    message = replace(lock(play, ALICE, first, 100, bill(play, 100), 90), onward=play.bob.address)
+    done = serving(tmp_path, monkeypatch, HUB, "hub", lambda hub: hub.open_lock(message))
+    assert play.bob.store.channel(second).balances() == (100 * COIN, 0)
+    assert "is closing" in done
+
+
+def test_a_payee_whose_guard_is_held_up_takes_nothing_after_the_end(play, tmp_path, monkeypatch):
+    id, read = play.open(ALICE, BOB), []
+    state = play.home.state
+    monkeypatch.setattr(play.home, "state", lambda *arguments: read.append(arguments) or state(*arguments))
+
+    def pay(bob, version):
+        bob.be_paid(Pay(id, [play.alice._sign(play.alice.store.channel(id), Voucher(0, version, version * COIN))]))
+
+    def meanwhile(bob):
+        for version in range(1, 10):
+            pay(bob, version)
+        assert len(read) <= 2, "not every payment asks the chain"
+        play.closes(ALICE, id)
+        play.settle(id)
+        pay(bob, 10)
+
+    assert "is closing" in serving(tmp_path, monkeypatch, BOB, "serve", meanwhile)
