@@ -60,6 +60,8 @@ class Settlement:
         self._deposits: list[CrossShardReceipt] = []
         self._deposits_from = self._batches_from = 0
         self._posted: dict[int, str] = {}
+        self._count = 0
+        """Batches that stood after the newest `Posted` event."""
         self._read_last: tuple[str, Batch] | None = None
 
     @classmethod
@@ -166,8 +168,11 @@ class Settlement:
         # In this order, so that no batch of the state is missing.
         state, last = self.state(), int(self.ask("eth_blockNumber"), 16)
         for log in self._logs("Posted", self._batches_from, last):
-            self._posted[int(log["topics"][1], 16)] = log["transactionHash"]
+            index = int(log["topics"][1], 16)
+            self._posted[index], self._count = log["transactionHash"], index + 1
         self._batches_from = last + 1
+        # A batch may have been replaced since the state was read. Those after it are void then.
+        state = state._replace(batches=min(state.batches, self._count))
         return {index: transaction for index, transaction in self._posted.items() if index < state.batches}, state
 
     def batch(self, index: int) -> Batch:

@@ -151,3 +151,21 @@ def test_a_lie_that_is_posted_from_another_shard_is_found(lab, monkeypatch, kind
     monkeypatch.setattr("node.cli.rollups.contract.read_post", read)
     Verifier(lab, lab.node).look()
     assert lab.contract.ask("count") == 0
+
+
+def test_a_batch_that_is_replaced_during_a_look_voids_those_after_it(lab):
+    """The sequencer challenges its own batch and posts a shorter one, after the verifier has read how many there are."""
+    genesis, first = lab.last, lab.block(deposits=lab.queue)
+    later = [lab.block(lab.transaction(USER, address(9), 1)) for _ in range(3)]
+    assert lab.post(first, *later[:2], lie_at=0).status == lab.post(later[2]).status == 1
+
+    def replace():
+        assert lab.challenge(0, 0, i=SEQUENCER).status == lab.post(first, previous=genesis).status == 1
+
+    verifier = Verifier(lab, lab.node)
+    lab.node.meanwhile("block_number", replace)
+    verifier.look()
+    assert (verifier.follower.safe, verifier.told) == (1, [])
+    assert lab.post(later[0], lie_at=0).status == 1
+    verifier.look()
+    assert lab.contract.ask("count") == 1
