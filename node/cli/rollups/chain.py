@@ -25,7 +25,7 @@ from shard.transactions import Transaction, check_against_account, check_statele
 from shard.views import small
 
 UNPOSTED_MAX = 256
-"""Blocks that were promised and not posted, with which the sequencer takes no more transactions."""
+"""Blocks that were promised and not posted, with which the sequencer takes no more transactions, not even from its pool."""
 CANDIDATES_MAX = 64
 """Transactions that are tried for one block, which has room for 19 transfers."""
 DEPOSITS_MAX = 8
@@ -136,9 +136,11 @@ class Chain:
         # A batch takes in at least 16 of those that have waited for long, and must have room for as many blocks.
         size_max = BLOCK_BYTES_MAX if deposits == tuple(waiting) else CROWDED_BLOCK_BYTES_MAX
         base_fee = small(self._latest.next_base_fee)
-        if not deposits and not self.is_due and not self.pool.has_executable(base_fee):
+        # The pool may hold thousands of blocks. A deposit behind them could not be posted in time.
+        has_room = not self.is_full
+        if not deposits and not self.is_due and not (has_room and self.pool.has_executable(base_fee)):
             return False
-        drawn = self.pool.draw(base_fee).take(CANDIDATES_MAX)
+        drawn = self.pool.draw(base_fee).take(CANDIDATES_MAX if has_room else 0)
         self.pool.end_draw()
         candidates = [(pooled.transaction.raw, bytes(pooled.sender)) for pooled in drawn]
         while True:

@@ -1,5 +1,6 @@
 """The chain of a sequencer: blocks that a shard could not judge are never promised, and a restart goes on where the ledger is."""
 
+import time
 from contextlib import asynccontextmanager
 
 import trio
@@ -11,7 +12,7 @@ from node.executors.requests.reads import Account
 from primitives.receipts import CrossShardReceipt
 from shard.database import MemoryDatabase
 from shard.engine.engines import ROLLUP_ENGINE
-from shard.rollup.rules import CONTRACT, ROLLUP
+from shard.rollup.rules import CONTRACT, ROLLUP, PostedBlock
 from shard.transactions.rlp import creation_address
 from tests.node.cli.rollups.lab import CHAIN_ID, GAS, Lab
 from tests.shard.engine.support import COINBASE, address
@@ -118,3 +119,36 @@ async def test_a_restart_takes_up_blocks_that_the_executor_lacks():
         account = await executor.ask(Account("latest", address(0)))
         assert int.from_bytes(account.balance, "big") == 5 * COIN
         assert not await chain.make_block()
+
+
+async def test_a_full_pool_makes_no_more_blocks_than_may_wait_to_be_posted(monkeypatch):
+    """Each transaction names all gas of a block. A deposit behind all of them would be posted too late, which ends the sequencer."""
+    monkeypatch.setattr("node.cli.rollups.chain.UNPOSTED_MAX", 3)
+    sign = Lab.__new__(Lab)
+    sign.nonces = {}
+    async with opened(MemoryDatabase()) as (chain, ledger, _):
+        assert await chain.make_block()
+        for _ in range(5):
+            await chain.submit(sign.transaction(0, address(9), 1, gas=GAS))
+        while await chain.make_block():
+            pass
+        assert ledger.head == 3
+        chain.deposits += (CrossShardReceipt(CONTRACT, ROLLUP, 1, 0, address(2), address(2), COIN, 0, 0, bytes(20), b""),)
+        assert await chain.make_block()
+        assert chain.taken == 2
+        chain.posted = ledger.head
+        while await chain.make_block():
+            pass
+        assert ledger.head == 7
+
+
+async def test_it_goes_on_from_any_valid_blocks_that_somebody_else_posted():
+    """They may have the time of their parent, or one in the future."""
+    database, later = MemoryDatabase(), int(time.time()) + 60
+    ledger = Ledger(database, CHAIN_ID, GAS)
+    for timestamp, deposits in ((0, ()), (later, DEPOSITS), (later, ())):
+        assert ledger.add(PostedBlock(timestamp, bytes(20), deposits, ()))
+    async with opened(database) as (chain, ledger, _):
+        chain.is_due = True
+        assert await chain.make_block()
+        assert chain.heads.latest.number == ledger.head == 4
