@@ -44,6 +44,10 @@ class Replaced(UserError):
     """The promised blocks cannot be posted any more."""
 
 
+class Unchecked(UserError):
+    """The newest batch is somebody else's, and its last output is not that of the ledger."""
+
+
 class Poster:
     """Deals with the shard, in a thread of its own."""
 
@@ -59,7 +63,11 @@ class Poster:
         """Takes in what was posted while this did not run. Returns transactions of promised blocks that have to be made again."""
         while self.follower.is_behind:
             follow(self.follower, self._ledger, self._tell, challenges=False)
-        previous = self._previous()
+        try:
+            previous = self._previous()
+        except Unchecked:
+            self.posted = self.follower.safe
+            return []  # `step` reports it
         self.posted = previous.number
         first = self._ledger.entry(min(self._ledger.head, previous.number + BLOCKS_MAX))
         # The other half of the time is left to post them.
@@ -72,9 +80,20 @@ class Poster:
         return transactions
 
     def _previous(self) -> Output:
-        """Of the newest posted block."""
+        """Returns the output of the newest posted block.
+
+        Raises:
+            Unchecked: its poster could prove a batch on top of it false, and take half of the bond.
+        """
         _, state = self._settlement.posted()
-        return self._settlement.batch(state.batches - 1).last if state.batches else self._ledger.entry(0).output
+        if not state.batches:
+            return self._ledger.entry(0).output
+        batch = self._settlement.batch(state.batches - 1)
+        is_true = batch.last.number <= self._ledger.head and self._ledger.entry(batch.last.number).id == batch.last.id
+        if not is_true and batch.poster.lower() != "0x" + self._settlement.terms.sequencer.hex():
+            found = f"{batch.poster} has posted an output for block {batch.last.number} that this sequencer cannot confirm"
+            raise Unchecked(f"{found}: run rollup watch, which challenges it if it is false")
+        return batch.last
 
     def _leaves_out(self, previous: Output, last: Output, seconds: float) -> bool:
         """Whether a batch with this last output leaves out a deposit that is so old."""

@@ -1,8 +1,10 @@
 """A sequencer that was away, or had nothing to do, goes on."""
 
 import pytest
+from msgspec.structs import replace
 
 from node.cli.rollups.sequencer import Poster, Replaced
+from primitives.errors import UserError
 from tests.node.cli.rollups.lab import SEQUENCER, USER, VERIFIER
 from tests.node.cli.rollups.node import DirectSettlement, secret
 from tests.shard.engine.support import address
@@ -101,3 +103,40 @@ def test_somebody_else_posts(lab):
     poster = poster_of(lab)
     poster.catch_up()
     assert lab.ledger.entry(1).data == other.data
+
+
+def test_it_risks_no_bond_on_the_false_output_of_somebody_else(lab):
+    """That output is of a state that its poster chose, so the poster could prove each batch on top of it false."""
+    first = lab.block(deposits=lab.queue)
+    lab.block(*transfers(lab, 1))
+    lab.skip(3601)
+    assert lab.post(first, i=USER, lie_at=0).status == 1
+    poster = poster_of(lab)
+    poster.catch_up()
+    with pytest.raises(UserError, match="rollup watch"):
+        poster.step()
+    assert lab.contract.ask("count") == 1
+    assert lab.challenge(0, 0).status == 1
+    poster.step()
+    assert lab.contract.ask("head") == lab.ledger.entry(2).id
+
+
+def test_an_invalid_block_of_somebody_else_leaves_no_gap_in_the_ledger(lab):
+    first = lab.block(deposits=lab.queue)
+    lab.ledger.truncate(0)
+    lab.skip(3601)
+    assert lab.post(replace(first, data=b"no block"), i=USER).status == 1
+    lab.deposit(VERIFIER, COIN)
+    lab.skip(400)
+    poster = poster_of(lab)
+    assert poster.catch_up() == []
+    assert lab.ledger.head == poster.posted == 0
+
+
+def test_it_posts_on_top_of_its_own_lie(lab):
+    poster = Poster(DirectSettlement(lab.node, lab.contract), lab.ledger, secret(SEQUENCER), 1, lambda _: None)
+    lab.block(deposits=lab.queue)
+    poster.step()
+    lab.block(*transfers(lab, 1))
+    poster.step()
+    assert lab.contract.ask("count") == 2
