@@ -28,7 +28,8 @@ def measure_payments(payments: int = PAYMENTS) -> list[Figure]:
     """Both parties share a process, so its processor time is that of both."""
     with tempfile.TemporaryDirectory(prefix="shardnet-bench-") as folder:
         parties = [
-            Party(coincurve.PrivateKey(), 0, Store(Path(folder) / f"{name}.sqlite"), _no_home) for name in ("payer", "payee")  # type: ignore[arg-type]
+            Party(coincurve.PrivateKey(), 0, Store(Path(folder) / f"{name}.sqlite"), _no_home, rechecks=False)  # type: ignore[arg-type]
+            for name in ("payer", "payee")
         ]
         terms = Terms((parties[0].address, parties[1].address), (0, 0), 600, secrets.randbits(63), 0, 1, bytes(20))
         server = Server("127.0.0.1", 0, parties[1].handlers)

@@ -71,7 +71,7 @@ class _Account:
         homes(shard)  # refuses one that is not there
         self.key, self.homes, self.shards = key, homes, int(client.call("shard_getNetwork")["shardCount"], 16)
         self.store = Store(folder / "payments" / f"{address_of(secret.public_key).hex()}.sqlite")
-        self.party: Party = Party(secret, shard, self.store, homes, rechecks=True, **settings)
+        self.party: Party = Party(secret, shard, self.store, homes, **settings)
         click.get_current_context().call_on_close(self.party.close)
 
 

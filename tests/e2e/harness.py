@@ -149,6 +149,11 @@ class Cluster:
         """A command of the real command line, to its end."""
         return run_command(*arguments, "--data-dir", str(self.layout.folder), seconds=seconds)
 
+    def audit(self) -> None:
+        """Requires that all balances of all shards add up now."""
+        done = self.command("audit")
+        assert done.returncode == 0, done.stdout + done.stderr
+
     def logs(self) -> str:
         parts = []
         for node in range(self.options.nodes):

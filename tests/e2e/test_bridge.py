@@ -25,8 +25,7 @@ FRIEND = "0x" + "77" * 20
 
 
 def command(cluster, *words):
-    whole = [sys.executable, "-m", "node.cli.main", *words, "--data-dir", str(cluster.layout.folder)]
-    return subprocess.run(whole, capture_output=True, text=True, timeout=200, check=False)
+    return cluster.command(*words, seconds=200)
 
 
 @contextmanager
@@ -74,6 +73,7 @@ def test_coins_go_to_anvil_and_back_and_a_forged_message_does_not(tmp_path):
         waits = command(cluster, "bridge", "send", "--amount", "0.5", "--to", FRIEND, "--from", "1", "--back", "--timeout", "1")
         assert (waits.returncode, "the message waits" in waits.stderr) == (1, True), waits.stderr
         _forge(cluster, url)
+        cluster.audit()
         home = cluster.client(0, 0)
         assert int(home.call("eth_getBalance", FRIEND, "latest"), 16) == 0
         with relaying(cluster, url):
@@ -81,8 +81,7 @@ def test_coins_go_to_anvil_and_back_and_a_forged_message_does_not(tmp_path):
         status = json.loads(command(cluster, "bridge", "status", "--json").stdout)
         assert status["locked"] == status["minted"] == 3 * COIN // 2
         assert [(way["sent"], way["received"]) for way in status["directions"]] == [(1, 1), (1, 1)]
-        audit = command(cluster, "audit")
-        assert audit.returncode == 0, audit.stdout
+        cluster.audit()
 
 
 @pytest.mark.timeout(600)
@@ -95,11 +94,15 @@ def test_coins_go_to_another_network_and_back(tmp_path):
             assert all("trusts the validators of its beacon chain" in trust for trust in told[:2]), told
             gone = command(here, "bridge", "send", "--amount", "2", "--to", "1", "--from", "3")
             assert gone.returncode == 0, gone.stderr
+            here.audit()
+            there.audit()
             back = command(here, "bridge", "send", "--amount", "0.5", "--to", FRIEND, "--from", "1", "--back")
             assert back.returncode == 0, back.stderr
         assert int(here.client(0, 0).call("eth_getBalance", FRIEND, "latest"), 16) == COIN // 2
         status = json.loads(command(here, "bridge", "status", "--json").stdout)
         assert status["locked"] == status["minted"] == 3 * COIN // 2
+        here.audit()
+        there.audit()
 
 
 def _deploy_greedy(cluster):

@@ -63,16 +63,13 @@ def test_payments_across_shards_and_a_fraud_that_a_watchtower_stops(tmp_path):
                     first, second = pay.open(hub, ALICE), pay.open(bob, HUB, "--home", "1")
                     pay.run("send", first, "--from", ALICE, "--amount", "1", "--count", "2", "--to", bob)
                     assert (pay.balance(first, ALICE), pay.balance(second, BOB)) == (8 * COIN, 2 * COIN)
+                    cluster.audit()
                     pay.run("close", second, "--from", HUB)
                 wait_for("payout on the other shard", lambda: coins_of_bob() == before + 2)
                 direct = pay.open(bob, ALICE, "--period", "20")
                 pay.run("send", direct, "--from", ALICE, "--amount", "0.01", "--count", "300")
+            cluster.audit()
             pay.run("close", direct, "--silent", "--from", ALICE)
             assert "claimed 3 coins" in json.loads(told.readline())["event"]
             wait_for("the payee's money", lambda: coins_of_bob() == before + 5)
-        audit = subprocess.run(
-            [sys.executable, "-m", "node.cli.main", "audit", "--data-dir", str(cluster.layout.folder)], capture_output=True, text=True,
-            timeout=60, check=False,
-        )  # fmt: skip
-        assert audit.returncode == 0, audit.stdout
-
+        cluster.audit()

@@ -66,6 +66,7 @@ def test_a_wallet_a_lie_and_a_withdrawal(tmp_path):
             contract = place["contract"]
             with rollup.running("watch", contract, "--from", VERIFIER) as found:
                 rollup.run("deposit", contract, "--from", ALICE, "--amount", "5")
+                cluster.audit()
                 chain = Web3(Web3.HTTPProvider(place["url"]))
                 assert chain.eth.chain_id == place["chainId"]
                 receipt = transfer(chain, ALICE, bob, COIN)
@@ -73,14 +74,11 @@ def test_a_wallet_a_lie_and_a_withdrawal(tmp_path):
                 fallen = next(line["event"] for line in found if "has fallen" in line["event"])
                 assert TEST_ACCOUNTS[int(SEQUENCER)].address.lower() in fallen
                 assert int(shard.call("eth_getBalance", "0x" + "00" * 20, "latest"), 16) == 5 * COIN  # the burned half of the bond
+                cluster.audit()
 
                 # the block is posted again, now with its true output
                 wait_for("safe block", lambda: chain.eth.get_block("safe")["number"] >= LIE)
                 rollup.run("withdraw", contract, "--from", ALICE, "--to", BOB, "--amount", "2", "--sequencer", place["url"])
                 assert int(shard.call("eth_getBalance", bob, "latest"), 16) == before + 2 * COIN
                 assert chain.eth.get_balance(bob) == COIN
-        audit = subprocess.run(
-            [sys.executable, "-m", "node.cli.main", "audit", "--data-dir", str(cluster.layout.folder)], capture_output=True, text=True,
-            timeout=120, check=False,
-        )  # fmt: skip
-        assert audit.returncode == 0, audit.stdout
+        cluster.audit()

@@ -37,9 +37,9 @@ class Party(Payer):
 
     def __init__(
         self, key: coincurve.PrivateKey, shard: int, store: Store, homes: Callable[[int], Home], *, forwards: bool = False, tower: str = "",
-        rechecks: bool = False,
+        rechecks: bool = True,
     ) -> None:  # fmt: skip
-        """`shard` is where the account is paid; `tower` the address of a watchtower. Only a party without a chain omits `rechecks`."""
+        """`shard` is where the account is paid; `tower` the address of a watchtower. `rechecks` is off where there is no chain."""
         super().__init__(key, shard, store, homes)
         self._forwards = forwards
         self._tower = Peer(tower) if tower else None
