@@ -42,11 +42,22 @@ def weigh(ledger: Ledger) -> dict[int, int]:
     old = ledger.weights
     able = {i: v.total if v.trust else UNTRUSTED for i, v in enumerate(ledger.validators) if v.works}
     kept = {i: weight if able[i] > UNTRUSTED else UNTRUSTED for i, weight in old.items() if i in able}
+    if all(weight == UNTRUSTED for weight in kept.values()):
+        return _handed_over(kept, able)
     if not _grows(ledger):
         return kept
     new = _grown({i: min(old.get(i, 0), stake) for i, stake in able.items()}, able, ledger)
     drifts = any(abs(new.get(i, 0) - weight) * DRIFT > weight for i, weight in kept.items())
     return new if drifts or new.keys() != kept.keys() else kept
+
+
+def _handed_over(weights: dict[int, int], stakes: dict[int, int]) -> dict[int, int]:
+    """Weights once all validators with more than one wei have gone. Empty if none has trust: then the committee stays.
+
+    Those with trust get equal weights at once. Otherwise a deposit without a node would weigh as much, and no weight could ever grow.
+    """
+    trusted = {i: stakes[i] for i in weights if stakes[i] > UNTRUSTED}
+    return weights | dict.fromkeys(trusted, min(trusted.values())) if trusted else {}
 
 
 def _grows(ledger: Ledger) -> bool:

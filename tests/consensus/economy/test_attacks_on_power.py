@@ -199,3 +199,31 @@ def test_the_last_validator_cannot_leave() -> None:
     with pytest.raises(InvalidBlock, match="last one") as caught:
         owners.leave(world.ledger, 1)
     assert caught.value.reason is BlockReason.BAD_OPERATION
+
+
+@pytest.mark.parametrize("is_slashed", [False, True])
+def test_a_deposit_without_a_node_does_not_halt_a_network_whose_founder_has_just_gone(is_slashed: bool) -> None:
+    """Its successor has trust, but still votes with one wei, like the deposit."""
+    world = World(None, 1, {"x": 10**4 * COIN, "payer": 1000 * COIN}, FOUNDERS[:1])
+    for _ in range(2):
+        world.deposit(0, "x", 1000 * COIN)
+    world.silent = {2}
+    while len(world.ledger.validators) < 2 or not world.ledger.validators[1].trust:
+        quiet(world, 1)
+    assert world.ledger.weights[1] == world.ledger.weights[2] == 1
+    world.slash(0, 1) if is_slashed else owners.leave(world.ledger, 0)
+    quiet(world, 4)
+    assert not world.halted
+    world.deposit(0, "x", 1000 * COIN)
+    quiet(world, 20)
+    assert world.sets[0][3] > COIN, "later validators get votes"
+
+
+def test_a_deposit_without_a_node_does_not_follow_the_last_validator_that_was_slashed() -> None:
+    world = World(None, 1, {"x": 10**4 * COIN, "payer": 1000 * COIN}, FOUNDERS[:1])
+    world.deposit(0, "x", 1000 * COIN)
+    world.silent = {1}
+    quiet(world, 8)
+    world.slash(0, 0)
+    quiet(world, 8)
+    assert not world.halted
