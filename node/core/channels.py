@@ -16,6 +16,8 @@ PENDING_BUNDLES_MAX = 16
 """Pushed bundles kept a channel until the beacon records their end."""
 CHECKPOINTS_MAX = 256
 """Recorded ends remembered a channel."""
+HELD_RECEIPTS_MAX = 16_384
+"""Proven receipts kept per channel, those that are delivered first. A corrupted source may record any number."""
 
 
 @dataclass(slots=True)
@@ -52,6 +54,8 @@ class InboundChannel:
     _pages: list[_Page] = field(default_factory=list)
     _checkpoints: dict[int, bytes] = field(default_factory=dict)
     _pending: list[Bundle] = field(default_factory=list)
+    _horizon: tuple[int, bytes] | None = None
+    """The first nonce that was dropped for lack of room, and the accumulator before it. From there on nothing is asked for."""
 
     def advance_target(self, target: ChannelTotals, now_ms: int) -> None:
         """The beacon has recorded more as sent here."""
@@ -77,6 +81,8 @@ class InboundChannel:
         self._pages = [page for page in self._pages if page.end > base.count]
         self._checkpoints = {count: acc for count, acc in self._checkpoints.items() if count > base.count}
         self._pending = [b for b in self._pending if b.first_nonce + len(b.receipts) > base.count]
+        if self._horizon is not None and 2 * (self._horizon[0] - base.count) < HELD_RECEIPTS_MAX:
+            self._horizon = None  # early, because blocks of nodes that hold more must be checked here
         # blocks that others made final bring their receipts with them
         self._note_complete()
 
@@ -99,13 +105,23 @@ class InboundChannel:
             raise InvalidReceipts(ReceiptsReason.DOES_NOT_FOLD, f"channel {self.source}:{self.destination} up to {end}")
         for part in lacking:
             bisect.insort(self._pages, self._part(bundle, *part, now_ms), key=lambda page: page.first)
+        self._make_room()
         self.news += lacking
         self._note_complete()
         return True
 
+    def _make_room(self) -> None:
+        """Drops the farthest pages of too many. They have proven those before them, and are fetched again later."""
+        held = sum([len(page.receipts) for page in self._pages])
+        while held > HELD_RECEIPTS_MAX:
+            page = self._pages.pop()
+            held -= len(page.receipts)
+            if self._horizon is None or page.first < self._horizon[0]:
+                self._horizon = page.first, page.accumulator_before
+
     def gap(self) -> tuple[int, int] | None:
-        """The next page to ask for, as [first, end); None when all up to the target is here."""
-        lacking = self._lacking(self.base.count, self.target.count)
+        """The next page to ask for, as [first, end); None when all up to the target is here, or there is no room for more."""
+        lacking = self._lacking(self.base.count, self.target.count if self._horizon is None else self._horizon[0])
         if not lacking:
             return None
         first, end = lacking[-1]
@@ -168,6 +184,8 @@ class InboundChannel:
     def _known(self, end: int) -> bytes | None:
         if end in self._checkpoints:
             return self._checkpoints[end]
+        if self._horizon is not None and end == self._horizon[0]:
+            return self._horizon[1]
         return next((page.accumulator_before for page in self._pages if page.first == end), None)
 
     def _note_complete(self) -> None:

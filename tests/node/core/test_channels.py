@@ -167,3 +167,17 @@ def test_of_too_many_pages_ahead_the_farthest_goes() -> None:
     inbound.offer(page(0, 3), 0)
     inbound.advance_target(totals(3), 5)
     assert inbound.available(0, 3) == RECEIPTS[:3]
+
+
+@pytest.mark.parametrize("step", [1, 7, 40])
+def test_a_source_that_records_any_number_of_receipts_takes_bounded_memory_and_all_arrive(step: int, monkeypatch) -> None:
+    """Only Outbox closes a channel, and a corrupted committee need not run it."""
+    monkeypatch.setattr("node.core.channels.HELD_RECEIPTS_MAX", 80)
+    inbound = channel()
+    inbound.advance_target(totals(200), 0)
+    for taken in range(0, 200, step):
+        inbound.advance_base(totals(taken))
+        while (gap := inbound.gap()) is not None:
+            assert inbound.offer(page(max(gap[0], gap[1] - 8), gap[1]), 0)
+            assert sum(len(held.receipts) for held in inbound._pages) <= 80
+        assert inbound.available(taken, min(taken + 40, 200)) == RECEIPTS[taken : taken + 40]
