@@ -15,13 +15,15 @@ import trio
 from node.core.channels import InboundChannel
 from node.core.core import Core
 from node.core.effects import Admit
+from node.core.records import Opening, instance_key
 from node.driver.asking import PAUSE_SECONDS, Asker
-from node.driver.pieces import EMPTY_ANSWERS_MAX, fetch_all
+from node.driver.pieces import EMPTY_ANSWERS_MAX, Parts, fetch_all
 from node.executors.executor import Executor
 from node.executors.requests import work
 from p2p.messages import Ancestry, AncestryOf, BundleByNonce, Pooled, TransactionBatch
 from primitives.errors import InvalidBlock, InvalidEncoding, InvalidReceipts, Reason, Unavailable
 from primitives.hashing import keccak256
+from primitives.headers import ShardHeader
 from primitives.receipts import Bundle, Summary
 from primitives.types import ZERO_ROOT
 from shard.results import HeadInfo, JoinStep
@@ -37,7 +39,7 @@ _LOG = logging.getLogger("shardnet.node")
 
 
 class _NotServedError(Exception):
-    """No peer has the state of this block any more."""
+    """No peer has the state of this block any more, or the block is forged."""
 
 
 @dataclass(slots=True)
@@ -109,19 +111,37 @@ class Joiner:
                 except (InvalidBlock, InvalidEncoding) as error:
                     self._penalize(peer, error.reason)
                     continue
+                self._check_instance(shard, ShardHeader.decode(answer.headers[1]))
                 progress = self.progress.setdefault(shard, Progress(height - 1))
                 progress.height, progress.share = height - 1, 0.0
                 return height, answer.summary
             await trio.sleep(PAUSE_SECONDS)
 
+    def _check_instance(self, shard: int, header: ShardHeader) -> None:
+        """The core goes on in the instance that a header names, so it must be the one that the beacon chain had open for its height.
+
+        Raises:
+            _NotServedError: it is another. No peer is blamed, because the newest openings may not be stored here yet.
+        """
+        openings = map(Opening.decode, self._core.context.scan(instance_key(shard)).values())
+        epoch = max((opening.members.epoch for opening in openings if opening.base_height < header.number), default=0)
+        if header.number and header.extra().epoch != epoch:
+            raise _NotServedError(f"block {header.number} is not of instance {epoch}")
+
     async def _fetch_state(self, shard: int, link: Executor) -> None:
         """Fetches all of the state.
 
         Raises:
-            Unavailable: the executor was lost, and no longer knows what it was at.
+            Unavailable: the executor was lost, and no longer knows what it was at. Or the block names a state that is none.
             _NotServedError: no peer has the state.
         """
-        take = lambda asked, nodes, requests: link.ask(work.Join(asked, nodes, requests))  # noqa: E731
+
+        async def take(asked: Parts, nodes: bytes, requests: int) -> JoinStep:
+            try:
+                return await link.ask(work.Join(asked, nodes, requests))
+            except InvalidBlock as error:
+                raise Unavailable(f"the block names a state that is none: {error.message}") from error
+
         last = await fetch_all(take, partial(self._peers.state_of, shard), self._penalize, partial(self._note, shard))
         if last is None:
             raise _NotServedError

@@ -12,7 +12,7 @@ from shard.engine.interface import ANCESTORS_MAX
 from shard.executor.executor import ShardExecutor
 from shard.executor.rules import decode_header
 from shard.executor.schema import StoredBlock
-from shard.executor.terms import next_base_fee
+from shard.executor.terms import ELASTICITY, next_base_fee
 from shard.results import BlockResult, HeadInfo, JoinStep
 from shard.sync.nodes import Part, divide
 from shard.sync.state import StateSync
@@ -20,6 +20,7 @@ from shard.views import big
 
 ACCOUNTS_PER_STEP = 5000
 """Balances added up in one call."""
+GAS_AND_TIME_LIMIT = 1 << 63
 
 
 class Joining:
@@ -43,7 +44,7 @@ class Joining:
             summary: SSZ of the Summary after the parent.
 
         Raises:
-            InvalidBlock: the headers are no chain that ends in `above`, or the Summary is not the parent's.
+            InvalidBlock: the headers are no chain that ends in `above`, the Summary is not the parent's, or no valid block has them.
             InvalidEncoding: they are none.
         """
         decoded = [decode_header(header) for header in headers]
@@ -56,6 +57,7 @@ class Joining:
             raise InvalidBlock(BlockReason.WRONG_PARENT, f"only {len(decoded)} headers, but BLOCKHASH reaches {ANCESTORS_MAX} blocks back")
         if decoded[1].requests_hash != Summary.decode(summary).requests_hash():
             raise InvalidBlock(BlockReason.BAD_BODY, "the Summary is not that of the block")
+        self._check_form(decoded[1:], Summary.decode(summary))
         if self._headers[:1] != tuple(decoded[1:2]):
             self._headers, self._summary = tuple(decoded[1:]), summary
             has_older = self._state is not None and self._state.is_whole
@@ -63,6 +65,18 @@ class Joining:
             self._counted, self._supply = b"", 0
         assert self._state is not None
         self._state.forget_requests()
+
+    def _check_form(self, headers: Sequence[ShardHeader], summary: Summary) -> None:
+        """The beacon chain has checked the recorded block alone. A corrupted committee may have written anything before it."""
+        if {len(summary.outgoing), len(summary.incoming)} != {self._executor.parameters.shard_count + 1}:
+            raise InvalidBlock(BlockReason.BAD_BODY, "a Summary has as many channels as there are chains")
+        for header in headers:
+            if header.gas_limit < ELASTICITY or max(header.gas_limit, header.gas_used, header.timestamp) >= GAS_AND_TIME_LIMIT:
+                raise InvalidBlock(BlockReason.BAD_HEADER, f"gas or time of block {header.number} is out of bounds")
+        if headers[-1].number == 0 and headers[-1].encode() != self._executor.head().genesis_header:
+            raise InvalidBlock(BlockReason.WRONG_PARENT, "the headers begin with another genesis block")
+        if headers[0].number:
+            headers[0].extra()
 
     def step(self, asked: Sequence[Part], nodes: bytes, requests: int) -> JoinStep:
         """Takes in an answer, and says what to ask for next.
@@ -74,6 +88,7 @@ class Joining:
 
         Raises:
             InvalidEncoding: the answer has something that nobody asked for.
+            InvalidBlock: the block names a state that is none.
         """
         state = self._state
         assert state is not None, "begin comes first"

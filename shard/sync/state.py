@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass
 
-from primitives.errors import EncodingReason, InvalidEncoding
+from primitives.errors import BlockReason, EncodingReason, InvalidBlock, InvalidEncoding
 from primitives.hashing import keccak256
 from shard.database import Database, Item
 from shard.executor.schema import CODE_TABLE, STATE_TABLE
@@ -87,7 +87,8 @@ class StateSync:
         """What came for a request. Of what did not come, the next `ask` tells again.
 
         Raises:
-            InvalidEncoding: a node that nobody named, or that is none: all before it is kept.
+            InvalidEncoding: a node that nobody named: all before it is kept.
+            InvalidBlock: BAD_STATE_ROOT: the state names something that is no node. Whoever sent that is not to blame.
         """
         writes: dict[Part, bytes] = {}
         try:
@@ -128,7 +129,10 @@ class StateSync:
         # else it came for another request, too
 
     def _take_part(self, part: Part, data: bytes, writes: dict[Part, bytes]) -> None:
-        below = list(dict.fromkeys(parts_below(part[0], data)))
+        try:
+            below = list(dict.fromkeys(parts_below(part[0], data)))
+        except InvalidEncoding as error:
+            raise InvalidBlock(BlockReason.BAD_STATE_ROOT, error.message) from error
         wanted = self._wanted.pop(part)
         accounts = sum(kind == Kind.ACCOUNTS for kind, _ in below)
         missing = 0

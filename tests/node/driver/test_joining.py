@@ -12,10 +12,11 @@ from node.executors.inline import InlineExecutor
 from node.executors.requests import work
 from p2p.messages import Ancestry, AncestryOf, BundleByNonce, Pooled, StateNodes, StateOf, TransactionBatch, decode_request
 from p2p.network import RequestFailed, RequestFailure
-from primitives.errors import EncodingReason, ExecutorLost
+from primitives.errors import BlockReason, EncodingReason, ExecutorLost
+from primitives.headers import ShardHeader
 from primitives.receipts import EMPTY_CHANNEL, Summary
 from shard.database import MemoryDatabase
-from shard.sync.nodes import join
+from shard.sync.nodes import divide, join
 from shard.sync.serving import read_parts
 from tests.shard.sync.test_joining import BLOCKS, Source
 
@@ -32,6 +33,7 @@ class Peers:
         self.source, self.names, self.kinds = source, names, kinds
         self.asked, self.blamed, self.admitted, self.counted = [], [], [], []
         self.target = source.hash(BLOCKS)
+        self.openings = {}
 
     def honest(self, request):
         executor = self.source.executor
@@ -56,7 +58,7 @@ class Peers:
     def joiner(self):
         record = SimpleNamespace(height=BLOCKS, hash=self.target)
         state = SimpleNamespace(shards=[record], recorded_in=lambda source, destination: EMPTY_CHANNEL)
-        context = SimpleNamespace(parameters=self.source.genesis.parameters)
+        context = SimpleNamespace(parameters=self.source.genesis.parameters, scan=lambda prefix: self.openings)
         core = SimpleNamespace(beacon=SimpleNamespace(tree=SimpleNamespace(head=SimpleNamespace(outcome=state))), context=context)
         observe = lambda name, labels, value: self.counted.append((name, value))  # noqa: E731
         penalize = lambda peer, reason: self.blamed.append((peer, reason))  # noqa: E731
@@ -190,3 +192,39 @@ async def test_transactions_that_wait_come_from_one_peer(source):
     peers = Peers(source, ["new", "honest"], new=has_nothing)
     await peers.joiner().fetch_pool(0)
     assert [(admit.peer, admit.transactions) for admit in peers.admitted] == [("honest", (b"one", b"two"))]
+
+
+async def test_who_serves_an_older_state_is_blamed(source):
+    older = ShardHeader.decode(source.executor.store.block(source.hash(2)).result.header)
+
+    async def is_behind(peers, request, timeout_seconds):
+        if isinstance(request, StateOf):
+            return StateNodes(source.answer([(0, older.state_root)])).encode()
+        return peers.honest(AncestryOf(0, older.hash()) if isinstance(request, AncestryOf) else request)
+
+    peers = Peers(source, ["honest", "old"], old=is_behind)
+    await peers.bring()
+    assert set(peers.blamed) == {("old", BlockReason.WRONG_PARENT), ("old", EncodingReason.MALFORMED)}
+
+
+async def test_answers_may_come_in_any_order(source, autojump_clock):
+    async def takes_its_time(peers, request, timeout_seconds):
+        await trio.sleep(5 - len(peers.asked) % 5)
+        return peers.honest(request)
+
+    peers = Peers(source, ["slow"], slow=takes_its_time)
+    await peers.bring()
+    assert peers.blamed == []
+
+
+async def test_who_sends_nodes_before_those_that_name_them_is_blamed(source):
+    async def turns(peers, request, timeout_seconds):
+        answer = peers.honest(request)
+        if not isinstance(request, StateOf):
+            return answer
+        first, *rest = divide(StateNodes.decode(answer).nodes)
+        return StateNodes(join([first, *reversed(rest)])).encode()
+
+    peers = Peers(source, ["liar", "honest"], liar=turns)
+    await peers.bring()
+    assert set(peers.blamed) == {("liar", EncodingReason.MALFORMED)}
