@@ -116,13 +116,17 @@ class ForkingChain(Chain[Outcome]):
         """Returns to the newest crosslink on this branch. If that is the head, nothing here leads to the recorded block."""
         head, base = self.tree.head.info, self.branch.base
         if head.root == base.root:
-            self.is_lost = True
-            self.instances.fall_silent()
-            self.engine.abstain()
-            self.context.observe("shards_lost", chain=str(self.number), why=why)
+            self.lose(why)
             return
         self._committing, self._leaves = head, True
         self.take_back(base.root)
+
+    def lose(self, why: str) -> None:
+        """Ends votes and finality on this state. The node fetches another one."""
+        self.is_lost = True
+        self.instances.fall_silent()
+        self.engine.abstain()
+        self.context.observe("shards_lost", chain=str(self.number), why=why)
 
     def has_returned(self, head: Held[Outcome]) -> None:
         """The end of `take_back`."""

@@ -458,9 +458,12 @@ class ShardChain(ForkingChain[ShardOutcome]):
 
     def _outcome(self, result: BlockResult, header: ShardHeader) -> ShardOutcome:
         reference = self.beacon.reference(self.number, header.parent_beacon_block_root) if header.number else None
-        assert reference is not None or not header.number, "a block was executed with its reference"
         summary = decode_summary(result.summary)
-        self._supply.check_block(result, summary)
+        if not self._supply.is_forged(result, summary):
+            self._supply.check_block(result, summary)
+        elif not self.is_lost:
+            self.lose(f"the balances after block {result.number} do not add up, on a state that came from peers")
+        # the block that a snapshot began with was not executed here, and may refer to anything
         return ShardOutcome(result, summary, 0 if reference is None else reference.height)
 
     def _fee_address(self, proposer: int) -> bytes:

@@ -20,13 +20,20 @@ class ShardSupply:
         stored = context.read(surplus_key(shard))
         self.surplus = 0 if stored is None else int.from_bytes(stored, "big", signed=True)
         """Wei that accounts held beyond the recorded supply when the state came from peers; less than 0: that they lacked."""
+        self._is_from_peers = stored is not None
 
     def accept(self, result: BlockResult, summary: Summary) -> None:
         """Allows for the difference in a state that a committee has made final and that was not worked out here."""
         self.surplus = small(result.supply) - self._genesis_supply - summary.net
+        self._is_from_peers = True
+        self._context.persist(surplus_key(self._shard), self.surplus.to_bytes(self.surplus.bit_length() // 8 + 1, "big", signed=True))
         if self.surplus:
-            self._context.persist(surplus_key(self._shard), self.surplus.to_bytes(40, "big", signed=True))
             self._context.observe("supply_differs", shard=str(self._shard), height=str(result.number), wei=str(self.surplus))
+
+    def is_forged(self, result: BlockResult, summary: Summary) -> bool:
+        """Whether the balances after a block are wrong on a state from peers, whose system contracts a committee may have changed."""
+        is_wrong = small(result.supply) != self._genesis_supply + self.surplus + summary.net
+        return is_wrong and self._is_from_peers and self._context.parameters.rules_version > 1
 
     def check_block(self, result: BlockResult, summary: Summary) -> None:
         """Has this node abstain if the balances after a block are wrong."""
