@@ -8,8 +8,8 @@ from consensus.economy.messages import Message, Outcome, encode_order, take_in
 from consensus.economy.records import RequestKind, ResultKind
 from primitives.economy import COIN, STAKING
 from primitives.receipts import CrossShardReceipt, ReceiptKind
-from tests.consensus.economy.stage import quiet, stage
-from tests.consensus.economy.world import BLOCKS, address, call
+from tests.consensus.economy.stage import FOUNDERS, quiet, stage
+from tests.consensus.economy.world import BLOCKS, World, address, call
 
 
 def receive(world, data, wei=0, sender=STAKING, who="payer", proves=True):
@@ -121,6 +121,32 @@ def test_orders_and_settlements_of_a_halted_shard_wait_in_order():
     v = world.ledger.validators[0]
     assert world.staking[0].shares["x", 0] * v.pool // v.shares >= 20 * COIN - 10
     world.check_shares()
+
+
+def test_a_halted_shard_delays_its_own_delegators_and_nobody_else():
+    def paid_out(halted):
+        """After how many epochs a delegator of each shard has its coins back, and how many."""
+        world, found = World(None, 1, {"x": 50 * COIN}, FOUNDERS), {}
+        for shard in range(world.shards):
+            world.delegate(shard, "x", shard, 50 * COIN)
+        for block in range(40 * BLOCKS):
+            for shard, contract in enumerate(world.staking):
+                while (world.down[shard] or world.up[shard]) and not (shard in halted and 3 * BLOCKS < block < 25 * BLOCKS):
+                    world.deliver_down(shard)
+                    world.deliver_up(shard)
+                world.settle_all(shard)
+                if block == 4 * BLOCKS:
+                    contract.undelegate("x", shard, contract.shares["x", shard])
+                if world.accounts[shard]["x"]:
+                    found.setdefault(shard, (world.ledger.epoch, world.accounts[shard]["x"]))
+            world.block(0)
+            world.check()
+        return found
+
+    usual, delayed = paid_out(()), paid_out({1})
+    assert (delayed[0], delayed[2]) == (usual[0], usual[2])
+    assert delayed[1][0] > 25 > usual[1][0]
+    assert delayed[1][1] > usual[1][1] > 50 * COIN
 
 
 def test_a_hundred_thousand_delegators_are_one_entry():

@@ -4,6 +4,7 @@ import msgspec
 import pytest
 
 from consensus.economy.flows import FLOWS, Term
+from node.monitoring.economy import economy_families
 from node.rpc.app import Application
 from primitives.blocks import Evidence
 from primitives.instructions import Instruction, InstructionKind
@@ -95,3 +96,13 @@ async def test_networks_without_an_economy_say_so():
         client.node.beacon.state = None
         code, message = await client.error(method)
         assert (code, "version 1 of the rules" in message) == (-32000, True)
+
+
+async def test_metrics_have_the_figures_of_the_accounts(client):
+    state, [last] = client.node.beacon.state, await client.result("beacon_getEconomyHistory")
+    found = {(one.name, *one.labels.values()): one.value for family in economy_families(state) for one in family.samples}
+    for flow in last["flows"]:
+        assert found["shardnet_epoch_flow_wei", flow["name"]] == int(flow["value"], 16)
+    assert found["shardnet_treasury_wei",] == int(last["closing"]["treasury"], 16) > 0
+    assert found["shardnet_shard_stake_wei", "0"] == int(last["closing"]["stakes"], 16)
+    assert found["shardnet_settlement_age_epochs", "0"] == 1
