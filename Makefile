@@ -109,7 +109,8 @@ mutations: setup ## Break rules on purpose and count the seeds until a simulated
 receipts: setup ## Random cross-shard programs on the real EVM, with crashes; STEPS=10000 SEED=1
 	$(PYTHON) -m tests.simulation.receipt_machine --steps $(or $(STEPS),10000) --seed $(or $(SEED),1)
 
-economy: setup ## Random stakes, rewards and slashings with the real contract on the EVM; STEPS=10000 SEED=1
+economy: setup ## Random stakes, rewards and slashings on real executors, and against a model; STEPS=10000 SEED=1
+	$(PYTHON) -m tests.simulation.economy_chain --steps $(or $(STEPS),10000) --seed $(or $(SEED),1)
 	$(PYTHON) -m tests.simulation.economy_machine --steps $(or $(STEPS),10000) --seed $(or $(SEED),1)
 
 receipts-broken: setup ## Break rules of receipts on purpose; what those programs find

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
-DRAFT = 10
+DRAFT = 11
 """Of version 2, which is under way. Each change of its rules raises it, and networks of older drafts are refused."""
 
 _PRESIGNED = (

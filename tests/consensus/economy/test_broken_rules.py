@@ -81,9 +81,8 @@ BROKEN = {
 }  # fmt: skip
 
 
-@pytest.mark.parametrize("rule", BROKEN)
-def test_a_broken_rule_is_noticed(rule: str, monkeypatch: pytest.MonkeyPatch) -> None:
-    function, old, new, attack = BROKEN[rule]
+def break_rule(rule: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    function, old, new, _ = BROKEN[rule]
     source = textwrap.dedent(inspect.getsource(function))
     assert old in source
     names = dict(function.__globals__)
@@ -91,5 +90,11 @@ def test_a_broken_rule_is_noticed(rule: str, monkeypatch: pytest.MonkeyPatch) ->
     changed = names[function.__name__]
     assert isinstance(changed, FunctionType)
     monkeypatch.setattr(function, "__code__", changed.__code__)
+
+
+@pytest.mark.parametrize("rule", BROKEN)
+def test_a_broken_rule_is_noticed(rule: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    break_rule(rule, monkeypatch)
+    *_, attack = BROKEN[rule]
     with pytest.raises((AssertionError, pytest.fail.Exception, KeyError, ZeroDivisionError)):
         attack()
