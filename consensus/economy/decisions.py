@@ -36,7 +36,7 @@ def _make_room(ledger: Ledger, validator: int) -> None:
     """Drops the open proposal with the fewest votes if the list is full and the validator has more. So little stake cannot fill it."""
     if len(ledger.proposals) < PROPOSALS_MAX:
         return
-    support, weakest = min(((_support(ledger, one), one.number) for one in ledger.proposals if not one.passed), default=(0, 0))
+    support, weakest = min(((votes_for(ledger, one), one.number) for one in ledger.proposals if not one.passed), default=(0, 0))
     if support >= ledger.weights.get(validator, 0) or not weakest:
         raise _bad(f"{PROPOSALS_MAX} proposals with more votes are open: wait until one closes")
     ledger.proposals = [one for one in ledger.proposals if one.number != weakest]
@@ -64,7 +64,7 @@ def decide(ledger: Ledger) -> None:
         closes = proposal.opened + ledger.rules.voting
         if ledger.epoch == closes:
             # a part of all votes, so that a low turnout does not help
-            proposal = replace(proposal, passed=int(2 * _support(ledger, proposal) > sum(ledger.weights.values())))
+            proposal = replace(proposal, passed=int(2 * votes_for(ledger, proposal) > sum(ledger.weights.values())))
         if ledger.epoch < closes or (proposal.passed and ledger.epoch < closes + ledger.rules.notice):
             kept.append(proposal)
         elif proposal.passed:
@@ -72,8 +72,8 @@ def decide(ledger: Ledger) -> None:
     ledger.proposals = kept
 
 
-def _support(ledger: Ledger, proposal: Proposal) -> int:
-    """Votes in favour. Who came after the proposal has none."""
+def votes_for(ledger: Ledger, proposal: Proposal) -> int:
+    """Returns the weight in favour. Validators that came after the proposal have none."""
     return sum(ledger.weights.get(i, 0) for i in proposal.in_favour if ledger.validators[i].entered <= proposal.opened)
 
 

@@ -11,9 +11,10 @@ from node.core.context import Context
 from node.core.effects import Peer
 from node.core.records import evidence_key
 from primitives.blocks import EVIDENCE_PER_BLOCK_MAX, Evidence
+from primitives.errors import Busy
 
 EVIDENCE_CHECKED_PER_SECOND_MAX = 16
-"""Pieces whose signatures are checked in a second; what comes on top is dropped, and is told again by whoever holds it."""
+"""Pieces from peers whose signatures are checked per second, and as many from clients. Peers repeat what is dropped; clients get "busy"."""
 
 CLIENT = "client"
 """In place of a peer: evidence that somebody sent by JSON-RPC, which is checked as a peer's."""
@@ -26,8 +27,8 @@ class EvidenceBook:
         self._context = context
         held = (Evidence.decode(record) for record in context.scan(evidence_key()).values())
         self._held = {evidence.first.validator: evidence for evidence in held}
-        self._checked: deque[int] = deque(maxlen=EVIDENCE_CHECKED_PER_SECOND_MAX)
-        """When the last pieces were checked, monotonic ms."""
+        self._checked = {is_client: deque[int](maxlen=EVIDENCE_CHECKED_PER_SECOND_MAX) for is_client in (False, True)}
+        """When the last pieces of peers and of clients were checked, monotonic ms."""
 
     def add(self, state: BeaconState, evidence: Evidence, peer: Peer | None) -> bool:
         """Takes evidence in and passes it on, unless it is no news; True if it was. From a peer it is checked first.
@@ -39,13 +40,16 @@ class EvidenceBook:
 
         Raises:
             InvalidBlock: BAD_EVIDENCE.
+            Busy: clients have sent too much evidence in this second.
         """
         validator = evidence.first.validator
         if validator in self._held or not can_slash(state, validator):
             return False
         if peer is not None:
             check_form(evidence)
-            if not self._may_check():
+            if not self._may_check(self._checked[peer == CLIENT]):
+                if peer == CLIENT:
+                    raise Busy("evidence_checked_per_second_max", "busy: too much evidence arrives, send it again in a second")
                 return False
             parameters, genesis_root = self._context.parameters, self._context.genesis.root
             key = state.validators[validator].public_key
@@ -55,12 +59,12 @@ class EvidenceBook:
         self._context.say(self._context.parameters.beacon, evidence)
         return True
 
-    def _may_check(self) -> bool:
+    def _may_check(self, checked: deque[int]) -> bool:
         now_ms = self._context.now.monotonic_ms
-        if len(self._checked) == EVIDENCE_CHECKED_PER_SECOND_MAX and now_ms - self._checked[0] < 1000:
+        if len(checked) == EVIDENCE_CHECKED_PER_SECOND_MAX and now_ms - checked[0] < 1000:
             self._context.observe("limit_hits", limit="evidence_checked_per_second_max")
             return False
-        self._checked.append(now_ms)
+        checked.append(now_ms)
         return True
 
     def pending(self, state: BeaconState) -> tuple[Evidence, ...]:

@@ -6,7 +6,9 @@ import msgspec
 
 from consensus.beacon.economy import open_ledger
 from consensus.beacon.staked import Accounts, StakedState
+from consensus.economy.decisions import votes_for
 from consensus.economy.flows import FLOWS, PARTS, PLACES, Term, closing
+from consensus.economy.ledger import Ledger
 from consensus.economy.messages import Outcome
 from consensus.economy.records import PARAMETERS, PAYMENT, Proposal, Validator
 from node.executors.requests.reads import Storage
@@ -207,8 +209,8 @@ async def get_operation(context: Context, arguments: list[object]) -> object:
     return {"done": outcome is Outcome.DONE, "outcome": outcome.name.lower(), "validator": hex(answer.validator)}
 
 
-def _proposal(proposal: Proposal, state: StakedState, voting: int, notice: int) -> Json:
-    weights = {member.index: member.stake for member in state.epoch_sets[-1].members}
+def _proposal(proposal: Proposal, ledger: Ledger) -> Json:
+    voting, notice = ledger.rules.voting, ledger.rules.notice
     is_payment = proposal.subject == PAYMENT
     return {
         "number": hex(proposal.number), "validator": hex(proposal.validator), "opened": hex(proposal.opened),
@@ -216,14 +218,14 @@ def _proposal(proposal: Proposal, state: StakedState, voting: int, notice: int) 
         "parameter": None if is_payment else PARAMETERS[proposal.subject], "value": hex(proposal.value),
         "payment": {"shard": hex(proposal.shard), "to": data(proposal.to)} if is_payment else None,
         "inFavour": [hex(index) for index in proposal.in_favour],
-        "votes": hex(sum(weights.get(index, 0) for index in proposal.in_favour)), "allVotes": hex(sum(weights.values())),
+        "votes": hex(votes_for(ledger, proposal)), "allVotes": hex(sum(ledger.weights.values())),
     }  # fmt: skip
 
 
 async def get_proposals(context: Context, arguments: list[object]) -> object:
     """beacon_getProposals: Proposals that validators vote on, or that have passed and will take effect."""
-    state, rules = _state(context), context.backend.genesis.parameters.economy
-    return [_proposal(proposal, state, rules.voting, rules.notice) for proposal in state.economy.proposals]
+    ledger = open_ledger(_state(context), context.backend.genesis.parameters)
+    return [_proposal(proposal, ledger) for proposal in ledger.proposals]
 
 
 async def send_operation(context: Context, arguments: list[object]) -> object:

@@ -73,7 +73,7 @@ BROKEN = {
     "weights change only by an eighth or more": (
         weights.weigh, "* DRIFT", "* 8", power.test_votes_follow_owners_who_stake_more),
     "decisions count stake": (
-        decisions._support, "ledger.weights.get(i, 0)", "ledger.validators[i].total",
+        decisions.votes_for, "ledger.weights.get(i, 0)", "ledger.validators[i].total",
         power.test_a_huge_delegation_does_not_decide_a_vote),
     "payments to delegators who leave are rounded up": (
         staking._undelegate, "shares * v.pool // v.shares", "-(-shares * v.pool // v.shares) + (shares < v.shares)",

@@ -1,9 +1,12 @@
 """beacon: stakes, accounts of epochs and decisions."""
 
+from dataclasses import replace
+
 import msgspec
 import pytest
 
 from consensus.economy.flows import FLOWS, Term
+from consensus.economy.records import Proposal
 from node.monitoring.economy import economy_families
 from node.rpc.app import Application
 from primitives.blocks import Evidence
@@ -57,6 +60,15 @@ async def test_stakes_and_proposals(client):
     assert found["policy"]["burn_bp"] == hex(5000)
     assert await client.result("beacon_getProposals") == []
     assert await client.result("beacon_getStakingOperation", "0x" + "00" * 32) is None
+
+
+async def test_a_proposal_shows_only_votes_that_count(client):
+    state = client.node.beacon.state
+    late = replace(state.validators[3], entered=2)
+    economy = replace(state.economy, proposals=(Proposal(1, 0, 1, 0, 0, 8000, 0, bytes(20), (0, 3)),))
+    client.node.beacon.state = replace(state, validators=(*state.validators[:3], late), economy=economy)
+    [found] = await client.result("beacon_getProposals")
+    assert (int(found["votes"], 16), int(found["allVotes"], 16)) == (STAKE, 4 * STAKE)
 
 
 async def test_delegations_on_shards_that_this_node_does_not_run_come_from_peers(client):
