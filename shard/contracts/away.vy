@@ -41,7 +41,7 @@ def follow(contract_: address, asset: address):
 @payable
 def followOne(contract_: address, asset: address, tokenId: uint256):
     """
-    @notice As `follow`, for an NFT.
+    @notice As `follow`, for an NFT that the contract owns.
     """
     self._send(contract_, asset, tokenId)
 
@@ -63,7 +63,11 @@ def _send(contract_: address, asset: address, what: uint256):
     if msg.value < price:
         raw_revert(concat(method_id("FeeShort(uint256)"), convert(price, bytes32)))
     data: Bytes[100] = abi_encode(home, contract_, what, method_id=method_id("sendTo(uint32,address,uint256)"))
+    held: uint256 = staticcall Token(asset).balanceOf(contract_)
     self._act_as(contract_, asset, price, data, price)
+    # `sendTo` also takes an NFT of somebody who has approved the contract.
+    if staticcall Token(asset).balanceOf(contract_) >= held:
+        raw_revert(concat(method_id("NotHeld(address)"), convert(asset, bytes32)))
     self._give_back(msg.value - price)
 
 

@@ -5,7 +5,7 @@ import pytest
 from shard.moving.signs import MOVED, read_sign
 from shard.transactions.rlp import creation_address
 from tests.shard.executor.support import GWEI, address
-from tests.shard.moving.support import COIN, KEEPER, REST, STRANGER, Shards, call_data, error
+from tests.shard.moving.support import COIN, KEEPER, OTHER, REST, STRANGER, Shards, call_data, error
 
 
 @pytest.fixture(scope="module")
@@ -62,6 +62,19 @@ def test_an_nft_follows_by_its_number(moved):
     shards.travel()
     owners = [shards.ask(shard, nft, "ownerOf(uint256)", 1 + shard, answer=("address",)) for shard in range(2)]
     assert owners == ["0x" + shop.hex()] * 2
+
+
+def test_an_nft_that_the_contract_was_only_approved_for_stays_with_its_holder(moved):
+    """Sellers approve a market for all their NFTs, and the approval outlasts the market's move."""
+    shards, shop, _ = moved
+    nft = shards.issue_nft()
+    for holder in (address(OTHER), shop):
+        assert shards.act(0, KEEPER, nft, call_data("mint(address,string)", holder, "ipfs://thing")).status == 1
+    assert shards.act(0, OTHER, nft, call_data("setApprovalForAll(address,bool)", shop, True)).status == 1
+    assert shards.refusal(0, "followOne", shop, nft, 1, value=COIN) == error("NotHeld(address)", nft)
+    assert shards.refusal(0, "follow", shop, nft, value=COIN) == error("NotHeld(address)", nft), "the balance of 1 is taken for the id"
+    assert shards.mover(0, STRANGER, "followOne", shop, nft, 2, value=COIN).status == 1
+    assert shards.ask(0, nft, "ownerOf(uint256)", 1, answer=("address",)) == "0x" + address(OTHER).hex()
 
 
 def test_the_nonce_moves_along_and_the_contract_can_come_back(moved):
