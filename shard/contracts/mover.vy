@@ -298,6 +298,18 @@ def cancel(id: bytes32):
 
 
 @external
+def waive(id: bytes32):
+    """
+    @notice For the sender of the request: a group that was sent home may open without its tokens. One of them may never come, or lie.
+    """
+    if self.moves[id].stage != RETURNED:
+        raw_revert(concat(method_id("WrongStage(uint256)"), convert(self.moves[id].stage, bytes32)))
+    if msg.sender != self.moves[id].sender:
+        raw_revert(concat(method_id("NotPermitted(address)"), convert(msg.sender, bytes32)))
+    self.moves[id].balances = []
+
+
+@external
 @payable
 def arrive(source: uint32, data: Bytes[DATA]):
     """

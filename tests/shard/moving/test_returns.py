@@ -2,6 +2,7 @@
 
 import pytest
 
+from primitives.genesis import GenesisAccount
 from shard.contracts import MOVER
 from shard.moving.records import Stage
 from shard.moving.signs import MOVED, MOVING, read_sign
@@ -10,6 +11,8 @@ from tests.shard.moving.support import COIN, KEEPER, NOTICE, OTHER, STRANGER, Sh
 from tests.simulation.receipt_world import PLAIN
 
 WINDOW = 64
+FICKLE, FICKLE_CODE = b"\x63" * 20, bytes.fromhex("366001146018575f5460145760015f5260205ff35b5f5ffd5b60015f5500")
+"""Answers 1 to every function, until it is called with one byte. From then on it reverts."""
 
 
 @pytest.fixture(scope="module")
@@ -96,3 +99,21 @@ def test_a_group_opens_only_with_all_its_tokens_and_returns_if_they_do_not_come(
     assert shards.mover(0, OTHER, "open", move).status == 1
     assert read_sign(shards.code(0, shop)) is None
     assert shards.balance(0, token, shop) == 600
+
+
+def test_a_listed_token_cannot_keep_a_group_closed_for_ever():
+    shards = Shards("fast", (GenesisAccount(address=FICKLE, nonce=1, code=FICKLE_CODE),))
+    shop, derivation = shards.open_shop()
+    assert sell(shards, 0, shop, 1).status == 1
+    move = shards.send_away([shop], [derivation], [FICKLE])
+    assert [shards.act(shard, STRANGER, FICKLE, b"\1").status for shard in range(2)] == [1, 1]
+    shards.travel(2)
+    shards.wait(1, WINDOW)
+    assert shards.mover(1, OTHER, "cancel", move).status == 1
+    assert shards.refusal(0, "waive", move, user=KEEPER) == error("WrongStage(uint256)", Stage.ACCEPTED)
+    shards.travel()
+    assert [shards.mover(0, KEEPER, step, move).status for step in ("open", "cancel")] == [0, 0]
+    assert shards.refusal(0, "waive", move) == error("NotPermitted(address)", address(STRANGER))
+    assert shards.mover(0, KEEPER, "waive", move).status == 1
+    assert shards.mover(0, OTHER, "open", move).status == 1
+    assert shards.ask(0, shop, "sales(uint256)", 1) == COIN == shards.executors[0].account(shop)[1]
