@@ -13,6 +13,8 @@ from primitives.errors import UserError
 
 TRY_AGAIN_SECONDS = 1.0
 """After a transaction was refused, because tokens or storage have not come yet."""
+TOKEN_SETTINGS_BYTES = 224
+"""The immutables of token.vy, which follow its code."""
 SENTENCES = {
     "requested": "requested on shard {shard} in block {block}", "closed": "closed on shard {shard} in block {block}",
     "left": "left shard {shard} in block {block}", "arrived": "arrived on shard {shard} in block {block}",
@@ -42,11 +44,13 @@ class Application:
         self._client, self._key, self._deadline, self._seconds_max = client, key, time.monotonic() + seconds_max, seconds_max
         self._address = str(Account.from_key(key).address).lower()
 
-    def steps(self, group: Sequence[str], target: int, assets: Sequence[str]) -> Iterator[Step]:
+    def steps(self, group: Sequence[str], target: int, assets: Sequence[str], *, finds_tokens: bool = True) -> Iterator[Step]:
         """Each step when it has happened. A move that an earlier command has requested continues.
 
+        With `finds_tokens`, the standard tokens that the contracts use move along, besides `assets`.
+
         Raises:
-            UserError: another account has to sign.
+            UserError: another account has to sign, or the user has to decide about a token.
             NotDone: the move was refused or cancelled, or takes longer than the command waits.
         """
         moves = " ".join(f"--move {contract}={target}" for contract in group)
@@ -55,7 +59,8 @@ class Application:
         if requested is not None:
             yield from self.follow(requested, again)
             return
-        built = self._client.call("shard_buildMove", list(group), [*assets, *self._tokens_of(group, target, assets)], hex(target))
+        found = self._tokens_of(group, target, assets) if finds_tokens else []
+        built = self._client.call("shard_buildMove", list(group), [*assets, *found], hex(target))
         for invitation in built["invitations"]:
             self._check_creator(invitation)
         for invitation in built["invitations"]:
@@ -93,15 +98,33 @@ class Application:
                 for token, shard in ends.items():
                     if token in (*group, *given, *found) or contract not in ends or ends[contract] != shard:
                         continue
-                    calls = [interface.call("balanceOf", (contract,)), interface.call("quoteTo", (target,))]
+                    # NFTs have no `allowance`
+                    functions = {"balanceOf": (contract,), "quoteTo": (target,), "allowance": (contract, contract)}
+                    calls = [interface.call(name, arguments) for name, arguments in functions.items()]
                     asked = [("eth_call", ({"to": token, "data": "0x" + call.hex()}, "latest")) for call in calls]
                     try:
-                        balance, quote = self._client.batch(asked, f"/shard/{shard}")
+                        balance, quote, _ = self._client.batch(asked, f"/shard/{shard}")
                     except CallRefused:
                         continue  # it is no token, or lives on one shard only
                     if len(balance) == len(quote) == 66 and int(balance, 16):
+                        self._check_standard(token, shard, target)
                         found[token] = None
         return list(found)
+
+    def _check_standard(self, token: str, source: int, target: int) -> None:
+        """Anybody can make a contract a neighbour of the group. A listed token sets its own fee, and can keep the group closed."""
+        from shard.contracts.artefacts import artefact
+
+        asked, path = ("eth_getCode", (token, "latest")), f"/shard/{source}"
+        here, chain_id = self._client.batch([asked, ("eth_chainId", ())], path)
+        (there,) = self._client.batch([asked], f"/shard/{target}")
+        creation = artefact("token").creation(("", "", 0, self._address, 0, int(chain_id, 16)))
+        (standard,) = self._client.batch([("eth_call", ({"data": "0x" + creation.hex()}, "latest"))], path)
+        if here != there or here[: -2 * TOKEN_SETTINGS_BYTES] != standard[: -2 * TOKEN_SETTINGS_BYTES]:
+            raise UserError(
+                f"{token} answers like a token of these contracts, but is not the standard token on both shards: if you trust it, add "
+                f"--asset {token}. Otherwise add --only-assets, and name each token to take along with --asset"
+            )
 
     def _check_creator(self, invitation: Any) -> None:
         contract, unsigned = invitation["contract"], invitation["transaction"]

@@ -164,6 +164,7 @@ def simulate(moves: tuple[tuple[str, int], ...], epochs: int, data_dir: Path, no
 @click.argument("advice", type=click.IntRange(1), metavar="[NUMBER]", required=False)
 @click.option("--move", "moves", type=PlacedType(), multiple=True, help="A contract and its new shard, without NUMBER. May be repeated.")
 @click.option("--asset", "assets", type=CONTRACT, multiple=True, help="A token to take along, besides those that the contracts use.")
+@click.option("--only-assets", is_flag=True, help="Take along only the tokens that --asset names.")
 @click.option("--from", "key", type=SENDER, required=True, help="Key of the owner and creator, number of a test account, or faucet.")
 @click.option("--epochs", type=click.IntRange(0, 100), default=3, show_default=True, help="Epochs to wait for the figures after the move.")
 @click.option("--timeout", type=click.FloatRange(0.1, 864_000), default=1800.0, show_default=True, help="Seconds to wait for the move.")
@@ -172,8 +173,8 @@ def simulate(moves: tuple[tuple[str, int], ...], epochs: int, data_dir: Path, no
 @rpc
 @as_json
 def apply(
-    advice: int | None, moves: tuple[tuple[str, int], ...], assets: tuple[str, ...], key: str, epochs: int, timeout: float, data_dir: Path,
-    node: int, rpc: str | None, as_json: bool,
+    advice: int | None, moves: tuple[tuple[str, int], ...], assets: tuple[str, ...], only_assets: bool, key: str, epochs: int,
+    timeout: float, data_dir: Path, node: int, rpc: str | None, as_json: bool,
 ) -> None:  # fmt: skip
     """Move contracts to another shard, as advice NUMBER says, and show the load before and after."""
     from node.cli.applying import Application, await_epochs
@@ -182,7 +183,8 @@ def apply(
         raise click.UsageError("name either the NUMBER of an advice, or contracts with --move")
     client = open_client(data_dir, node, rpc)
     group, target = _wanted(client, advice, moves)
-    before, steps = client.call("shard_getLoad"), Application(client, key, timeout).steps(group, target, assets)
+    before = client.call("shard_getLoad")
+    steps = Application(client, key, timeout).steps(group, target, assets, finds_tokens=not only_assets)
     first = next(steps)  # what cannot move is refused before any figures
     _tell_load(before, "before", as_json)
     for _ in told(chain((first,), steps), client.place, as_json):

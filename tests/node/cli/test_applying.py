@@ -1,57 +1,89 @@
-"""Moves that `shardnet placement apply` brings on, from answers that the tests write down."""
+"""Which tokens `placement apply` takes along. Anybody can make a contract of its own a neighbour of the one that moves."""
 
 import pytest
 
-from node.cli import applying
 from node.cli.applying import Application
-from node.cli.journey import NotDone
 from node.cluster.client import CallRefused
-from tests.node.cli.fake_rpc import FakeClient
-
-KEY = "0x" + "11" * 32
-POOL, MOVE_ID = "0x" + "72" * 20, "0x" + "01" * 32
-STEPS = [{"step": name, "shard": shard, "blockNumber": "0x9", "timestamp": "0x1"}
-         for name, shard in (("requested", "0x1"), ("left", "0x1"), ("arrived", "0x0"), ("opened", "0x0"))]  # fmt: skip
-
-
-def application(answers, seconds_max=60.0):
-    """An owner's command on a network whose shard 1 has logged the request of a move of POOL to shard 0."""
-    logged = {"topics": ["0x", MOVE_ID], "data": "0x" + "0" * 24 + POOL[2:]}
-    states = iter(answers)
-
-    def get_move(move_id):
-        assert move_id == MOVE_ID
-        answer = next(states)
-        if isinstance(answer, Exception):
-            raise answer
-        steps = [step["step"] for step in STEPS].index(answer) + 1
-        return {"state": answer, "group": [POOL], "source": "0x1", "target": "0x0", "due": "0x13", "steps": STEPS[:steps], "next": []}
-
-    answers_of = {"shard_getNetwork": lambda: {"shardCount": "0x2"}, "eth_getLogs": lambda wanted: [logged], "shard_getMove": get_move}
-    return Application(FakeClient(answers_of), KEY, seconds_max)
+from node.hosting.accounts import FAUCET_ACCOUNT
+from primitives.errors import UserError
+from primitives.genesis import GenesisAccount
+from shard.contracts.artefacts import artefact
+from tests.shard.executor.support import address
+from tests.shard.moving.support import AGENT, AGENT_CODE, KEEPER, OTHER, Shards, call_data
 
 
-@pytest.fixture(autouse=True)
-def _quick(monkeypatch):
-    monkeypatch.setattr(applying, "POLL_SECONDS", 0.0)
+class Built(Exception):
+    """The command asks for the transactions of a move with these assets."""
 
 
-def busy():
-    return CallRefused("shard_getMove", -32002, "execution aborted")
+class Node:
+    """Answers from real shards. The shop has one neighbour."""
+
+    def __init__(self, shards, shop, neighbour):
+        self._shards, self._ends = shards, [{"shard": "0x0", "address": "0x" + one.hex()} for one in (shop, neighbour)]
+        self.place = self
+
+    def command(self, words):
+        return words
+
+    def call(self, name, *arguments):
+        if name == "shard_buildMove":
+            raise Built(*arguments[1])
+        return {"shard_getNetwork": {"shardCount": "0x0"}, "shard_getAffinity": [{"contracts": self._ends}]}[name]
+
+    def batch(self, calls, path):
+        return ["0x" + self._answer(int(path[-1]), name, *arguments).hex() for name, arguments in calls]
+
+    def _answer(self, shard, name, asked=None, block="latest"):
+        if name == "eth_chainId":
+            return self._shards.parameters.chain_id(shard).to_bytes(8, "big")
+        if name == "eth_getCode":
+            return self._shards.code(shard, bytes.fromhex(asked[2:]))
+        outcome = self._shards.call(shard, bytes.fromhex(asked["to"][2:]) if "to" in asked else None, bytes.fromhex(asked["data"][2:]))
+        if not outcome.success:
+            raise CallRefused(name, 3, "execution reverted")
+        return outcome.output
 
 
-def test_a_move_that_an_earlier_command_requested_continues():
-    steps = application(["arrived", "arrived", busy(), "opened"]).steps([POOL], 0, [])
-    assert [step.name for step in steps] == ["requested", "announced", "left", "arrived", "opened"]
+@pytest.fixture(scope="module")
+def shards():
+    return Shards("fast", (GenesisAccount(address=AGENT, nonce=1, code=AGENT_CODE),))
 
 
-def test_a_node_that_refuses_for_another_reason_ends_the_command():
-    with pytest.raises(CallRefused, match="no such method"):
-        list(application(["arrived", CallRefused("shard_getMove", -32601, "no such method")]).steps([POOL], 0, []))
+def assets_of(shards, shop, neighbour, named=(), **options):
+    application = Application(Node(shards, shop, neighbour), FAUCET_ACCOUNT.key, 1)
+    with pytest.raises(Built) as built:
+        next(application.steps(["0x" + shop.hex()], 1, ["0x" + one.hex() for one in named], **options))
+    return [bytes.fromhex(one[2:]) for one in built.value.args]
 
 
-def test_a_move_that_takes_too_long_names_the_command_that_continues_it():
-    with pytest.raises(NotDone) as late:
-        list(application(["arrived", busy()], seconds_max=0.0).steps([POOL], 0, []))
-    assert "execution aborted" in str(late.value)
-    assert f"placement apply --move {POOL}=0 --from KEY continues it" in str(late.value)
+def test_a_standard_token_is_found(shards):
+    (shop, _), token = shards.open_shop(), shards.issue()
+    assert assets_of(shards, shop, token) == []
+    assert shards.act(0, KEEPER, token, call_data("transfer(address,uint256)", shop, 1)).status == 1
+    assert assets_of(shards, shop, token) == [token]
+    assert assets_of(shards, shop, token, finds_tokens=False) == []
+
+
+def test_a_contract_that_only_answers_like_a_token_must_be_named(shards):
+    """It would name the fee that the user pays it, and could keep the group closed."""
+    shop, _ = shards.open_shop()
+    with pytest.raises(UserError, match=f"--asset 0x{AGENT.hex()}"):
+        assets_of(shards, shop, AGENT)
+    assert assets_of(shards, shop, AGENT, [AGENT]) == [AGENT]
+    assert assets_of(shards, shop, AGENT, finds_tokens=False) == []
+
+
+def test_a_standard_token_that_the_target_lacks_is_not_taken(shards):
+    shop, _ = shards.open_shop()
+    token = shards.deploy(0, OTHER, artefact("token").creation(("Bait", "BAIT", 5, address(OTHER), 0, shards.parameters.chain_id_base)))
+    assert shards.act(0, OTHER, token, call_data("transfer(address,uint256)", shop, 1)).status == 1
+    with pytest.raises(UserError, match="--only-assets"):
+        assets_of(shards, shop, token)
+
+
+def test_nfts_are_not_listed(shards):
+    """`follow` cannot send them, so the group would wait for them in vain."""
+    (shop, _), nft = shards.open_shop(), shards.issue_nft()
+    assert shards.act(0, KEEPER, nft, call_data("mint(address,string)", shop, "ipfs://thing")).status == 1
+    assert assets_of(shards, shop, nft) == []
