@@ -20,6 +20,7 @@ from benchmarks.economy import measure_economy
 from benchmarks.engines import measure_engines
 from benchmarks.inbound_worst import measure_inbound_worst
 from benchmarks.load.command import load
+from benchmarks.load_cost import measure_load_cost
 from benchmarks.logs import measure_logs
 from benchmarks.measures import MEASURES
 from benchmarks.moving import measure_moving
@@ -36,10 +37,10 @@ from benchmarks.tracing import measure_tracing
 from node.cli.main import CONTEXT_SETTINGS, run_to_end
 
 WITHOUT_NETWORK: dict[str, Callable[[], list[Figure]]] = {
-    "economy": measure_economy, "engines": measure_engines, "inbound-worst": measure_inbound_worst, "logs": measure_logs,
-    "moving": measure_moving, "partition": measure_partition, "payments": measure_payments, "placement": measure_placement,
-    "precompiles": measure_precompiles, "replay-worst": measure_replay_worst, "simulation": measure_simulation,
-    "state-sync": measure_state_sync, "tracing": measure_tracing,
+    "economy": measure_economy, "engines": measure_engines, "inbound-worst": measure_inbound_worst, "load-cost": measure_load_cost,
+    "logs": measure_logs, "moving": measure_moving, "partition": measure_partition, "payments": measure_payments,
+    "placement": measure_placement, "precompiles": measure_precompiles, "replay-worst": measure_replay_worst,
+    "simulation": measure_simulation, "state-sync": measure_state_sync, "tracing": measure_tracing,
 }  # fmt: skip
 """What needs no network, or makes its own."""
 MATRIX = "cross-shard"

@@ -47,7 +47,8 @@ LITTLE_CODE = 24_000
 """Bytes of contracts that are run just often enough to be translated, and never again."""
 
 
-def _reference(parameters: Parameters) -> ShardReference:
+def make_reference(parameters: Parameters) -> ShardReference:
+    """A beacon block with open channels and no messages."""
     count = parameters.shard_count + 1
     return ShardReference(b"\1" * 32, 1, 0, b"\2" * 32, (ChannelTerms(GWEI, 0),) * count, (EMPTY_CHANNEL,) * count)
 
@@ -74,7 +75,7 @@ class Chain:
         """Processor time of building a block, by transfer."""
         candidates = [self._transfer() for _ in range(TRANSFERS)]
         self._blocks += 1
-        context = BuildContext.of(_reference(self.parameters), bytes(20), 0, self._blocks, 0, 1000 + self._blocks, {})
+        context = BuildContext.of(make_reference(self.parameters), bytes(20), 0, self._blocks, 0, 1000 + self._blocks, {})
         began = time.process_time()
         built = self._executor.build(self._parent, context, tuple(candidates), 60_000)
         taken = time.process_time() - began
@@ -108,7 +109,7 @@ class Bench:
         """Processor time of a block that delivers receipts."""
         self._height += 1
         context = BlockContext(
-            self._height, 1000 + self._height, bytes(20), self.parameters.gas_limit, GWEI, b"\3" * 32, _reference(self.parameters),
+            self._height, 1000 + self._height, bytes(20), self.parameters.gas_limit, GWEI, b"\3" * 32, make_reference(self.parameters),
             lambda number: b"\4" * 32,
         )  # fmt: skip
         began = time.process_time()

@@ -1,0 +1,9 @@
+"""The benchmark of measuring runs, and all transactions of its blocks succeed."""
+
+from benchmarks.load_cost import measure_load_cost
+
+
+def test_each_kind_of_block_has_a_figure():
+    figures = measure_load_cost(3)
+    assert [(figure.unit, figure.target) for figure in figures] == [("%", 2.0)] * 3
+    assert all(figure.value > 0 for figure in figures)
