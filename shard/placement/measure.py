@@ -29,6 +29,7 @@ CONTRACTS_TOLD, EDGES_TOLD = 512, 512
 
 _FIELD = 40
 _MASK = (1 << _FIELD) - 1
+_USE, _USE_BY_USER = 1 << _FIELD, 1 << _FIELD | 1
 
 
 def _packed(gas: int, first: int, second: int) -> int:
@@ -163,22 +164,23 @@ class Measure:
 
     def _see_runs(self, block: BlockLoad) -> None:
         """Adds up a block first, because its transactions mostly use the same contracts."""
-        names = [name_of(self.shard, address) for address in block.addresses]
+        prefix = name_of(self.shard, b"")
+        names = [prefix + address for address in block.addresses]
         uses, pairs, last = dict[int, int](), dict[tuple[int, int], int](), self._last
         for run in block.runs:
             for caller, called, count, gas in run.calls:
-                packed = gas << 2 * _FIELD | count << _FIELD
-                uses[called] = uses.get(called, 0) + packed
                 pair = caller, called
-                pairs[pair] = pairs.get(pair, 0) + packed
+                pairs[pair] = pairs.get(pair, 0) + ((gas << _FIELD | count) << _FIELD)
             contract, is_users = run.contract, run.came is None
-            uses[contract] = uses.get(contract, 0) + (run.gas << 2 * _FIELD | 1 << _FIELD | is_users)
+            uses[contract] = uses.get(contract, 0) + (run.gas << 2 * _FIELD | (_USE_BY_USER if is_users else _USE))
             if run.came is not None:
                 self._came.append((*run.came, block.timestamp))
             if run.sent:
                 self._see_messages(run, names, block.timestamp)
             if is_users and last.get(_person(names[run.sender])) != names[contract]:
                 self._change(names[run.sender], names[contract])
+        for (_, called), value in pairs.items():
+            uses[called] = uses.get(called, 0) + value
         for place, value in uses.items():
             address = block.addresses[place]
             if not is_everywhere(address):

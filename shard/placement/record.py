@@ -128,12 +128,14 @@ def _run(outcome: TransactionOutcome, sent: Sequence[CrossShardReceipt], came: C
     sender, entry = number(outcome.sender, len(places)), number(contract, len(places))
     if not outcome.calls and not sent:
         return Run(sender, entry, gas, (), (), came)
-    calls = list[CallStep]()
+    calls: list[CallStep] = []
     for caller, called, count, used in outcome.calls or ():
         # what every shard has is work of its caller
         if called[0] or not is_everywhere(called):
             gas -= used
             calls.append((number(caller, len(places)), number(called, len(places)), count, used))
+    if not sent:
+        return Run(sender, entry, max(0, gas), tuple(calls), (), came)
     messages = [
         (one.destination, one.nonce, one.kind, number(one.sender, len(places)), number(one.to, len(places)), one.gas_limit) for one in sent
     ]
