@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from enum import IntEnum
+from itertools import islice
 from typing import Annotated
 
 import msgspec
@@ -73,18 +74,24 @@ class Lacking(msgspec.Struct, frozen=True):
 
 def moves_under_way(read: ReadWord) -> tuple[Move, ...]:
     """The newest moves that have not ended here. `read` is the storage after a block."""
+    return tuple(_read_move(read, move_id) for move_id in islice(_ids(read), UNDER_WAY_MAX))
+
+
+def lacking(read: ReadWord, *, is_complete: bool = False) -> tuple[Lacking, ...]:
+    """What has arrived here and is not open yet, whether its storage is here already or not.
+
+    With `is_complete`, all moves are looked at and not only the newest: a block may open any of them.
+    """
+    ids = islice(_ids(read), None if is_complete else UNDER_WAY_MAX)
+    arrived = (_read_move(read, move_id) for move_id in ids if stage_of(read, move_id) == Stage.ARRIVED)
+    return tuple(Lacking(one.address, one.code_hash, one.storage_root, move.shard) for move in arrived for one in move.contracts)
+
+
+def _ids(read: ReadWord) -> Iterator[bytes]:
+    """Ids of the moves that have not ended here, from the end of Mover's list."""
     slots = MOVER_CONTRACT.slots
-    count = read(MOVER, slots["count"])
-    ids = (read(MOVER, _slot(slots["underWay"], position)) for position in range(count - 1, max(-1, count - 1 - UNDER_WAY_MAX), -1))
-    return tuple(_read_move(read, number.to_bytes(32, "big")) for number in ids)
-
-
-def lacking(read: ReadWord) -> tuple[Lacking, ...]:
-    """What has arrived here and is not open yet, whether its storage is here already or not."""
-    return tuple(
-        Lacking(one.address, one.code_hash, one.storage_root, move.shard)
-        for move in moves_under_way(read) if move.stage == Stage.ARRIVED for one in move.contracts
-    )  # fmt: skip
+    for position in reversed(range(read(MOVER, slots["count"]))):
+        yield _hash(read(MOVER, _slot(slots["underWay"], position)))
 
 
 def stage_of(read: ReadWord, move_id: bytes) -> int:

@@ -49,7 +49,9 @@ class Copies:
         if block is None:
             return MovingStorage((), ())
         database, read = self._executor.store.database, partial(self._executor.engine.storage, _state_root(block))
-        arrived = tuple(one for one in lacking(read) if not is_whole(database, one.storage_root, one.code_hash))
+        # a block is named only when its child could not be executed for lack of storage
+        closed = lacking(read, is_complete=block_hash is not None)
+        arrived = tuple(one for one in closed if not is_whole(database, one.storage_root, one.code_hash))
         return MovingStorage(arrived, leaving(self._executor) if block_hash is None else ())
 
     def step(self, wanted: Lacking, asked: Sequence[Part], nodes: bytes, requests: int, begins: bool) -> CopyStep:

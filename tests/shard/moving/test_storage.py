@@ -4,9 +4,11 @@ import pytest
 
 from primitives.errors import BlockReason, InvalidBlock, InvalidTransaction, TransactionReason
 from shard.contracts import MOVER, MOVER_CONTRACT
+from shard.moving import records
 from shard.moving.openings import PAUSE_BLOCKS
 from shard.moving.records import Stage
 from shard.results import CopyState
+from shard.sync.moving import Copies
 from tests.shard.moving.support import COIN, KEEPER, OTHER, STRANGER, Shards, call_data
 
 
@@ -98,3 +100,20 @@ def test_after_a_forced_close_a_proposer_opens_again_at_once(is_accepted):
     shards.void(1)
     assert shards.stage(1, move) == Stage.ARRIVED
     assert shards.mover(1, STRANGER, "open", move).status == 1
+
+
+def test_newer_requests_do_not_hide_the_storage_that_a_block_needs(monkeypatch):
+    """Anybody can request moves. A node that never learned what it lacks would stay at that block for ever."""
+    monkeypatch.setattr(records, "UNDER_WAY_MAX", 2)
+    shards = Shards("fast")
+    shop, derivation = shards.open_shop()
+    move = shards.send_away([shop], [derivation])
+    shards.travel()
+    assert shards.copy_storage(1) == [CopyState.DONE]
+    for _ in range(records.UNDER_WAY_MAX):
+        shards.request([shards.open_shop(1, OTHER)[0]], source=1, target=2, user=OTHER)
+    other = shards.other_node(1)
+    assert shards.mover(1, STRANGER, "open", move).status == 1
+    with pytest.raises(InvalidBlock, match="still being copied"):
+        shards.tell(1, shards.executors[1].latest.result.number, other)
+    assert [one.contract for one in Copies(other).under_way(other.latest.result.hash).arrived] == [shop]
