@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.e2e.harness import run_command
+from tests.e2e.harness import make_options, run_command, running, wait_for
 
 TRANSACTIONS = 600
 SECONDS_MAX = 240.0
@@ -24,3 +24,15 @@ def test_every_kind_of_transaction_arrives(tmp_path: Path, monkeypatch: pytest.M
     assert 0 < told["latest_p50_seconds"] <= told["finalized_p50_seconds"]
     assert told["latest_p50_seconds"] < told["credited_p50_seconds"]
     assert list(tmp_path.iterdir()) == [], "the network's folder is gone"
+
+
+@pytest.mark.e2e
+@pytest.mark.long
+@pytest.mark.parametrize("profile", ["game", "drop"])
+def test_a_profile_leads_to_advice(tmp_path: Path, profile: str) -> None:
+    with running(tmp_path / "network", make_options(nodes=1, epoch_length=10)) as cluster:
+        words = ("bench", "load", "--profile", profile, "--rpc", cluster.options.url(0), "--transactions", "150", "--rate", "30")
+        ended = run_command(*words, seconds=SECONDS_MAX)
+        assert ended.returncode == 0, ended.stderr
+        moves = wait_for("advice", lambda: cluster.client().call("shard_advisePlacement")["moves"] or None)
+        assert int(moves[0]["target"], 16) == 0
