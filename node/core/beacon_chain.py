@@ -108,7 +108,8 @@ class BeaconChain(Chain[BeaconState]):
         context.passages.begin_beacon({shard: record.summary for shard, record in enumerate(state.shards)})
         head = Held(self._info(block, Root(record.root)), block.encode(), Status.VALID, state)
         first = Opening(self.first_members[number], 0, genesis_block.hash_tree_root())
-        super().__init__(context, number, Instances(context, number, first), head, record.certificate if record.height else None)
+        instances = Instances(context, number, first, head.info)
+        super().__init__(context, number, instances, head, record.certificate if record.height else None)
         if record.height == 0:
             self._persist_final(head)
 

@@ -190,13 +190,13 @@ class Chain(PacedBlocks[Outcome]):
     def _enter_next(self) -> None:
         """Starts the next instance from the head, which is its base."""
         self.instances.enter()
-        self.begin_instance()
+        self.begin_instance(self.instances.engine_records())
         for event in self.instances.take_early():
             self.post(event)
         self._fetch_range()
 
-    def begin_instance(self) -> None:
-        """Starts the engine of the running instance; whatever was open is void."""
+    def begin_instance(self, records: Mapping[bytes, bytes]) -> None:
+        """Starts the engine of the running instance with its records; whatever was open is void."""
         for held in self.tree:
             self.context.persist(body_key(self.number, held.info.root), None, durable=False)
         head = self.tree.head
@@ -206,7 +206,7 @@ class Chain(PacedBlocks[Outcome]):
             open_here.clear()
         self._pending = self._build = None
         self._ranges.forget()
-        self.begin_engine({})
+        self.begin_engine(records)
 
     def _apply(self, effects: list[simplex.Effect]) -> None:
         entered = (self.instance.epoch, self.engine.view)

@@ -136,7 +136,7 @@ class ForkingChain(Chain[Outcome]):
             # votes were cast for the branch that lost, and no validator may contradict itself
             self._leaves, self._followed = False, None
             self.instances.fall_silent()
-            self.begin_instance()
+            self.begin_instance({})
             if self.certificate is not None and self.certificate.instance == self.instance:
                 self.post(BlockFinalized(self.certificate))
 

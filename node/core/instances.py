@@ -28,8 +28,8 @@ Message = simplex.ProposalReceived | simplex.VoteReceived | simplex.CertificateR
 class Instances:
     """Which instance a chain is in, and which come next; what this says is on disk with the turn that said it."""
 
-    def __init__(self, context: Context, chain: int, first: Opening, epoch: int = 0) -> None:
-        """`first` is the opening of the chain's first instance, which genesis gives; `epoch` is c of the head."""
+    def __init__(self, context: Context, chain: int, first: Opening, head: simplex.BlockInfo) -> None:
+        """`first` is the opening of the chain's first instance, which genesis gives; `head` is the newest final block here."""
         self._context, self._chain = context, chain
         self.running = first
         self.next: deque[Opening] = deque()
@@ -40,15 +40,22 @@ class Instances:
         self._silent = None if silent is None else int.from_bytes(silent, "big")
         """C of the instance in which this node votes no more."""
         entered = context.read(running_key(chain))
-        began = epoch if entered is None else int.from_bytes(entered, "big")
-        if began:
-            record = context.read(instance_key(chain, began))
-            assert record is not None, "an instance is on record before it is entered"
-            self.running = Opening.decode(record)
+        if entered is not None:
+            self.running = self._opening(int.from_bytes(entered, "big"), first)
+        # A head below the base means that the shard's database was lost. Its blocks come again, instance by instance.
+        if entered is None or head.height < self.running.base_height:
+            self.running = self._opening(head.epoch, first)
         for record in context.scan(instance_key(chain)).values():
             opening = Opening.decode(record)
             if opening.members.epoch > self.running.members.epoch:
                 self.next.append(opening)
+
+    def _opening(self, epoch: int, first: Opening) -> Opening:
+        if not epoch:
+            return first
+        record = self._context.read(instance_key(self._chain, epoch))
+        assert record is not None, "an instance is on record before it is entered"
+        return Opening.decode(record)
 
     @property
     def instance(self) -> Instance:
@@ -74,13 +81,16 @@ class Instances:
         )  # fmt: skip
 
     def engine_records(self) -> dict[bytes, bytes]:
-        """What the engine of the running instance has on disk; what is left of an earlier one is deleted."""
+        """Returns what the engine of the running instance has on disk. Records of earlier instances are deleted.
+
+        Those of later ones stay: a node that has lost a shard's blocks may have voted there already.
+        """
         every, own = engine_key(self._chain), engine_key(self._chain, self.running.members.epoch)
         found = {}
         for key, value in self._context.scan(every).items():
             if key.startswith(own):
                 found[key[len(own) :]] = value
-            else:
+            elif key < own:
                 self._context.persist(key, None, durable=False)
         return found
 
@@ -91,9 +101,10 @@ class Instances:
 
     def fall_silent(self) -> None:
         """Ends this node's votes in the running instance, whatever happens to the records of those that were cast."""
-        self._silent = self.running.members.epoch
+        epoch = self.running.members.epoch
+        self._silent = max(epoch, self._silent or 0)
         self._context.persist(silent_key(self._chain), self._silent.to_bytes(8, "big"))
-        for key in self._context.scan(engine_key(self._chain)):
+        for key in self._context.scan(engine_key(self._chain, epoch)):
             self._context.persist(key, None)
 
     def announce(self, opening: Opening) -> None:

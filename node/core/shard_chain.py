@@ -60,7 +60,7 @@ class ShardChain(ForkingChain[ShardOutcome]):
         self._desk = Desk()
         self.builder = Builder(context, shard, pool)
         self._hosted = hosted
-        self._supply = ShardSupply(context, shard, small(head.genesis_supply))
+        self._supply = ShardSupply(context, shard, small(head.genesis_supply), is_at_genesis=head.result.number == 0)
         header = ShardHeader.decode(head.result.header)
         reference = beacon_chain.reference(shard, header.parent_beacon_block_root) if header.number else None
         outcome = ShardOutcome(head.result, Summary.decode(head.result.summary), 0 if reference is None else reference.height)
@@ -74,7 +74,7 @@ class ShardChain(ForkingChain[ShardOutcome]):
         context.passages.begin(shard, outcome.summary, header.number)
         self.inbound = Inbound(context, shard, self._hosted, outcome.summary, beacon_chain.outgoing)
         super().__init__(
-            context, shard, Instances(context, shard, Opening(beacon_chain.first_members[shard], 0, genesis.root), info.epoch),
+            context, shard, Instances(context, shard, Opening(beacon_chain.first_members[shard], 0, genesis.root), info),
             Held(info, b"", Status.VALID, outcome),
             certificate if certificate is not None and certificate.root == info.root else None,
         )  # fmt: skip

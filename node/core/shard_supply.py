@@ -14,10 +14,13 @@ from shard.views import small
 class ShardSupply:
     """The checks of one shard. A corrupted committee may have left wrong balances, which are no fault of this node."""
 
-    def __init__(self, context: Context, shard: int, genesis_supply: int) -> None:
+    def __init__(self, context: Context, shard: int, genesis_supply: int, *, is_at_genesis: bool) -> None:
         """`genesis_supply` is in wei."""
         self._context, self._shard, self._genesis_supply = context, shard, genesis_supply
         stored = context.read(surplus_key(shard))
+        if stored is not None and is_at_genesis:  # it is of a database that was lost
+            context.persist(surplus_key(shard), None)
+            stored = None
         self.surplus = 0 if stored is None else int.from_bytes(stored, "big", signed=True)
         """Wei that accounts held beyond the recorded supply when the state came from peers; less than 0: that they lacked."""
         self._is_from_peers = stored is not None

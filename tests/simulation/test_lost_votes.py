@@ -2,6 +2,9 @@
 
 import pytest
 
+from consensus.simplex import journal
+from node.core.chain import Chain
+from node.core.records import engine_key
 from node.core.returning import CAREFUL_VIEWS
 from node.simulator.storage import SimulatedStore
 from node.simulator.world import World, newest_parameters
@@ -69,3 +72,49 @@ def test_validators_that_start_late_vote_on_the_chains_that_have_waited_for_them
     assert with_blocks() == begun
     assert world.run_until(lambda: len(with_blocks()) == 3, 30_000)
     assert world.checks.violations == []
+
+
+def lose_shard_in_a_later_instance(seed):
+    """Returns a world, a member of shard 0 that is down and has lost only that shard's database, and the instance that it voted in."""
+    world = World(seed, 8, 2, "none", "fast", "stand-in", parameters=newest_parameters(2, 8))
+    world.plan(60)
+
+    def voters():
+        chains = [(node, node.core.shards[0]) for node in world.nodes if node.is_alive]
+        return [
+            node for node, chain in chains
+            if chain.instance.epoch and chain.engine.view > 2 and chain.committee.position(node.index) is not None
+        ]  # fmt: skip
+
+    assert world.run_until(lambda: bool(voters()), 120_000)
+    node = voters()[0]
+    instance = node.core.shards[0].instance
+    world.crash(node, down_ms=50)
+    node.disks[0] = world.new_disk(0, node.index)
+    world.checks.released(node, 0)
+    return world, node, instance
+
+
+@pytest.mark.parametrize("seed", range(3))
+def test_a_shard_whose_database_is_lost_is_executed_again_through_its_instances(seed):
+    world, node, _ = lose_shard_in_a_later_instance(seed)
+    height = max(other.core.shards[0].tree.head.info.height for other in world.nodes if other.is_alive)
+    assert world.run_until(lambda: node.is_alive and node.core.shards[0].tree.head.info.height > height + 3, 60_000)
+    assert world.checks.violations == []
+
+
+def test_votes_of_a_later_instance_are_kept_while_earlier_blocks_are_executed(monkeypatch):
+    world, node, instance = lose_shard_in_a_later_instance(0)
+    prefix = engine_key(0, instance.epoch)
+    votes = {key[len(prefix) :]: value for key, value in node.store.scan(prefix).items() if journal.binds(key[len(prefix) :])}
+    given, make_engine = [], Chain._make_engine
+
+    def noting(chain, records):
+        if chain.context.local == (node.index,) and chain.instances.instance == instance:
+            given.append(records)
+        return make_engine(chain, records)
+
+    monkeypatch.setattr(Chain, "_make_engine", noting)
+    assert world.run_until(lambda: bool(given), 60_000)
+    assert votes
+    assert votes.items() <= given[0].items()
