@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+from pydantic import ValidationError
+
 from consensus.economy.flows import Term
 from consensus.economy.ledger import Ledger, Payment
 from consensus.economy.owners import require_working
@@ -25,8 +27,10 @@ def propose(ledger: Ledger, validator: int, subject: int, value: int, shard: int
     if subject == PAYMENT:
         if shard >= len(ledger.ordered) or value == 0:
             raise _bad("a payment names a shard that exists and an amount")
-    elif subject > PAYMENT or _changed(ledger.policy, subject, value) is None:
-        raise _bad(f"no parameter {subject} can have the value {value}")
+    elif subject > PAYMENT:
+        raise _bad(f"there is no parameter {subject}")
+    elif isinstance(why := _changed(ledger.policy, subject, value), str):
+        raise _bad(f"{PARAMETERS[subject]} cannot be {value}: {why}")
     _make_room(ledger, validator)
     ledger.proposed += 1
     ledger.proposals.append(Proposal(ledger.proposed, validator, ledger.epoch, 0, subject, value, shard, to, (validator,)))
@@ -84,14 +88,16 @@ def _carry_out(ledger: Ledger, proposal: Proposal) -> None:
         ledger.sent.append(Payment(proposal.shard, Address(proposal.to), wei))
         return
     # another decision may have come between, with which this one does not go together
-    ledger.policy = _changed(ledger.policy, proposal.subject, proposal.value) or ledger.policy
+    if isinstance(changed := _changed(ledger.policy, proposal.subject, proposal.value), Policy):
+        ledger.policy = changed
 
 
-def _changed(policy: Policy, subject: int, value: int) -> Policy | None:
+def _changed(policy: Policy, subject: int, value: int) -> Policy | str:
+    """Returns the policy with a new value, or why there is none."""
     try:
         return Policy(**policy.model_dump() | {PARAMETERS[subject]: value})
-    except ValueError:
-        return None
+    except ValidationError as error:
+        return error.errors()[0]["msg"].removeprefix("Value error, ").replace("Input", "it")
 
 
 def _bad(message: str) -> InvalidBlock:

@@ -13,6 +13,7 @@ import click
 
 from node.cli.options import as_json, counted, data_dir, node_choice, open_client, print_json, rpc
 from primitives.economy import COIN
+from primitives.errors import InvalidConfig
 
 if TYPE_CHECKING:
     from consensus.economy.years import Row
@@ -56,6 +57,8 @@ def simulate(policy: Path | None, years: int, table: Path | None, chart: Path | 
     from consensus.economy.years import simulate
     from node.cli.policies import read_policies
 
+    if chart is not None and chart.suffix.lower() in (".png", ".jpg", ".jpeg", ".pdf"):
+        raise InvalidConfig("--chart", f"charts are drawn as SVG: name a file like {chart.with_suffix('.svg')}")
     cases = {name: list(simulate(scenario, years)) for name, scenario in read_policies(policy).items()}
     if table is not None:
         table.write_text(_as_csv(cases))

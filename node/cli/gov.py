@@ -2,15 +2,18 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable, Iterator
 from pathlib import Path
 from typing import Any
 
 import click
 
+from node.cli.journey import ADVICE, Step
 from node.cli.options import ADDRESS, COINS, SHARD, as_json, data_dir, node_choice, open_client, print_json, rpc, show_coins
 from node.cli.staking import KEYS, Staking, validator_key
 from node.cli.steps import told
-from primitives.economy import Policy
+from node.cluster.client import Client
+from primitives.economy import BP, Policy
 
 PARAMETERS = tuple(Policy.model_fields)
 _VALIDATOR = click.option("--validator", type=click.IntRange(0, 2**32 - 1), required=True, help="Validator that signs.")
@@ -75,7 +78,25 @@ def propose(
         fields = {"target": len(PARAMETERS), "value": pay, "shard": shard, "to": bytes.fromhex(to[2:])}
     else:
         raise click.UsageError("name a parameter with --parameter and --value, or a payment with --pay and --to")
-    _instruct(validator, "PROPOSE", fields, keys, timeout, data_dir, node, rpc, as_json)
+    staking = Staking(open_client(data_dir, node, rpc), 0, timeout)
+    steps = staking.instruct(validator_key(data_dir, validator, keys), validator, "PROPOSE", **fields)
+    for _ in told(_proposed(staking.client, steps, validator, pay), staking.client.place, as_json):
+        pass
+
+
+def _proposed(client: Client, steps: Iterable[Step], validator: int, pay: int | None) -> Iterator[Step]:
+    """The steps of a proposal, the last one with its number. A warning follows if the treasury could not pay it now."""
+    for done in steps:
+        if done.name != "done":
+            yield done
+    numbers = [int(one["number"], 16) for one in client.call("beacon_getProposals") if int(one["validator"], 16) == validator]
+    # a validator has one proposal at most, and none if another has replaced it already
+    yield Step(done.name, f"opened proposal {numbers[0]}", done.details | {"proposal": numbers[0]}) if numbers else done
+    if pay is not None:
+        treasury = int(client.call("beacon_getEconomy")["closing"]["treasury"], 16)
+        most = treasury * int(client.call("beacon_getParameters")["economy"]["spendBp"], 16) // BP
+        if pay > most:
+            yield Step(ADVICE, f"the payment is cut to what the treasury may pay when it is due: now that is {show_coins(most)} coins")
 
 
 @gov.command(epilog="Example: shardnet gov vote --validator 1 --proposal 1")
@@ -93,13 +114,7 @@ def vote(
     as_json: bool,
 ) -> None:  # fmt: skip
     """Vote on a proposal. It passes with more than half of all votes."""
-    _instruct(validator, "VOTE", {"target": proposal, "value": int(not against)}, keys, timeout, data_dir, node, rpc, as_json)
-
-
-def _instruct(
-    validator: int, kind: str, fields: dict[str, Any], keys: Path | None, timeout: float, folder: Path, node: int, url: str | None,
-    as_json: bool,
-) -> None:
-    staking = Staking(open_client(folder, node, url), 0, timeout)
-    for _ in told(staking.instruct(validator_key(folder, validator, keys), validator, kind, **fields), staking.client.place, as_json):
+    staking = Staking(open_client(data_dir, node, rpc), 0, timeout)
+    steps = staking.instruct(validator_key(data_dir, validator, keys), validator, "VOTE", target=proposal, value=int(not against))
+    for _ in told(steps, staking.client.place, as_json):
         pass

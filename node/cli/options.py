@@ -157,6 +157,8 @@ class AddressType(click.ParamType[str]):
         text = str(value)
         if text.isdecimal() and len(text) <= 2 and int(text) < len(TEST_ACCOUNTS):
             return TEST_ACCOUNTS[int(text)].address.lower()
+        if text == "faucet":
+            return FAUCET_ACCOUNT.address.lower()
         try:
             is_address = text.startswith("0x") and len(bytes.fromhex(text[2:])) == 20 and len(text) == 42
         except ValueError:

@@ -51,7 +51,7 @@ def show(data_dir: Path, node: int, rpc: str | None, as_json: bool) -> None:
         print_json({**load, "affinity": affinity})
         return
     click.echo("\n".join(aligned([TITLES, *_rows(load["shards"])])))
-    apart = [pair for pair in affinity if pair["contracts"][0]["shard"] != pair["contracts"][1]["shard"]]
+    apart = [pair for pair in affinity if number(pair["calls"]) and len({end["shard"] for end in pair["contracts"]}) > 1]
     if apart:
         click.echo(_pair(apart[0]))
 

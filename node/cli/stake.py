@@ -10,7 +10,7 @@ from typing import Any, TypeVar
 import click
 
 from node.cli.journey import Step
-from node.cli.options import ADDRESS, COINS, SENDER, SHARD, on_network, open_client, print_json
+from node.cli.options import ADDRESS, COINS, SENDER, SHARD, on_network, open_client, print_json, show_coins
 from node.cli.staking import KEYS, Staking, about, releases, shares_text, validator_key
 from node.cli.steps import told
 from primitives.errors import InvalidConfig, UserError
@@ -90,6 +90,9 @@ def delegate(
     """Delegate coins to a validator, and wait for the shares."""
     staking = Staking(open_client(data_dir, node, rpc), shard, timeout)
     staking.require_active(validator)
+    least = int(staking.client.call("beacon_getParameters")["economy"]["delegationMin"], 16)
+    if value < least:
+        raise InvalidConfig("--value", f"the smallest delegation is {show_coins(least)}: name at least as many coins")
     _run(staking, _both(staking.call(key, "delegate", validator, value=value), staking.settled(key, _address(key), validator)), as_json)
 
 

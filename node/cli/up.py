@@ -81,7 +81,7 @@ def up(
             _run(layout, options, as_json)
             return
     # The detached supervisor takes the folder over.
-    seconds = start_detached(layout)
+    seconds = start_detached(layout, lambda sentence: click.echo(sentence, err=True))
     if as_json:
         print_json({"event": "ready", "seconds": round(seconds, 2)} | describe(layout, options))
     else:

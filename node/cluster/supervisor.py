@@ -19,6 +19,7 @@ from typing import Any, Protocol
 
 from node.cluster.command import own_command
 from node.cluster.fleet import LOG_LINES_SHOWN, Fleet, NetworkFailed
+from node.cluster.health import ask_health
 from node.cluster.layout import Layout, Options, replace_file, require_options
 from node.cluster.processes import last_lines
 from node.cluster.status import NodeStatus, Watcher
@@ -29,6 +30,8 @@ RUNNING_POLL_SECONDS = 1.0
 """Between two looks at the processes of a network that is ready."""
 READY_SECONDS_MAX = 180.0
 """After which a network that is not ready has failed, when somebody waits for it."""
+EXPLAIN_SECONDS = 45.0
+"""After which nodes are asked what holds the network up. Problems of a node that has just started pass by themselves."""
 
 Statuses = Sequence[NodeStatus | None]
 
@@ -128,7 +131,7 @@ class Supervisor:
         self._is_stopping = False
         self._wake, self._waker = os.pipe()
         self._began = 0.0
-        self._is_ready = False
+        self._is_ready = self._is_explained = False
 
     def run(self) -> None:
         """Starts every node, and returns once SIGINT or SIGTERM has stopped them all.
@@ -190,6 +193,18 @@ class Supervisor:
             raise NetworkFailed(
                 f"the network is not ready after {self._ready_seconds_max:g} s (node {', '.join(late)}): {logs} tells more"
             )
+        elif not self._is_explained and seconds > EXPLAIN_SECONDS:
+            self._explain()
+
+    def _explain(self) -> None:
+        """Reports the first problem that a node has, once."""
+        for node in self._options.here:
+            if problems := (ask_health(self._options, node) or {}).get("problems"):
+                sentence = f"still waiting; node {node} reports: {problems[0]}"
+                self._is_explained = True
+                self._say("starting", sentence)
+                self._observer.note(sentence)
+                return
 
     def _say(self, state: str, reason: str = "") -> None:
         content = {"pid": os.getpid(), "state": state, "reason": reason, "nodes": self._fleet.children}
@@ -214,10 +229,10 @@ def _interrupt(number: int, frame: FrameType | None) -> None:
     raise KeyboardInterrupt
 
 
-def start_detached(layout: Layout) -> float:
+def start_detached(layout: Layout, note: Callable[[str], None]) -> float:
     """Starts a supervisor that outlives this process, and returns once the network is ready; how many seconds it took.
 
-    A signal that ends this process before then ends the network too.
+    `note` gets what holds the network up. A signal that ends this process before then ends the network too.
 
     Raises:
         NetworkFailed: it did not come up; nothing is left running.
@@ -230,7 +245,7 @@ def start_detached(layout: Layout) -> float:
         )  # fmt: skip
     try:
         with _signals(_interrupt):
-            _await_ready(layout, process)
+            _await_ready(layout, process, note)
     except KeyboardInterrupt:
         process.terminate()
         process.wait()
@@ -238,16 +253,21 @@ def start_detached(layout: Layout) -> float:
     return time.monotonic() - began
 
 
-def _await_ready(layout: Layout, process: subprocess.Popen[bytes]) -> None:
+def _await_ready(layout: Layout, process: subprocess.Popen[bytes], note: Callable[[str], None]) -> None:
+    noted = ""
     while True:
         code = process.poll()
         state = read_state(layout)
         is_its_own = state.get("pid") == process.pid
+        reason = state.get("reason") if is_its_own else ""
+        if code == 0:
+            raise NetworkFailed(f"the network was stopped before it was ready: {own_command('up', layout.folder)} starts it again")
         if code is not None:
-            reason = state.get("reason") if is_its_own else ""
             raise NetworkFailed(reason or "\n".join(last_lines(layout.supervisor_log, LOG_LINES_SHOWN)) or f"it ended with code {code}")
         if is_its_own and state.get("state") == "ready":
             return
+        if reason and reason != noted and state.get("state") == "starting":
+            note(noted := reason)
         try:
             process.wait(STARTING_POLL_SECONDS)
         except subprocess.TimeoutExpired:

@@ -153,6 +153,8 @@ def test_genesis_tells_the_odds_of_sampled_committees(tmp_path: Path, capsys: Ca
     ("words", "told"),
     [
         (("--hosts", "10.0.0.1,10.0.0.256"), "'10.0.0.256' is not a host name or address"),
+        (("--hosts", "10.0.0.1:9000,b:9000"), "write them without ports"),
+        (("--hosts", "::1,b:9000"), "'b:9000' is not a host name"),
         (("--hosts", "a,b", "--nodes", 3), "names 2 hosts for 3 nodes"),
         (("--listen-host", "300.1.1.1"), "option --listen-host: '300.1.1.1' is not"),
         (("--gas-limit", 5), "must be 1,000,000 to 1,099,511,627,776, not 5"),

@@ -56,3 +56,9 @@ def test_bad_policies_are_refused_with_a_sentence(text: str, says: str, tmp_path
     assert error.startswith("error: option --policy: ")
     assert says in error
     assert error.count("\n") == 1
+
+
+def test_a_chart_is_not_written_under_the_name_of_another_format(tmp_path: Path, capsys: Captured) -> None:
+    assert run("economy", "simulate", "--chart", tmp_path / "chart.png") == 2
+    assert "chart.svg" in capsys.readouterr().err
+    assert list(tmp_path.iterdir()) == []

@@ -201,6 +201,16 @@ def test_not_ready_in_time(monkeypatch: pytest.MonkeyPatch, layout: Layout, opti
         Supervisor(layout, options, Recorder(), ready_seconds_max=0.0).run()
 
 
+def test_a_long_wait_is_explained_once(monkeypatch: pytest.MonkeyPatch, layout: Layout, options: Options) -> None:
+    start(monkeypatch, options, {0: "never-final"})
+    monkeypatch.setattr("node.cluster.supervisor.EXPLAIN_SECONDS", 0)
+    monkeypatch.setattr("node.cluster.supervisor.ask_health", lambda _, node: {"problems": ["chain 0 stands still"] * node})
+    recorder = Recorder()
+    with pytest.raises(NetworkFailed, match="not ready"):
+        Supervisor(layout, options, recorder, ready_seconds_max=2.0).run()
+    assert recorder.notes == ["still waiting; node 1 reports: chain 0 stands still"]
+
+
 def test_finalized_at_genesis_is_not_ready(monkeypatch: pytest.MonkeyPatch, layout: Layout, options: Options) -> None:
     start(monkeypatch, options, {0: "never-final"})
     seen = Recorder()
