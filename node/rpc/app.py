@@ -118,6 +118,7 @@ class Application:
         observe: RpcObserver,
         elsewhere: Elsewhere | None = None,
         door: CallGate | None = None,
+        nonce_base: int = 0,
     ) -> None:
         door = door or CallGate()
         self._backend = backend
@@ -132,7 +133,7 @@ class Application:
         self.live = Live(backend, observe, door, elsewhere)
         for chain in range(parameters.shard_count + 1):
             is_beacon = chain == parameters.beacon
-            context = Context(backend, observe, version, chain, ShardMemory(), faucet, self.live, door, elsewhere)
+            context = Context(backend, observe, version, chain, ShardMemory(), faucet, self.live, door, elsewhere, nonce_base=nonce_base)
             table = existing(EVERYWHERE if is_beacon else SHARD, parameters)
             if not is_beacon:
                 table = answered(table)

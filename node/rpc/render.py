@@ -27,6 +27,11 @@ _CREDIT_GAS = 21_000
 _RELEASED_TYPE = VERSIONS[1].receipt_type
 _NO_SIGNATURE = (1, 1)
 """r and s of a delivery that looks like a legacy transaction: clients refuse 0, and no signature is valid with these."""
+DEPOSIT_NONCE_BASE = 2**52
+"""Added to the position of a rollup's deposit to give its `nonce`. No account gets that far, and JavaScript still reads it exactly.
+
+Clients take a transaction with the same `from` and `nonce` as their own for its replacement.
+"""
 _encode = msgspec.json.Encoder().encode
 
 
@@ -44,8 +49,8 @@ def shown_type(raw: bytes) -> int:
     return 0 if kind in RECEIPT_TYPES and kind != _RELEASED_TYPE else kind
 
 
-def render_transaction(view: TransactionView) -> Json:
-    """A transaction of a block."""
+def render_transaction(view: TransactionView, nonce_base: int = 0) -> Json:
+    """A transaction of a block. `nonce_base` is added to the nonce of a delivery."""
     place: Json = {
         "blockHash": data(view.block_hash),
         "blockNumber": hex(view.block_number),
@@ -56,7 +61,7 @@ def render_transaction(view: TransactionView) -> Json:
     }
     base_fee = small(view.base_fee)
     if view.raw[0] in RECEIPT_TYPES:
-        return place | _delivered(view, base_fee)
+        return place | _delivered(view, base_fee, nonce_base)
     transaction = read_transaction(view.raw)
     return place | _signed(transaction, base_fee + transaction.effective_tip(base_fee))
 
@@ -106,7 +111,7 @@ def _signed(transaction: Transaction, price: int) -> Json:
     return body
 
 
-def _delivered(view: TransactionView, base_fee: int) -> Json:
+def _delivered(view: TransactionView, base_fee: int, nonce_base: int) -> Json:
     """A cross-shard receipt's delivery: no signature, but every field that clients read (PROTOCOL 6)."""
     chain_id, source, nonce, kind, _, to, amount, gas, fee, _, calldata = abi_decode(_RECEIPT_ABI, view.raw[1:])
     is_credit = kind == ReceiptKind.CREDIT
@@ -114,7 +119,7 @@ def _delivered(view: TransactionView, base_fee: int) -> Json:
     return {
         "type": hex(shown_type(view.raw)),
         "chainId": hex(chain_id),
-        "nonce": hex(nonce),
+        "nonce": hex(nonce_base + nonce),
         "gas": hex(_CREDIT_GAS if is_credit else gas),
         "gasPrice": hex(base_fee),
         "to": str(to).lower(),
@@ -217,13 +222,13 @@ def render_header(block_hash: bytes, header: ShardHeader) -> Json:
     }
 
 
-async def render_block(view: BlockView, full: bool) -> Json:
+async def render_block(view: BlockView, full: bool, nonce_base: int = 0) -> Json:
     """A block with the hashes of its transactions, or with the transactions themselves."""
     header = ShardHeader.decode(view.header)
     transactions: list[object] = []
     for start in range(0, len(view.transactions), ITEMS_PER_TURN):
         part = view.transactions[start : start + ITEMS_PER_TURN]
-        transactions.extend(render_transaction(t) if full else data(t.hash) for t in part)
+        transactions.extend(render_transaction(t, nonce_base) if full else data(t.hash) for t in part)
         if full:
             await trio.lowlevel.checkpoint()
     return render_header(view.hash, header) | {

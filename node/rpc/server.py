@@ -131,10 +131,11 @@ async def serve(
     version: str,
     allowed_hosts: Iterable[str],
     observe: RpcObserver,
+    nonce_base: int = 0,
     task_status: TaskStatus[list[int]] = trio.TASK_STATUS_IGNORED,
 ) -> None:
     """Serves one node's JSON-RPC; see `serve_application` and `Application`."""
-    app = Application(backend, version=version, allowed_hosts=allowed_hosts, observe=observe)
+    app = Application(backend, version=version, allowed_hosts=allowed_hosts, observe=observe, nonce_base=nonce_base)
     await serve_application(app, listeners, observe, task_status=task_status)
 
 

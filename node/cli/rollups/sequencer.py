@@ -16,6 +16,7 @@ from node.cli.rollups.contract import Settlement
 from node.cli.rollups.follower import Displaced, Follower, follow
 from node.cli.rollups.ledger import Ledger
 from node.executors.inline import InlineExecutor
+from node.rpc.render import DEPOSIT_NONCE_BASE
 from node.rpc.server import serve
 from primitives.errors import Busy, InvalidTransaction, UserError
 from shard.database import LevelDatabase
@@ -170,9 +171,10 @@ async def run(
             backend = RollupBackend(ledger.genesis, chain, executor, feed)
             listeners = [(host, port, f"/shard/{ROLLUP}")]
             name = f"shardnet/v{version('shardnet')}"
+            serving = partial(serve, backend, listeners, nonce_base=DEPOSIT_NONCE_BASE)
             # All of these end before the executor closes the database.
             async with trio.open_nursery() as tasks:
-                ports = await tasks.start(partial(serve, backend, listeners, version=name, allowed_hosts=(), observe=Quiet()))
+                ports = await tasks.start(partial(serving, version=name, allowed_hosts=(), observe=Quiet()))
                 started(ports[0], terms.chain_id)
                 tasks.start_soon(_post_always, settlement, poster, chain, tell)
                 while True:

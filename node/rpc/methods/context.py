@@ -75,6 +75,8 @@ class Context:
     """Peers that host other shards; None where calls are not passed on."""
     notifier: Notifier | None = None
     """Where the call may subscribe; None over HTTP."""
+    nonce_base: int = 0
+    """Added to the nonce that is shown for a delivery; 0 on shards."""
 
     @property
     def chain_id(self) -> int:

@@ -109,8 +109,8 @@ async def block_details_by_hash(context: Context, arguments: list[object]) -> ob
     return await _details(context, parse_hash(arguments[0], "argument 0"))
 
 
-def _listed(view: TransactionView) -> Json:
-    body = render_transaction(view)
+def _listed(context: Context, view: TransactionView) -> Json:
+    body = render_transaction(view, context.nonce_base)
     return body | {"input": str(body["input"])[:SELECTOR_CHARACTERS]}
 
 
@@ -126,14 +126,14 @@ async def block_transactions(context: Context, arguments: list[object]) -> objec
     end = max(0, len(view.transactions) - page * size)
     part = slice(max(0, end - size), end)
     block = await _summary(view)
-    block["transactions"] = [_listed(transaction) for transaction in view.transactions[part]]
+    block["transactions"] = [_listed(context, transaction) for transaction in view.transactions[part]]
     told = [await render_receipt(receipt) | {"logs": None, "logsBloom": None} for receipt in receipts[part]]
     return {"fullblock": block, "receipts": told}
 
 
-async def _found(receipts: Sequence[ReceiptView], *, is_first: bool, is_last: bool) -> Json:
+async def _found(context: Context, receipts: Sequence[ReceiptView], *, is_first: bool, is_last: bool) -> Json:
     return {
-        "txs": [render_transaction(receipt.transaction) for receipt in receipts],
+        "txs": [render_transaction(receipt.transaction, context.nonce_base) for receipt in receipts],
         "receipts": [await render_receipt(receipt) | {"timestamp": receipt.transaction.timestamp} for receipt in receipts],
         "firstPage": is_first,
         "lastPage": is_last,
@@ -147,7 +147,7 @@ async def search_before(context: Context, arguments: list[object]) -> object:
     above = height or shard.heads().latest.number + 1
     with context.execution():
         page = await shard.ask(Search(address, above, size, before=True))
-    return await _found(page.receipts, is_first=height == 0, is_last=page.is_last)
+    return await _found(context, page.receipts, is_first=height == 0, is_last=page.is_last)
 
 
 async def search_after(context: Context, arguments: list[object]) -> object:
@@ -156,7 +156,7 @@ async def search_after(context: Context, arguments: list[object]) -> object:
     size = _page_size(arguments[2], "argument 2")
     with context.execution():
         page = await context.shard().ask(Search(address, height, size, before=False))
-    return await _found(page.receipts[::-1], is_first=page.is_last, is_last=height == 0)
+    return await _found(context, page.receipts[::-1], is_first=page.is_last, is_last=height == 0)
 
 
 async def by_sender_and_nonce(context: Context, arguments: list[object]) -> object:

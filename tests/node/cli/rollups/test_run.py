@@ -83,3 +83,15 @@ async def test_what_was_promised_is_posted_after_a_restart(lab, tmp_path, monkey
         assert int(await second.ask("eth_getBalance", "0x" + address(9).hex(), "safe"), 16) == COIN
         assert int(await second.ask("eth_getBalance", "0x" + address(VERIFIER).hex(), "latest"), 16) == leaves_out * COIN
     assert any("again" in sentence for sentence in second.told) == leaves_out
+
+
+async def test_a_deposit_does_not_have_the_nonce_of_a_transaction_of_its_sender(lab, tmp_path):
+    """ethers would report the sender's first transaction as replaced by it."""
+    async with Running(lab, tmp_path) as running:
+        block = await running.until(lambda block: block and block["transactions"], "eth_getBlockByNumber", "0x1", True)
+        (deposit,) = block["transactions"]
+        assert (deposit["from"], deposit["nonce"]) == ("0x" + address(USER).hex(), "0x10000000000000")
+        assert await running.ask("eth_getTransactionByHash", deposit["hash"]) == deposit
+        assert await running.ask("eth_getTransactionByBlockNumberAndIndex", "0x1", "0x0") == deposit
+        assert await running.ask("eth_getTransactionByBlockHashAndIndex", block["hash"], "0x0") == deposit
+        assert (await running.ask("ots_getBlockTransactions", 1, 0, 10))["fullblock"]["transactions"] == [deposit]
