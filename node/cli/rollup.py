@@ -80,9 +80,11 @@ def start(
     from node.cli.rollups.contract import Settlement, Terms, address_of, gas_limit_on
     from node.cli.rollups.ledger import chain_id_of, genesis_output
     from node.cli.rollups.sequencer import run
+    from node.rpc.server import require_free
 
     if not bond:
         raise InvalidConfig("--bond", "without a bond a lie costs nothing: write a number above 0 like 10")
+    require_free(host, port, "--port")
     client, sequencer = open_client(data_dir, node, rpc), bytes.fromhex(_address_of(key)[2:])
     first = int(client.call("shard_getNetwork")["shards"][0]["chainId"], 16)
     chain_id = chain_id_of(first + shard, sequencer, window, window_blocks, bond)

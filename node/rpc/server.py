@@ -103,7 +103,16 @@ class _Server:
             self._observe.connections(len(self._open))
 
 
-def _bind(host: str, port: int) -> trio.SocketListener:
+def require_free(host: str, port: int, option: str) -> None:
+    """Checks a port before a command does anything that it cannot take back.
+
+    Raises:
+        StartupRefused: the port cannot be opened. The sentence names `option` if it is in use.
+    """
+    _bind(host, port, option).close()
+
+
+def _bind(host: str, port: int, option: str) -> socket.socket:
     try:
         family, kind, protocol, _, address = socket.getaddrinfo(host, port, type=socket.SOCK_STREAM, flags=socket.AI_PASSIVE)[0]
     except OSError as error:
@@ -117,11 +126,11 @@ def _bind(host: str, port: int) -> trio.SocketListener:
         sock.close()
         if error.errno == errno.EADDRINUSE:
             raise StartupRefused(
-                f"JSON-RPC cannot listen on {host}:{port}: the port is in use; stop what holds it or choose another with --rpc-port"
+                f"JSON-RPC cannot listen on {host}:{port}: the port is in use; stop what holds it or choose another with {option}"
             ) from error
         raise StartupRefused(f"JSON-RPC cannot listen on {host}:{port}: {error.strerror}") from error
     sock.setblocking(False)
-    return trio.SocketListener(trio.socket.from_stdlib_socket(sock))
+    return sock
 
 
 async def serve(
@@ -132,15 +141,21 @@ async def serve(
     allowed_hosts: Iterable[str],
     observe: RpcObserver,
     nonce_base: int = 0,
+    port_option: str = "--rpc-port",
     task_status: TaskStatus[list[int]] = trio.TASK_STATUS_IGNORED,
 ) -> None:
     """Serves one node's JSON-RPC; see `serve_application` and `Application`."""
     app = Application(backend, version=version, allowed_hosts=allowed_hosts, observe=observe, nonce_base=nonce_base)
-    await serve_application(app, listeners, observe, task_status=task_status)
+    await serve_application(app, listeners, observe, port_option=port_option, task_status=task_status)
 
 
 async def serve_application(
-    app: Application, listeners: Sequence[Listener], observe: RpcObserver, *, task_status: TaskStatus[list[int]] = trio.TASK_STATUS_IGNORED
+    app: Application,
+    listeners: Sequence[Listener],
+    observe: RpcObserver,
+    *,
+    port_option: str = "--rpc-port",
+    task_status: TaskStatus[list[int]] = trio.TASK_STATUS_IGNORED,
 ) -> None:
     """Serves JSON-RPC on every listener until cancelled; answers under way then get `SHUTDOWN_SECONDS_MAX`.
 
@@ -148,6 +163,7 @@ async def serve_application(
         app: what answers.
         listeners: where to listen, and the path that `/` stands for there (`/shard/0`, `/beacon`).
         observe: told of calls, connections and limits.
+        port_option: the option to advise if a port is in use.
         task_status: started, once every port is open, with the ports in the order of `listeners`.
 
     Raises:
@@ -156,7 +172,8 @@ async def serve_application(
     bound: list[tuple[trio.SocketListener, str]] = []
     try:
         for host, port, default_path in listeners:
-            bound.append((_bind(host, port), default_path))
+            sock = trio.socket.from_stdlib_socket(_bind(host, port, port_option))
+            bound.append((trio.SocketListener(sock), default_path))
         await _Server(app, observe).run(bound, task_status)
     finally:
         for listener, _ in bound:

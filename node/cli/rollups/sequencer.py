@@ -171,7 +171,7 @@ async def run(
             backend = RollupBackend(ledger.genesis, chain, executor, feed)
             listeners = [(host, port, f"/shard/{ROLLUP}")]
             name = f"shardnet/v{version('shardnet')}"
-            serving = partial(serve, backend, listeners, nonce_base=DEPOSIT_NONCE_BASE)
+            serving = partial(serve, backend, listeners, nonce_base=DEPOSIT_NONCE_BASE, port_option="--port")
             # All of these end before the executor closes the database.
             async with trio.open_nursery() as tasks:
                 ports = await tasks.start(partial(serving, version=name, allowed_hosts=(), observe=Quiet()))
