@@ -162,14 +162,18 @@ def watch(key: str, host: str, port: int, data_dir: Path, node: int, rpc: str | 
 @click.option("--deposit", type=COINS, required=True, help="Coins, like 10.")
 @_SHARD
 @click.option("--home", type=SHARD, default=0, show_default=True, help="Shard that keeps the deposits.")
-@click.option("--period", type=int, default=600, show_default=True, help="Seconds in which both sides can answer when it closes.")
+@click.option("--period", type=int, help="Seconds in which both sides can answer when it closes.  [default: 600 for a new one]")
 @on_network
 def open_channel(
-    url: str, key: str, deposit: int, shard: int, home: int, period: int, data_dir: Path, node: int, rpc: str | None, as_json: bool
-) -> None:
+    url: str, key: str, deposit: int, shard: int, home: int, period: int | None, data_dir: Path, node: int, rpc: str | None,
+    as_json: bool,
+) -> None:  # fmt: skip
     """Open a payment channel with the party at URL, or add coins to it."""
     from node.cli.payments.home import SECONDS_MAX
+    from node.cli.payments.rules import check_period
 
+    if period is not None:
+        check_period(period)
     account = _Account(key, shard, data_dir, node, rpc)
     place = account.homes(home)
 
@@ -206,8 +210,7 @@ def send(
         for _ in account.party.pay(channel, amount, count):
             pass
     else:
-        for _ in range(count):
-            account.party.send_through(channel, amount, url)
+        account.party.send_through(channel, amount, url, count)
     seconds = time.monotonic() - began
     found = account.store.channel(channel)
     if as_json:
@@ -229,7 +232,7 @@ def list_channels(key: str, data_dir: Path, node: int, rpc: str | None, as_json:
         return
     for each, coins in zip(found, waiting, strict=True):
         state = "over" if each.is_over else "closing" if each.is_closing else "open"
-        click.echo(f"0x{each.terms.id.hex()}  {state}, home shard {each.terms.home}; {_balances(each)}")
+        click.echo(f"0x{each.terms.id.hex()}  {state}, home shard {each.terms.home}, period {each.terms.period} s; {_balances(each)}")
         if coins:
             click.echo(f"  {show_coins(coins)} coins could not be paid to shard {each.terms.shards[each.me]}: pay close tries it again")
     if not found:
@@ -260,6 +263,11 @@ def close(channel: bytes, key: str, silent: bool, data_dir: Path, node: int, rpc
                     raise NotDone(f"{error}; if somebody added coins meanwhile, use pay close again in a minute") from error
         elif not home.state(channel).until:
             yield from home.close(key, found.terms, found.me, account.party.key)
+        state = home.state(channel)
+        seconds, blocks = home.period_left(state)
+        if not state.is_over and (seconds or blocks):
+            left = f"waiting for the period to end: {seconds} s and at least {counted(blocks, 'blocks')} are left"
+            yield Step("waiting", left, {"secondsLeft": seconds, "blocksLeft": blocks})
         guard = Guard(key, account.homes, account.store, account.party)
         for sentence in guard.end(channel, found.terms.period + SECONDS_MAX):
             yield Step("guarded", sentence, {"event": sentence})
@@ -284,5 +292,5 @@ def _as_json(channel: Channel) -> dict[str, object]:
     mine, theirs = channel.balances()[channel.me], channel.balances()[1 - channel.me]
     return {
         "channel": "0x" + channel.terms.id.hex(), "with": "0x" + channel.terms.parties[1 - channel.me].hex(), "balance": mine,
-        "otherBalance": theirs, "closing": channel.is_closing, "over": channel.is_over,
+        "otherBalance": theirs, "closing": channel.is_closing, "over": channel.is_over, "period": channel.terms.period,
     }  # fmt: skip

@@ -127,8 +127,12 @@ class Home:
 
     def is_period_over(self, state: State) -> bool:
         """Whether a payment channel that closes can be settled."""
+        return not any(self.period_left(state))
+
+    def period_left(self, state: State) -> tuple[int, int]:
+        """Seconds and blocks from the newest block until a payment channel that closes can be settled."""
         head = self.ask("eth_getBlockByNumber", "latest", False)
-        return int(head["timestamp"], 16) >= state.until and int(head["number"], 16) >= state.until_block
+        return max(0, state.until - int(head["timestamp"], 16)), max(0, state.until_block - int(head["number"], 16))
 
     def is_hidden(self, secret: bytes) -> bool:
         """Whether nobody has revealed a secret here yet."""

@@ -6,14 +6,24 @@ import hashlib
 import secrets
 import time
 from collections.abc import Callable, Iterator
-from contextlib import suppress
+from contextlib import contextmanager, suppress
 
 import coincurve
 from msgspec.structs import replace
 
 from node.cli.options import show_coins
 from node.cli.payments.home import Home
-from node.cli.payments.rules import CLOCK_SECONDS, LOCK_SECONDS_MIN, Channel, Refused, balances_at_end, check_terms, next_voucher
+from node.cli.payments.rules import (
+    CLOCK_SECONDS,
+    LOCK_SECONDS_MIN,
+    PERIOD_SECONDS,
+    Channel,
+    Refused,
+    balances_at_end,
+    check_terms,
+    next_voucher,
+    require_covered,
+)
 from node.cli.payments.store import Store
 from node.cli.payments.terms import (
     Lock,
@@ -36,6 +46,17 @@ BATCH = 50
 ALONE = "pay close --silent ends it without the other party"
 
 
+@contextmanager
+def _counting(done: int, count: int) -> Iterator[None]:
+    """Adds to a refusal how many payments of a series were made before it."""
+    try:
+        yield
+    except Refused as error:
+        if not done:
+            raise
+        raise Refused(f"{done} of {count} payments are made; for the rest, {error}") from error
+
+
 class Payer:
     """An account that opens payment channels, pays and ends them."""
 
@@ -51,17 +72,26 @@ class Payer:
             peer.close()
         self.store.close()
 
-    def open(self, url: str, home: int, period: int) -> Channel:
-        """The payment channel with a party that listens somewhere, a new one if there is none."""
+    def open(self, url: str, home: int, period: int | None) -> Channel:
+        """The payment channel with a party that listens somewhere, a new one if there is none.
+
+        `period` is None if any will do. A payment channel with another period is passed over if it has no deposit.
+
+        Raises:
+            Refused: one with another period has a deposit, or the other party does not agree.
+        """
         other = self._peer(url).ask("hello", Hello(), Hello)
         place = self.homes(home)
-        for known in self.store.channels():
-            is_open = not (known.is_closing or known.is_over)
-            if is_open and known.terms.parties[1 - known.me] == other.address and known.terms.home == home:
-                channel = self.refresh(known.terms.id)
-                if not channel.is_closing:
-                    self._peer(url).ask("offer", Offer(channel.terms), Agreed)  # it may have forgotten an offer without a deposit
-                    return self._change(channel.terms.id, url=url)
+        known = self._open_with(other.address, home)
+        funded = [each for each in known if any(place.state(each.terms.id).deposits)]
+        for channel in funded or known:
+            if period in (None, channel.terms.period):
+                self._peer(url).ask("offer", Offer(channel.terms), Agreed)  # it may have forgotten an offer without a deposit
+                return self._change(channel.terms.id, url=url)
+        if funded:
+            has = f"payment channel 0x{funded[0].terms.id.hex()} with this party has a period of {funded[0].terms.period} s"
+            raise Refused(f"{has}, which cannot change: leave out --period to add coins, or end it with pay close first")
+        period = PERIOD_SECONDS if period is None else period
         parties, shards = (self.address, other.address), (self.shard, other.shard)
         terms = Terms(parties, shards, period, secrets.randbits(63), home, place.chain_id, place.address)
         check_terms(terms)
@@ -69,15 +99,20 @@ class Payer:
         return self.store.add(Channel(terms, 0, url))
 
     def pay(self, id: bytes, amount: int, count: int = 1) -> Iterator[int]:
-        """Pays an amount so many times, each with a voucher of its own. Yields how many have arrived."""
+        """Pays an amount so many times, each with a voucher of its own. Yields how many have arrived.
+
+        Nothing is paid unless the deposit covers all of them.
+        """
         self._resume(id)
         done = 0
         while done < count:
             size = min(BATCH, count - done)
             with self.store.changing():
-                channel, vouchers = self.store.channel(id), []
+                channel, vouchers, now = self.store.channel(id), [], self._now()
+                with _counting(done, count):  # another command may have paid or closed meanwhile
+                    require_covered(channel, amount, count - done, now)
                 for _ in range(size):
-                    vouchers.append(self._sign(channel, next_voucher(channel, amount, self._now())))
+                    vouchers.append(self._sign(channel, next_voucher(channel, amount, now)))
                     channel = replace(channel, given=vouchers[-1])
                 self.store.put(channel)
             try:
@@ -88,13 +123,16 @@ class Payer:
             done += size
             yield done
 
-    def send_through(self, id: bytes, amount: int, url: str) -> None:
-        """Pays a party with whom the hub of this payment channel has one."""
-        self._resume(id)
+    def send_through(self, id: bytes, amount: int, url: str, count: int = 1) -> None:
+        """Pays a party with whom the hub of this payment channel has one, so many times. The deposit has to cover all of them."""
         payee = self._peer(url)
-        address = payee.ask("hello", Hello(), Hello).address
-        promise = payee.ask("bill", Bill(amount), Promise)
-        self.pay_locked(id, amount, promise.hash, self._now() + FIRST_LOCK_SECONDS, address)
+        for done in range(count):
+            with _counting(done, count):
+                self._resume(id)
+                require_covered(self.store.channel(id), amount, count - done, self._now())
+                address = payee.ask("hello", Hello(), Hello).address
+                promise = payee.ask("bill", Bill(amount), Promise)
+                self.pay_locked(id, amount, promise.hash, self._now() + FIRST_LOCK_SECONDS, address)
 
     def pay_locked(self, id: bytes, amount: int, hash: bytes, expiry: int, onward: bytes | None = None) -> bytes:
         """Pays for a secret, which the other party or `onward` knows. Returns it. Coins are locked once for each secret.
@@ -154,6 +192,12 @@ class Payer:
         return self._change(id, is_closing=True)
 
     # Parts
+
+    def _open_with(self, party: bytes, home: int) -> list[Channel]:
+        """The payment channels with a party on a home shard that are still open there."""
+        known = [each for each in self.store.channels() if each.terms.parties[1 - each.me] == party and each.terms.home == home]
+        fresh = [self.refresh(each.terms.id) for each in known if not (each.is_closing or each.is_over)]
+        return [each for each in fresh if not each.is_closing]
 
     def _change(self, id: bytes, **changes: object) -> Channel:
         with self.store.changing():

@@ -61,18 +61,41 @@ class Channel(msgspec.Struct, frozen=True):
         return first, sum(self.deposits) - first
 
 
+def check_period(period: int) -> None:
+    """Refuses a period that nobody should agree to.
+
+    Raises:
+        Refused: gives the range.
+    """
+    if not PERIOD_SECONDS_MIN <= period <= PERIOD_SECONDS_MAX:
+        raise Refused(f"the period is {period} s: choose {PERIOD_SECONDS_MIN} to {PERIOD_SECONDS_MAX}")
+
+
 def check_terms(terms: Terms) -> None:
     """Refuses terms that nobody should agree to.
 
     Raises:
         Refused: says why.
     """
-    if not PERIOD_SECONDS_MIN <= terms.period <= PERIOD_SECONDS_MAX:
-        raise Refused(f"the period is {terms.period} s: choose {PERIOD_SECONDS_MIN} to {PERIOD_SECONDS_MAX}")
+    check_period(terms.period)
     if terms.parties[0] == terms.parties[1] or any(len(party) != 20 for party in terms.parties):
         raise Refused("a payment channel needs two different accounts: name another key with --from")
     if not all(0 <= shard < 2**32 for shard in terms.shards) or not 0 <= terms.salt < 2**64:
         raise Refused("a shard or the salt is out of range: see that both parties use the same version of shardnet")
+
+
+def require_covered(channel: Channel, amount: int, count: int, now: int) -> None:
+    """Refuses a series of payments unless the deposit covers all of them.
+
+    Raises:
+        Refused: says how many it covers, or that the payment channel closes.
+    """
+    unpaid = next_voucher(channel, 0, now)
+    left = channel.deposits[channel.me] + channel.newest(1 - channel.me).total - unpaid.total - unpaid.locked
+    if amount * count > left:
+        enough = f", enough for {left // amount} of {count} payments" if count > 1 else ""
+        problem = f"the deposit is too small, so nothing is paid: {show_coins(left)} coins are left{enough}"
+        raise Refused(f"{problem}; add some with pay open, or pay less")
 
 
 def next_voucher(channel: Channel, amount: int, now: int, *, lock: Lock | None = None, paid: bytes | None = None) -> Voucher:

@@ -147,6 +147,9 @@ class Peer:
                 status, content = self._exchange(name, msgspec.json.encode(question))
         finally:
             self._room.release()
+        if status == HTTPStatus.NOT_FOUND:
+            lack, command = ("is no watchtower", "pay watch") if name == "keep" else ("takes no payments", "pay serve or pay hub")
+            raise Refused(f"{self.url} {lack}: use the URL that {command} prints")
         if status != HTTPStatus.OK:
             reason = "".join(each if each.isprintable() else " " for each in content.decode(errors="replace").strip())
             raise Refused(f"{self.url} refuses: {reason[:REASON_CHARACTERS_MAX]}")
@@ -266,7 +269,7 @@ class _Connection(BaseHTTPRequestHandler):
         self.server.awaited.pop(self.connection, None)
         known = self.server.handlers.get(self.path.removeprefix("/"))
         if known is None:
-            return HTTPStatus.NOT_FOUND, f"there are {', '.join(self.server.handlers)}\n".encode()
+            return HTTPStatus.NOT_FOUND, f"no such request: use one of {', '.join(self.server.handlers)}\n".encode()
         kind, answer = known
         try:
             return HTTPStatus.OK, msgspec.json.encode(answer(_decode(body, kind)))

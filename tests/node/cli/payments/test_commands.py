@@ -1,6 +1,8 @@
 """`shardnet pay` without a network: the commands that a party is left with when the other one is gone."""
 
+import json
 import shutil
+import threading
 
 import pytest
 from click.testing import CliRunner
@@ -8,8 +10,9 @@ from msgspec.structs import replace
 
 from node.cli import pay as pay_module
 from node.cli.payments import guard, home
+from node.cli.payments.rules import Refused
 from node.cli.payments.terms import Voucher
-from node.cli.payments.wire import Pay
+from node.cli.payments.wire import Agreed, Hello, Pay, Server
 from tests.node.cli.payments.chain import COIN, playing
 from tests.node.cli.payments.test_cheats import bill, lock
 from tests.node.cli.payments.world import ADDRESSES, KEYS
@@ -41,6 +44,7 @@ def test_a_payee_that_ends_it_alone_claims_what_it_was_paid(play, tmp_path):
     list(play.alice.pay(id, COIN, 30))
     done = run(tmp_path, BOB, "close", "0x" + id.hex(), "--silent")
     assert "claimed 30 coins" in done
+    assert "waiting for the period to end: 600 s and at least 20 blocks are left" in done
     assert play.coins() == (70, 0, 30)
 
 
@@ -88,3 +92,51 @@ def test_a_payee_whose_guard_is_held_up_takes_nothing_after_the_end(play, tmp_pa
         pay(bob, 10)
 
     assert "is closing" in serving(tmp_path, monkeypatch, BOB, "serve", meanwhile)
+
+
+@pytest.mark.parametrize(("coins", "count"), [(7, 10), (57, 120)])
+@pytest.mark.parametrize("through_hub", [False, True])
+def test_a_series_that_the_deposit_does_not_cover_pays_nothing(play, tmp_path, coins, count, through_hub):
+    id = play.open(ALICE, HUB, coins)
+    onward = ("--to", play.servers[BOB].url) if through_hub else ()
+    done = run(tmp_path, ALICE, "send", "0x" + id.hex(), "--amount", "1", "--count", str(count), *onward)
+    assert f"nothing is paid: {coins} coins are left, enough for {coins} of {count} payments" in done
+    assert play.hub.store.channel(id).balances() == (coins * COIN, 0)
+
+
+def test_a_series_that_breaks_off_says_how_many_were_paid(play, monkeypatch):
+    monkeypatch.setattr(play.hub, "_forwards", True)
+    id = play.open(ALICE, HUB)
+    series = play.alice.pay(id, COIN, 60)
+    next(series)
+    list(play.alice.pay(id, 43 * COIN))
+    with pytest.raises(Refused, match=r"50 of 60 payments are made.* 7 coins are left"):
+        next(series)
+    play.open(HUB, BOB, 2)
+    with pytest.raises(Refused, match=r"2 of 3 payments are made.*the hub has no payment channel"):
+        play.alice.send_through(id, COIN, play.servers[BOB].url, 3)
+
+
+def test_a_period_is_never_ignored(play, tmp_path, monkeypatch):
+    monkeypatch.setattr(play.home, "deploy", lambda key: ())
+    url = play.servers[BOB].url
+    assert play.alice.open(url, 0, None).terms.period == 600  # and its deposit fails
+    id = play.open(ALICE, BOB, period=30)
+    assert play.terms(id).period == 30
+    assert play.alice.open(url, 0, None).terms.id == play.alice.open(url, 0, 30).terms.id == id
+    assert "has a period of 30 s, which cannot change" in run(tmp_path, ALICE, "open", url, "--deposit", "1", "--period", "600")
+    assert "the period is -5 s: choose 20 to" in run(tmp_path, ALICE, "open", url, "--deposit", "1", "--period", "-5")
+    assert f"0x{id.hex()}  open, home shard 0, period 30 s;" in run(tmp_path, ALICE, "list")
+    assert sorted(each["period"] for each in json.loads(run(tmp_path, ALICE, "list", "--json"))["channels"]) == [30, 600]
+
+
+def test_a_watchtower_and_a_party_that_are_mixed_up_are_named(play):
+    with Server("127.0.0.1", 0, play.tower.handlers) as tower:
+        threading.Thread(target=tower.serve_forever, daemon=True).start()
+        try:
+            with pytest.raises(Refused, match="takes no payments: use the URL that pay serve or pay hub prints"):
+                play.alice.open(tower.url, 0, None)
+        finally:
+            tower.shutdown()
+    with pytest.raises(Refused, match="is no watchtower: use the URL that pay watch prints"):
+        play.alice._peer(play.servers[BOB].url).ask("keep", Hello(), Agreed)

@@ -121,7 +121,7 @@ def test_what_makes_no_sense_is_refused_in_one_sentence(tmp_path):
             bob.ask("offer", Offer(replace(alice.store.channel(id).terms, salt=-1)), Agreed)
         with pytest.raises(Refused, match="missing required field"):
             bob.ask("pay", Bill(1), Held)
-        with pytest.raises(Refused, match="there are hello, offer"):
+        with pytest.raises(Refused, match="takes no payments"):
             bob.ask("steal", Bill(1), Held)
 
 
