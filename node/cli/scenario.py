@@ -64,15 +64,25 @@ def run(
     if name not in (*NAMES, ALL):
         raise click.BadParameter(f"there is no scenario {name!r}: choose one of {', '.join(NAMES)}, or all", param_hint="'NAME'")
 
+    headings: list[str] = []  # held back until the scenario prints something, because it may be left out
+
+    def announce() -> None:
+        if headings:
+            click.echo(headings.pop(), err=as_json)
+
     def agrees(question: str) -> bool:
+        announce()
         return yes or click.confirm(question, err=as_json)
 
-    results = []
+    results: list[bool] = []
     left_out: dict[str, list[str]] = {}
     for each in NAMES if name == ALL else [name]:
         began = time.monotonic()
+        if name == ALL:
+            headings[:] = [("\n" if results else "") + f"== {each}: {NAMES[each]}"]
 
         def tell(sentence: str, began: float = began) -> None:
+            announce()
             click.echo(f"{time.monotonic() - began:6.1f} s  {sentence}", err=as_json)
 
         wanted = Wanted(each, key, seed, load or 0, timeout, partial(validator_key, data_dir), agrees)

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from typing import Any
+
 from consensus.economy.years import Scenario, simulate
 from node.scenarios.crowd import Crowd, raise_fees, require_small_blocks
 from node.scenarios.epochs import Epochs, Period
@@ -35,7 +37,7 @@ def cast(stage: Stage) -> dict[str, Actor]:
 
 def play(stage: Stage, cast: dict[str, Actor]) -> Story:
     """A vote, and the epochs before and after it."""
-    epochs, payers, places = Epochs(stage), Crowd(stage), dict.fromkeys(cast.values(), BUSY)
+    epochs, payers, places = _epochs_without_proposal(stage), Crowd(stage), dict.fromkeys(cast.values(), BUSY)
     old = int(stakes(stage)["policy"]["burn_bp"], 16)
     new = LESS if old == MORE else MORE
     stage.tell(f"Validator 0 proposes to burn {new // 100} % of the fees, not {old // 100} %, and the others agree.")
@@ -63,10 +65,29 @@ def play(stage: Stage, cast: dict[str, Actor]) -> Story:
     )
 
 
+def _proposal(stage: Stage) -> dict[str, Any] | None:
+    """The proposal of validator 0 that is open or has yet to take effect."""
+    return next((each for each in stage.chains[0].ask("beacon_getProposals") if int(each["validator"], 16) == 0), None)
+
+
+def _epochs_without_proposal(stage: Stage) -> Epochs:
+    """Opens the accounts once validator 0 can propose. A run that was stopped leaves its proposal, which may still change the policy."""
+    epochs = Epochs(stage)
+    earlier = _proposal(stage)
+    if earlier is None:
+        return epochs
+    last = int(earlier["takesEffect"], 16) + 1
+    stage.tell(f"Validator 0 has an earlier proposal. Waiting until it is over, in epoch {last} at the latest; this is epoch {epochs.now}.")
+    while _proposal(stage) is not None:
+        epochs.wait_for(epochs.now + 1)
+    return Epochs(stage)
+
+
 def _vote(stage: Stage, burned: int) -> int:
     """All validators agree on the share that is burned. Returns the first epoch in which it is in force."""
     instruct(stage, 0, "PROPOSE", target=tuple(Policy.model_fields).index("burn_bp"), value=burned)
-    proposal = next(each for each in stage.chains[0].ask("beacon_getProposals") if int(each["validator"], 16) == 0)
+    proposal = _proposal(stage)
+    assert proposal is not None
     for index, validator in enumerate(stakes(stage)["validators"]):
         if index and not validator["leaving"] and not validator["slashed"]:
             instruct(stage, index, "VOTE", target=int(proposal["number"], 16), value=1)

@@ -75,10 +75,11 @@ def test_what_is_to_be_started_can_be_started(start):
 
 
 def test_all_leaves_out_what_the_network_cannot_play(network, capsys, monkeypatch):
-    monkeypatch.setattr(packs, "NAMES", {"fees": "", "art": ""})
+    monkeypatch.setattr(packs, "NAMES", {"fees": "", "art": "Royalties."})
     assert run("scenario", "run", "all", "--from", PAYER) == 0
     said = capsys.readouterr()
     assert said.err.startswith("left out (fees): this scenario needs small blocks and short epochs")
+    assert said.out.splitlines()[0] == "== art: Royalties."
     assert said.out.splitlines()[-1] == "adds up: yes"
     monkeypatch.setattr(packs, "NAMES", {"fees": ""})
     assert run("scenario", "run", "all", "--from", PAYER) == 1
