@@ -3,6 +3,9 @@
 from tests.e2e.harness import lines_of
 
 CUT = "document.documentElement.scrollWidth > window.innerWidth"
+CLIPPED = "[...document.querySelectorAll('.table')].some((table) => table.scrollWidth > table.clientWidth)"
+SHOWN = """[...document.querySelectorAll('tbody tr')].map((row) => Object.fromEntries(
+    [...row.cells].filter((cell) => cell.offsetParent).map((cell) => [cell.dataset.name, cell.textContent])))"""
 
 
 def test_a_scenario_adds_up_and_its_streams_are_shown(cluster, page, home):
@@ -17,3 +20,9 @@ def test_a_scenario_adds_up_and_its_streams_are_shown(cluster, page, home):
     for width, height in ((390, 844), (1280, 900)):
         page.resize(width, height, is_phone=width == 390)
         assert not page.evaluate(CUT)
+        assert not page.evaluate(CLIPPED)
+        for row in page.evaluate(SHOWN):
+            assert all(row.pop(name) for name in ("Stream", "Contract", "Money"))
+            assert all(name == "This epoch" or name.startswith("Epoch ") for name in row)
+            assert set(row.values()) - {"\N{EN DASH}"}, "every row shows a figure"
+            assert width > 390 or "\N{EN DASH}" not in row.values()

@@ -2,7 +2,7 @@
 
 import { h, slot } from "../lib/dom.js";
 import { coins, count, int, visible } from "../lib/format.js";
-import { addressLink, chainName, heading, panel, pill, tight } from "../lib/parts.js";
+import { addressLink, chainName, heading, panel, pill, table } from "../lib/parts.js";
 
 const EPOCHS = 5;
 /** An epoch's payments become final a little after its end, so it is read again until then. */
@@ -32,7 +32,7 @@ export async function revenueView(app) {
   return { title: "Revenue", element, update };
 }
 
-/** A row for each stream of a contract in one money, with its income in every epoch. */
+/** A row for each stream of a contract in one money, with its income in every epoch. On a phone it is a card without the empty epochs. */
 function streams(epochs, found) {
   const rows = new Map();
   found.forEach((one, at) => one.streams.forEach((entry) => {
@@ -42,8 +42,8 @@ function streams(epochs, found) {
   }));
   const sum = (row) => row.amounts.reduce((total, amount) => total + amount, 0n);
   const ordered = [...rows.values()].sort((a, b) => (sum(a) < sum(b) ? 1 : sum(a) > sum(b) ? -1 : 0));
-  return tight(["Stream", "*Contract", "Money", ...epochs.map((epoch, at) => (at > 1 ? "*" : "") + (at ? count(epoch) : "This epoch"))], ordered.map(({ entry, amounts }) => [
+  return table(["Stream", "Contract", "Money", ...epochs.map((epoch, at) => (at ? `Epoch ${count(epoch)}` : "This epoch"))], ordered.map(({ entry, amounts }) => [
     h("b", null, entry.name ? visible(entry.name) : `${entry.stream.slice(0, 10)}…`), addressLink(entry.contract), entry.token ? addressLink(entry.token) : "coins",
-    ...amounts.map((amount) => h("span", { class: "num", title: `${amount}` }, amount ? coins(amount, 4) : "–"))]),
+    ...amounts.map((amount) => (amount ? h("span", { class: "num", title: `${amount}` }, coins(amount, 4)) : h("span", { class: "wide-only" }, "–")))]),
   "Nothing was paid in these epochs. Try shardnet scenario run art.");
 }
