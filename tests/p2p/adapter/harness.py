@@ -27,7 +27,10 @@ from p2p.network import GossipReceived, NetworkSettings, PeerAddress, PeerId
 
 TOPIC = "/shardnet/test"
 PATIENCE_SECONDS = 15
-FAST = NetworkSettings(heartbeat_seconds=0.2, heartbeat_initial_seconds=0.1, redial_seconds=0.05, redial_seconds_max=0.2)
+FAST = NetworkSettings(
+    heartbeat_seconds=0.2, heartbeat_initial_seconds=0.1, redial_seconds=0.05, redial_seconds_max=0.2, ping_misses_max=1000
+)
+"""Stock hosts answer no ping. They must stay connected however long a test takes on a busy machine."""
 
 
 async def echo(peer, request):
