@@ -25,6 +25,8 @@ EPOCHS_MIN = int(os.environ.get("ROTATION_EPOCHS", "2"))
 EPOCHS_MAX = EPOCHS_MIN + 20
 EPOCH_LENGTH = 8
 PAUSE_SECONDS = 0.2
+UNSHARED_MAX = 3
+"""Newest transfers of a sender that a node may have accepted and not gossiped yet."""
 
 
 class Sender:
@@ -43,13 +45,21 @@ class Sender:
 
     def _send(self, turns: Iterator[Client]) -> None:
         while not self._stopping.wait(PAUSE_SECONDS):
-            raw = sign(self.account, 735_700 + self.shard, len(self.hashes), to=self.receiver, value=1)
+            raw = self._signed(len(self.hashes))
             name = "0x" + keccak(hexstr=raw).hex()
             # one that was accepted by a node that ended before it answered is known already
             while not any(try_call(next(turns), *call) for call in (("eth_sendRawTransaction", raw), ("eth_getTransactionByHash", name))):
                 if self._stopping.wait(PAUSE_SECONDS):
                     return
             self.hashes.append(name)
+
+    def _signed(self, nonce: int) -> str:
+        return sign(self.account, 735_700 + self.shard, nonce, to=self.receiver, value=1)
+
+    def repeat_newest(self, client: Client) -> None:
+        """After `kill -9`, which loses what waits in that node's pool alone. Nothing else is sent twice, so a handover must lose none."""
+        for nonce in range(len(self.hashes))[-UNSHARED_MAX:]:
+            try_call(client, "eth_sendRawTransaction", self._signed(nonce))
 
     @contextmanager
     def sending(self) -> Iterator[None]:
@@ -122,6 +132,8 @@ def test_nodes_move_with_their_seats_and_no_transaction_is_lost(tmp_path: Path, 
         with senders[0].sending(), senders[1].sending():
             node = wait_for("node that has moved", mover, 60.0 * EPOCHS_MAX)
             cluster.kill(node)
+            for sender in senders:
+                sender.repeat_newest(cluster.client(0, sender.shard))
             cluster.start(node)
             cluster.wait_ready(node)
         for listener in listeners:
