@@ -27,7 +27,7 @@ from primitives import bls
 from primitives.errors import InvalidGenesis
 from primitives.hashing import sha256
 from primitives.parameters import Committees, Parameters
-from primitives.rules import DRAFT, NEWEST, VERSIONS
+from primitives.rules import VERSIONS
 from primitives.texts import decode_text
 from primitives.types import Root
 
@@ -171,7 +171,7 @@ class _Versioned(BaseModel):
 
 
 def _require_known_version(version: int, draft: int) -> None:
-    if version in VERSIONS and draft == (DRAFT if version == NEWEST else 0):
+    if version in VERSIONS and draft == VERSIONS[version].draft:
         return
     what = f"draft {draft} of version {version}" if draft else f"version {version}"
     raise InvalidGenesis(

@@ -4,9 +4,6 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
-DRAFT = 11
-"""Of version 2, which is under way. Each change of its rules raises it, and networks of older drafts are refused."""
-
 _PRESIGNED = (
     "07471adfe8f4ec553c1199f495be97fc8be8e0626ae307281c22534460184ed1",  # Multicall3
     "fefb2da535e927b85fe68eb81cb2e4a5827c905f78381a01ef2322aa9b0aee8e",  # ERC-1820
@@ -23,6 +20,8 @@ Sources: the READMEs of mds1/multicall and pcaversaccio/createx, and EIP-1820.
 class Rules(NamedTuple):
     """The rules of one version, as far as versions differ."""
 
+    draft: int
+    """The `rules_draft` that a genesis file of this version must name. It is fixed once the version is released."""
     receipt_type: int
     """Type of the transaction that delivers a receipt; it is part of the receipt's id."""
     presigned: frozenset[bytes]
@@ -30,9 +29,11 @@ class Rules(NamedTuple):
 
 
 VERSIONS = {
-    1: Rules(receipt_type=0x7D, presigned=frozenset()),
-    2: Rules(receipt_type=0x5A, presigned=frozenset(map(bytes.fromhex, _PRESIGNED))),
+    1: Rules(draft=0, receipt_type=0x7D, presigned=frozenset()),
+    2: Rules(draft=11, receipt_type=0x5A, presigned=frozenset(map(bytes.fromhex, _PRESIGNED))),
 }
 NEWEST = max(VERSIONS)
 """The version of new networks."""
+DRAFT = VERSIONS[NEWEST].draft
+"""The draft of new networks."""
 RECEIPT_TYPES = frozenset(rules.receipt_type for rules in VERSIONS.values())

@@ -30,6 +30,10 @@ def test_a_file_of_the_newest_version_says_so_and_has_another_root():
     assert found.parameters.rules.receipt_type == 0x5A
 
 
+def test_version_2_is_final_at_draft_11():
+    assert parse_genesis(with_parameters(rules_version=2, rules_draft=11)).parameters.rules.receipt_type == 0x5A
+
+
 @pytest.mark.parametrize(
     ("values", "named"),
     [

@@ -7,9 +7,11 @@ from collections.abc import Callable, Iterable, Iterator
 from pathlib import Path
 from typing import Any, NamedTuple
 
-RECORD = Path(__file__).parent / "record"
-CHANGES = Path(__file__).parent / "changes.txt"
-"""Intended changes: one line each, the place as a failure names it, a colon and the reason."""
+RECORDS = Path(__file__).parent / "record"
+"""Holds one folder per release, named after its commit."""
+RELEASES = sorted(folder.name for folder in RECORDS.iterdir())
+CHANGES = "changes.txt"
+"""The intended changes since a release, in its folder: one line each, the place as a failure names it, a colon and the reason."""
 LOWER_LIMITS = frozenset({"minimum", "exclusiveMinimum", "minLength", "minItems"})
 UPPER_LIMITS = frozenset({"maximum", "exclusiveMaximum", "maxLength", "maxItems"})
 RESTRICTIONS = LOWER_LIMITS | UPPER_LIMITS | {"required", "pattern"}
@@ -27,9 +29,9 @@ class Break(NamedTuple):
         return f"{self.place}: {self.problem}"
 
 
-def released(kind: str) -> Any:
-    """The record of one kind."""
-    return json.loads((RECORD / f"{kind}.json").read_text())
+def released(release: str, kind: str) -> Any:
+    """Return a release's record of one kind."""
+    return json.loads((RECORDS / release / f"{kind}.json").read_text())
 
 
 def differs(old: Any, new: Any) -> str:
@@ -72,17 +74,17 @@ def _restriction(name: str, old: Any, new: Any, place: str) -> Iterator[Break]:
         yield Break(f"{place} > {name}", f"was {json.dumps(old)} and is {json.dumps(new)}")
 
 
-def intended() -> dict[str, str]:
+def intended(release: str) -> dict[str, str]:
     """Reasons of the intended changes by place."""
-    lines = [line for line in CHANGES.read_text().splitlines() if line and not line.startswith("#")]
+    lines = [line for line in (RECORDS / release / CHANGES).read_text().splitlines() if line and not line.startswith("#")]
     return {place: reason for place, _, reason in (line.partition(": ") for line in lines)}
 
 
-def require_kept(kind: str, breaks: Iterable[Break]) -> None:
+def require_kept(release: str, kind: str, breaks: Iterable[Break]) -> None:
     """Fails with a sentence for each break that is not intended, and for each intended change that is none."""
-    found, wanted = list(breaks), intended()
+    found, wanted = list(breaks), intended(release)
     problems = [str(one) for one in found if one.place not in wanted]
     places = {one.place for one in found}
     stale = [place for place in wanted if place.partition(" > ")[0] == kind and place not in places]
-    problems += [f"{place}: {CHANGES.name} names it as changed, and it holds" for place in stale]
-    assert not problems, "\n".join(["programs written for the last release rely on this:", *problems])
+    problems += [f"{place}: {CHANGES} names it as changed, and it holds" for place in stale]
+    assert not problems, "\n".join([f"programs written for release {release} rely on this:", *problems])

@@ -3,7 +3,7 @@
     git worktree add ../release COMMIT
     .venv/bin/python -m tests.released.record ../release
 
-Without a folder it records the tree that it is part of. The files it writes are read by the tests beside it.
+Without a folder it records the tree that it is part of. It writes `record/COMMIT`, which the tests beside it read.
 """
 
 from __future__ import annotations
@@ -11,13 +11,16 @@ from __future__ import annotations
 import json
 import logging
 import os
+import subprocess
 import sys
 import tempfile
 from pathlib import Path
 from typing import Any
 
 import tests
-from tests.released.kept import RECORD
+from tests.released.kept import CHANGES, RECORDS
+
+CHANGES_HEADER = "# Intended changes since this release, one line each: the place as the failed test names it, a colon, the reason.\n"
 
 
 def use_tree(folder: Path) -> None:
@@ -38,11 +41,11 @@ def require_all_from(folder: Path) -> None:
     assert not foreign, f"these modules are not of {folder}: {foreign}"
 
 
-def write(kind: str, value: Any) -> None:
+def write(folder: Path, kind: str, value: Any) -> None:
     """Writes one file of the record: sorted, and a line for each thing that may change by itself."""
     text = _text(value, 0)
     assert json.loads(text) == json.loads(json.dumps(value))
-    RECORD.joinpath(f"{kind}.json").write_text(text + "\n")
+    folder.joinpath(f"{kind}.json").write_text(text + "\n")
 
 
 def _text(value: Any, depth: int) -> str:
@@ -65,16 +68,20 @@ def main() -> None:
     from tests.released.kinds import KINDS
 
     logging.disable()
-    RECORD.mkdir(exist_ok=True)
+    commit = subprocess.run(["git", "rev-parse", "--short=7", "HEAD"], check=True, capture_output=True, text=True).stdout.strip()
+    folder = RECORDS / commit
+    folder.mkdir(exist_ok=True)
+    if not (folder / CHANGES).exists():
+        (folder / CHANGES).write_text(CHANGES_HEADER)
     for kind, describe in KINDS.items():
-        write(kind, describe())
+        write(folder, kind, describe())
     with tempfile.TemporaryDirectory() as empty:
         found = network.describe(Path(empty))
         wrong = [f"{kind} > {name}" for kind in ("answers", "errors") for name, told in found[kind].items() if not told]
         assert not wrong, f"refused where an answer was to be recorded, or the other way round: {wrong}"
         for kind, value in found.items():
-            write(kind, value)
-        write("slashing", slashing.record(Path(empty)))
+            write(folder, kind, value)
+        write(folder, "slashing", slashing.record(Path(empty)))
     require_all_from(tree)
 
 

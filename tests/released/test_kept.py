@@ -31,12 +31,13 @@ def test_breaks_are_named(new: dict[str, Any], found: list[str]) -> None:
 
 
 def test_an_intended_change_excuses_its_own_place_and_must_be_one(monkeypatch: pytest.MonkeyPatch, tmp_path: Any) -> None:
-    changes = tmp_path / "changes.txt"
+    changes = tmp_path / "old" / "changes.txt"
+    changes.parent.mkdir()
     changes.write_text("# a comment\nrpc > a: it was wrong\n")
-    monkeypatch.setattr(kept, "CHANGES", changes)
-    require_kept("rpc", [Break("rpc > a", "is missing")])
-    require_kept("commands", [])
+    monkeypatch.setattr(kept, "RECORDS", tmp_path)
+    require_kept("old", "rpc", [Break("rpc > a", "is missing")])
+    require_kept("old", "commands", [])
     with pytest.raises(AssertionError, match="rpc > b: is missing"):
-        require_kept("rpc", [Break("rpc > a", "is missing"), Break("rpc > b", "is missing")])
+        require_kept("old", "rpc", [Break("rpc > a", "is missing"), Break("rpc > b", "is missing")])
     with pytest.raises(AssertionError, match=r"rpc > a: changes\.txt names it as changed, and it holds"):
-        require_kept("rpc", [])
+        require_kept("old", "rpc", [])

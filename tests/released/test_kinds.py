@@ -1,16 +1,17 @@
-"""What programs could rely on in the recorded release holds today, as far as no network is needed to tell."""
+"""What programs could rely on in the recorded releases holds today, as far as no network is needed to tell."""
 
 import pytest
 
 from tests.docker.dashboard import TARGET_LABELS, parse, targets
 from tests.released import metrics
-from tests.released.kept import compare, released, require_kept
+from tests.released.kept import RELEASES, compare, released, require_kept
 from tests.released.kinds import KINDS
 
 
 @pytest.mark.parametrize("kind", KINDS)
-def test_released_is_kept(kind: str) -> None:
-    require_kept(kind, compare(released(kind), KINDS[kind](), kind))
+@pytest.mark.parametrize("release", RELEASES)
+def test_released_is_kept(release: str, kind: str) -> None:
+    require_kept(release, kind, compare(released(release, kind), KINDS[kind](), kind))
 
 
 def test_the_dashboard_asks_for_metrics_that_exist() -> None:

@@ -8,7 +8,7 @@ import pytest
 from consensus.beacon.receipt_proof import verify_receipt_proof
 from primitives.genesis import parse_genesis
 from tests.released import network
-from tests.released.kept import compare, differs, released, require_kept
+from tests.released.kept import RELEASES, compare, differs, released, require_kept
 from tests.released.shapes import strange
 
 pytestmark = pytest.mark.e2e
@@ -20,12 +20,14 @@ def today(tmp_path_factory: pytest.TempPathFactory) -> dict[str, Any]:
 
 
 @pytest.mark.parametrize("kind", ["answers", "errors", "held", "methods", "notifications", "outputs", "routes"])
-def test_released_is_kept(today: dict[str, Any], kind: str) -> None:
+@pytest.mark.parametrize("release", RELEASES)
+def test_released_is_kept(today: dict[str, Any], release: str, kind: str) -> None:
     judge = differs if kind in ("errors", "methods") else strange
-    require_kept(kind, compare(released(kind), today[kind], kind, judge))
+    require_kept(release, kind, compare(released(release, kind), today[kind], kind, judge))
 
 
-def test_a_proof_of_the_release_is_valid() -> None:
-    record = released("proof")
+@pytest.mark.parametrize("release", RELEASES)
+def test_a_proof_of_the_release_is_valid(release: str) -> None:
+    record = released(release, "proof")
     proven = verify_receipt_proof(bytes.fromhex(record["answer"]["proof"][2:]), parse_genesis(json.dumps(record["genesis"])))
     assert "0x" + proven.id.hex() == record["answer"]["id"]

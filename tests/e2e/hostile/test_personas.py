@@ -11,7 +11,7 @@ from node.cluster.configs import settle_configs
 from tests.e2e.explorer.browser import browsing
 from tests.e2e.harness import Cluster, make_options, wait_for
 from tests.released import slashing
-from tests.released.kept import compare, released, require_kept
+from tests.released.kept import RELEASES, compare, released, require_kept
 from tests.released.shapes import strange
 
 BYZANTINE = 2
@@ -65,7 +65,9 @@ def test_what_can_be_proven_is_slashed_within_an_epoch_and_the_chains_go_on(star
     assert [one["slashedAt"] for one in validators] == [None, None, hex(height), None]
     assert stakes[BYZANTINE] == started.genesis.validators[BYZANTINE].stake // 2
 
-    require_kept("slashing", compare(released("slashing"), slashing.describe(client.call), "slashing", strange))
+    today = slashing.describe(client.call)
+    for release in RELEASES:
+        require_kept(release, "slashing", compare(released(release, "slashing"), today, "slashing", strange))
 
     shown = json.loads(started.command("status", "--json").stdout)["nodes"][0]["slashed"]
     assert shown == [{"validator": BYZANTINE, "beacon_height": height, "stake": str(stakes[BYZANTINE])}]

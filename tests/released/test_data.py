@@ -1,0 +1,93 @@
+"""Data folders that a release stored open today, return the same responses, and their chains continue.
+
+Each archive in `data` holds two stopped networks, `network` and `solo`, and `answers.json` with the release's own responses.
+"""
+
+import json
+import subprocess
+import tarfile
+from contextlib import closing, contextmanager
+from pathlib import Path
+
+import pytest
+
+from node.cluster.client import Client
+from tests.e2e.harness import balance, command_line, is_free, make_options, run_command, try_call, wait_for
+from tests.released.kept import RELEASES
+
+pytestmark = [pytest.mark.e2e, pytest.mark.long, pytest.mark.parametrize("release", RELEASES)]
+
+RECEIVER = "0x3C44CdDdB6a900fa2b585dd299e03d12FA4293BC"
+RECEIVER_WEI = 10_005 * 10**18
+"""Its balance on shard 1 after five messages of one coin each, which were in flight when the network stopped."""
+
+
+def unpack(release, folder):
+    with tarfile.open(Path(__file__).parent / "data" / f"{release}.tar.xz") as archive:
+        archive.extractall(folder, filter="data")
+    return json.loads((folder / "answers.json").read_text())
+
+
+def shardnet(folder, *arguments):
+    done = run_command(*arguments, "--data-dir", str(folder), seconds=180)
+    assert done.returncode == 0, done.stdout + done.stderr
+    return done.stdout
+
+
+@contextmanager
+def started(folder):
+    options = make_options(nodes=5)
+    ports = ("--rpc-port", options.rpc_port, "--p2p-port", options.p2p_port, "--metrics-port", options.metrics_port)
+    try:
+        shardnet(folder, "up", "--detach", *map(str, ports))
+        with closing(Client(options.url(0, 0))) as first, closing(Client(options.url(0, 1))) as second:
+            yield options, (first, second)
+    finally:
+        shardnet(folder, "down")
+
+
+def without_additions(today, recorded):
+    """Return `today` without the fields that were added since `recorded`."""
+    if isinstance(today, dict) and isinstance(recorded, dict):
+        return {name: without_additions(today[name], recorded[name]) for name in recorded if name in today}
+    if isinstance(today, list) and isinstance(recorded, list) and len(today) == len(recorded):
+        return [without_additions(*pair) for pair in zip(today, recorded, strict=True)]
+    return today
+
+
+def require_same_responses(clients, rows):
+    assert rows
+    for row in rows:
+        result = clients[row["shard"]].call(row["method"], *row["params"])
+        assert without_additions(result, row["answer"]["result"]) == row["answer"]["result"], (row["method"], row["params"])
+
+
+def require_rollup_continues(folder, port, rollup):
+    assert is_free(port)
+    command = command_line("rollup", "start", "--from", rollup["from"], "--port", str(port), "--data-dir", str(folder))
+    with subprocess.Popen(command, stdout=subprocess.DEVNULL) as sequencer, closing(Client(f"http://127.0.0.1:{port}")) as client:
+        try:
+            wait_for("stored deposit", lambda: try_call(client, "eth_getBalance", rollup["holder"], "latest") == rollup["balance"])
+        finally:
+            sequencer.terminate()
+
+
+def test_a_stored_network_continues(release, tmp_path):
+    recorded, folder = unpack(release, tmp_path), tmp_path / "network"
+    with started(folder) as (options, clients):
+        require_same_responses(clients, recorded["network"])
+        for row in recorded.get("commands", []):
+            assert without_additions(json.loads(shardnet(folder, *row["arguments"])), row["answer"]) == row["answer"]
+        if "rollup" in recorded:
+            require_rollup_continues(folder, options.rpc_port + 800, recorded["rollup"])
+        wait_for("messages in flight", lambda: balance(clients[1], RECEIVER) >= RECEIVER_WEI)
+        shardnet(folder, "send", "--from", "0", "--to", RECEIVER, "--value", "1", "--shard", "1", "--to-shard", "0", "--wait", "finalized")
+        shardnet(folder, "audit")
+
+
+def test_a_stored_development_chain_reverts_to_its_snapshot(release, tmp_path):
+    recorded, folder = unpack(release, tmp_path), tmp_path / "solo"
+    with started(folder) as (_, clients):
+        require_same_responses(clients, recorded["solo"])
+        assert clients[0].call("evm_revert", recorded["solo_snapshot"]) is True
+        shardnet(folder, "send", "--from", "0", "--to", RECEIVER, "--value", "1", "--wait", "finalized")
