@@ -4,7 +4,7 @@ SHELL := /bin/bash
 
 ARGS ?=
 PYTHON := .venv/bin/python
-PACKAGES := primitives consensus shard p2p node benchmarks
+PACKAGES := primitives consensus shard p2p node shardnet benchmarks
 HAVE := $(wildcard $(PACKAGES))
 # Tests of real node processes mostly wait, so two networks of them run side by side, each with ports and folders of its own.
 TEST_JOBS ?= 2
@@ -53,7 +53,7 @@ test-docker: ## Run the compose file on a Docker engine of its own, which builds
 	@tools/setup.sh docker
 	$(PYTHON) -m pytest tests/docker/engine $(ARGS)
 
-clients: ## Install the clients that docs/wallets.md names, for their tests
+clients: ## Install the clients that docs/guide/wallets.md names, for their tests
 	@tools/clients.sh
 
 soak-network: setup-checks ## Kill node processes at random moments under load; SECONDS=120
@@ -101,7 +101,7 @@ bench-compiled: compiled ## Run the benchmark of simulated networks on compiled 
 	$(ON_COMPILED) $(PYTHON) -m benchmarks simulation
 
 seeds: setup $(if $(COMPILED),compiled) ## Simulate networks drawn from SEEDS=1000 seeds on all cores; goes on where it stopped; COMPILED=1 ARGS="--help"
-	$(if $(COMPILED),$(ON_COMPILED)) $(PYTHON) -m node.simulator.seeds --seeds $(or $(SEEDS),1000) $(ARGS)
+	$(if $(COMPILED),$(ON_COMPILED)) $(PYTHON) -m shardnet.simulator.seeds --seeds $(or $(SEEDS),1000) $(ARGS)
 
 mutations: setup ## Break rules on purpose and count the seeds until a simulated network notices
 	$(PYTHON) -m tests.simulation.mutations $(ARGS)
@@ -116,7 +116,7 @@ economy: setup ## Random stakes, rewards and slashings on real executors, and ag
 receipts-broken: setup ## Break rules of receipts on purpose; what those programs find
 	$(PYTHON) -m tests.simulation.receipt_mutations
 
-rpc-page: setup ## Write the table of JSON-RPC methods in docs/json-rpc.md anew
+rpc-page: setup ## Write the table of JSON-RPC methods in docs/reference/json-rpc.md anew
 	$(PYTHON) -m tools.rpc_page
 
 terminal-pictures: setup ## Draw what a terminal shows anew, for docs/images; starts a network on the usual ports

@@ -34,7 +34,7 @@ from benchmarks.simulation import measure_simulation
 from benchmarks.state_sync import measure_state_sync
 from benchmarks.statistics import Figure
 from benchmarks.tracing import measure_tracing
-from node.cli.main import CONTEXT_SETTINGS, run_to_end
+from shardnet.cli.main import CONTEXT_SETTINGS, run_to_end
 
 WITHOUT_NETWORK: dict[str, Callable[[], list[Figure]]] = {
     "economy": measure_economy, "engines": measure_engines, "inbound-worst": measure_inbound_worst, "load-cost": measure_load_cost,

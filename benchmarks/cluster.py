@@ -18,11 +18,11 @@ from typing import Any
 from eth_account import Account
 from prometheus_client.parser import text_string_to_metric_families
 
-from node.cluster.layout import Layout
-from node.hosting.accounts import TEST_ACCOUNTS
+from primitives.dev_accounts import TEST_ACCOUNTS
 from primitives.errors import UserError
 from primitives.hashing import keccak256
 from primitives.types import Address
+from shardnet.cluster.layout import Layout
 
 OUTBOX = Address(0x5A01.to_bytes(20, "big"))
 POLL_SECONDS = 0.02
@@ -92,7 +92,7 @@ class Cluster:
         return f"http://127.0.0.1:{self.base + PORTS_PER_NODE * node + shard}"
 
     def _shardnet(self, *arguments: str) -> None:
-        command = [sys.executable, "-m", "node.cli.main", *arguments, "--data-dir", str(self.folder)]
+        command = [sys.executable, "-m", "shardnet", *arguments, "--data-dir", str(self.folder)]
         ended = subprocess.run(command, capture_output=True, text=True, check=False, timeout=240)
         if ended.returncode:
             lines = ended.stderr.strip().splitlines() or [f"shardnet {arguments[0]} ended with code {ended.returncode}"]

@@ -27,7 +27,7 @@ from benchmarks.load.sending import Pace
 from benchmarks.load.watching import Seen, SeenBlock
 from benchmarks.load.workload import Action, Kind, Workload
 from benchmarks.statistics import Figure, percentile
-from node.hosting.accounts import FAUCET_ACCOUNT
+from primitives.dev_accounts import FAUCET_ACCOUNT
 from primitives.errors import UserError
 from primitives.parameters import Parameters
 

@@ -11,8 +11,8 @@ from consensus.beacon.economy import settle_epoch
 from consensus.beacon.staked import StakedState
 from consensus.economy.records import ORDER_ENTRIES_MAX, Request, RequestKind
 from consensus.economy.years import Scenario, simulate
-from node.simulator.world import World, newest_parameters
 from primitives.economy import COIN, EconomyRules
+from shardnet.simulator.world import World, newest_parameters
 
 NAME = "economy"
 VALIDATORS, SHARDS, YEARS = 100, 4, 10

@@ -11,7 +11,6 @@ from dataclasses import dataclass, field
 
 from benchmarks.inbound_worst import push
 from benchmarks.statistics import Figure, percentile
-from node.simulator.workload import make_users, sign
 from primitives.blocks import ChannelTerms, ShardReference
 from primitives.genesis import Genesis, GenesisAccount, GenesisValidator
 from primitives.headers import ShardHeader
@@ -24,6 +23,7 @@ from shard.engine.interface import BlockContext
 from shard.executor.executor import ShardExecutor
 from shard.executor.schema import StateReader
 from shard.results import BuildContext
+from shardnet.simulator.workload import make_users, sign
 
 NAME = "engines"
 TRANSFERS = 100

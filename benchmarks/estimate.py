@@ -1,4 +1,4 @@
-"""Estimates what a network of any size costs: `python -m benchmarks.estimate` prints the table of docs/scale.md.
+"""Estimates what a network of any size costs: `python -m benchmarks.estimate` prints the table of docs/reference/performance.md.
 
 Sizes follow from the wire forms (`primitives/blocks.py`, `p2p/messages.py`). Tests compare them with real blocks and simulated networks.
 """
@@ -6,8 +6,8 @@ Sizes follow from the wire forms (`primitives/blocks.py`, `p2p/messages.py`). Te
 from __future__ import annotations
 
 from consensus.beacon.seats import sizes
-from node.cluster.odds import chances_of_bad_committee
 from p2p.adapter.router import FEW_PEERS_MAX
+from shardnet.cluster.odds import chances_of_bad_committee
 
 VOTE, BATCH, OFFSET = 153, 20, 4
 """Bytes of a vote, of an empty message of consensus, and of a place in a list."""

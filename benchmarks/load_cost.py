@@ -16,7 +16,6 @@ import msgspec
 from benchmarks.engines import make_reference
 from benchmarks.load.stage import call
 from benchmarks.statistics import Figure, percentile
-from node.simulator.workload import make_users, sign
 from primitives.genesis import Genesis, GenesisAccount, GenesisValidator
 from primitives.parameters import Parameters
 from shard.contracts.artefacts import artefact
@@ -30,6 +29,7 @@ from shard.executor.load import LoadCount
 from shard.executor.schema import StateReader
 from shard.results import BuildContext
 from shard.transactions.rlp import creation_address
+from shardnet.simulator.workload import make_users, sign
 
 NAME = "load-cost"
 PERCENT_MAX = 2.0

@@ -7,14 +7,14 @@ from pathlib import Path
 
 from benchmarks.cluster import BLOCK_SECONDS, NODES, Cluster, Sender
 from benchmarks.statistics import Figure
-from node.cli.applying import Application
-from node.cluster.client import Client
-from node.cluster.files import write_network
-from node.cluster.layout import Layout, Options
-from node.hosting.accounts import TEST_ACCOUNTS
+from primitives.dev_accounts import TEST_ACCOUNTS
 from primitives.genesis import Genesis, GenesisAccount
 from shard.contracts import MOVER, MOVER_CONTRACT
 from shard.transactions.rlp import creation_address
+from shardnet.cli.applying import Application
+from shardnet.client.rpc import Client
+from shardnet.cluster.files import write_network
+from shardnet.cluster.layout import Layout, Options
 
 SLOTS = 65_536
 CODE = bytes.fromhex("60015f5260205ff3")

@@ -11,11 +11,11 @@ from pathlib import Path
 import coincurve
 
 from benchmarks.statistics import Figure
-from node.cli.payments.party import Party
-from node.cli.payments.rules import Channel
-from node.cli.payments.store import Store
-from node.cli.payments.terms import Terms
-from node.cli.payments.wire import Server
+from shardnet.apps.payments.party import Party
+from shardnet.apps.payments.rules import Channel
+from shardnet.apps.payments.store import Store
+from shardnet.apps.payments.terms import Terms
+from shardnet.apps.payments.wire import Server
 
 PAYMENTS = 20_000
 

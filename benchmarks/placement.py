@@ -17,11 +17,11 @@ from benchmarks.load.profiles import Profile, send_burst
 from benchmarks.load.stage import AWAY, HOME, POLL_SECONDS, Account, Stage, set_up
 from benchmarks.load.target import running_network
 from benchmarks.statistics import Figure
-from node.cli.applying import Application
-from node.cluster.client import Client
-from node.hosting.accounts import FAUCET_ACCOUNT
+from primitives.dev_accounts import FAUCET_ACCOUNT
 from primitives.errors import UserError
 from shard.contracts import OUTBOX, OUTBOX_CONTRACT
+from shardnet.cli.applying import Application
+from shardnet.client.rpc import Client
 
 SHARDS, EPOCH_LENGTH = 4, 10
 TRANSACTIONS = 576

@@ -5,8 +5,8 @@ from __future__ import annotations
 import time
 
 from benchmarks.statistics import Figure
-from node.simulator.world import World
 from primitives.parameters import Parameters
+from shardnet.simulator.world import World
 
 NAME = "simulation"
 VALIDATORS = 7

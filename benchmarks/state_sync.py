@@ -17,8 +17,8 @@ import click
 
 from benchmarks.cluster import Cluster, Rpc, Sender, find_ports
 from benchmarks.statistics import Figure
-from node.cluster.layout import Layout
 from primitives.errors import UserError
+from shardnet.cluster.layout import Layout
 
 ACCOUNTS = 1_000_000
 ACCOUNTS_PER_TRANSACTION = 25
@@ -100,7 +100,7 @@ def _observer(cluster: Cluster, folder: Path) -> Iterator[int]:
     port, layout = find_ports(10, range(3)), Layout(cluster.folder)
     peer = f"127.0.0.1:{cluster.p2p_port}:{layout.peer_id(0).read_text().strip()}"
     command = [
-        sys.executable, "-m", "node.cli.main", "node", "--genesis", str(layout.genesis), "--peer", peer, "--data-dir", str(folder),
+        sys.executable, "-m", "shardnet", "node", "--genesis", str(layout.genesis), "--peer", peer, "--data-dir", str(folder),
         "--rpc-port", str(port), "--p2p-port", str(port + 1), "--metrics-port", str(port + 2),
     ]  # fmt: skip
     environment = os.environ | {"SHARDNET_REPLAY_BLOCKS_MAX": "1"}

@@ -9,6 +9,7 @@ COPY consensus consensus
 COPY shard shard
 COPY p2p p2p
 COPY node node
+COPY shardnet shardnet
 RUN docker/build.sh /opt/shardnet build
 
 FROM python:3.11-slim-bookworm

@@ -18,18 +18,21 @@ from node import wiring
 from node.admission import restart
 from node.admission.impersonated import Impersonated
 from node.admission.submission import Admission
+from node.backend.backend import NodeBackend
+from node.backend.call_gate import CallGate
+from node.backend.feed import Feed
 from node.config import NodeConfig
 from node.core.core import Core
 from node.core.records import CLOCK_KEY
 from node.developer.controls import Controls
-from node.developer.past import STORE, Past
+from node.developer.snapshot_service import STORE, Past
 from node.developer.snapshots import Snapshots
 from node.driver.asking import Asker
-from node.driver.carrying import Carrier
 from node.driver.clock import Clock
-from node.driver.joining import Joiner
 from node.driver.loop import CoreLoop
-from node.driver.moves import Follower, Moves
+from node.driver.shard_rotation import Follower, Moves
+from node.driver.state_sync import Joiner
+from node.driver.storage_sync import Carrier
 from node.driver.store import NodeStore
 from node.executors.executor import Executor
 from node.executors.link import ExecutorLink
@@ -47,12 +50,9 @@ from node.peers.addresses import AddressBook
 from node.peers.discovery import Discovery
 from node.peers.forwarding import Forwarder, PeerRpc
 from node.peers.serving import Server
-from node.rpc.app import Application
-from node.rpc.elsewhere import ask_leaving
-from node.rpc.server import serve_application
-from node.views.backend import NodeBackend
-from node.views.call_gate import CallGate
-from node.views.feed import Feed
+from node.rpc.remote_shards import ask_leaving
+from node.rpc.transport.app import Application
+from node.rpc.transport.server import serve_application
 from p2p.adapter.host import Network
 from p2p.adapter.identity import check_peer_id
 from p2p.limits import GOSSIP_LIMITS

@@ -16,7 +16,7 @@ from node.config import NodeConfig
 from node.core.core import Core
 from node.core.effects import Now
 from node.core.records import beacon_state_key, head_key
-from node.developer.past import STORE
+from node.developer.snapshot_service import STORE
 from node.developer.snapshots import Snapshots
 from node.driver.store import NodeStore
 from node.executors.executor import Executor

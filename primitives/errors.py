@@ -243,7 +243,7 @@ class InvalidProof(Rejection):
 
 
 class TransactionReason(Reason):
-    """Why a user transaction is refused; the RPC layer maps these to the codes and words of docs/json-rpc.md."""
+    """Why a user transaction is refused; the RPC layer maps these to the codes and words of docs/reference/json-rpc.md."""
 
     MALFORMED = ("malformed", Fault.PEER)
     UNSUPPORTED_TYPE = ("unsupported_type", Fault.PEER)
@@ -283,7 +283,7 @@ class InvalidTransaction(Rejection):
 
 
 class QueryReason(Reason):
-    """Why a question about blocks or logs is refused; the RPC layer maps these to the words of docs/json-rpc.md."""
+    """Why a question about blocks or logs is refused; the RPC layer maps these to the words of docs/reference/json-rpc.md."""
 
     BAD_RANGE = ("bad_range", Fault.PEER)
     BEYOND_HEAD = ("beyond_head", Fault.PEER)

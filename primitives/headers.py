@@ -41,7 +41,7 @@ class ShardHeader:
     gas_limit: int
     gas_used: int
     timestamp: int
-    """Seconds since 1970; may equal the parent's (docs/protocol.md, shard block)."""
+    """Seconds since 1970; may equal the parent's (docs/reference/protocol/shards.md, shard block)."""
     extra_data: bytes
     """`primitives.blocks.ExtraData`; empty in genesis."""
     prev_randao: bytes

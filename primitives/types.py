@@ -1,4 +1,4 @@
-"""The words of the protocol as types; one word for one thing (docs/glossary.md).
+"""The words of the protocol as types; one word for one thing (docs/reference/glossary.md).
 
 Integers are checked where bytes become values (primitives/ssz.py), so these cost nothing at run time.
 """

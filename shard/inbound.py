@@ -13,14 +13,7 @@ from types import MappingProxyType
 from primitives.blocks import INBOUND_PER_BLOCK_MAX
 from primitives.errors import BlockReason, InvalidBlock
 from primitives.parameters import Parameters
-from primitives.receipts import (
-    CALL_KINDS,
-    RECEIPT_FIXED_BYTES,
-    ChannelTotals,
-    CrossShardReceipt,
-    ReceiptForm,
-    ReceiptKind,
-)
+from primitives.receipts import CALL_KINDS, RECEIPT_FIXED_BYTES, ChannelTotals, CrossShardReceipt, ReceiptForm, ReceiptKind
 
 CREDIT_GAS = 21_000
 """Gas counted for a credit, an unknown kind, or a call or callback that does not run."""

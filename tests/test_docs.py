@@ -6,15 +6,15 @@ from pathlib import Path
 
 import pytest
 
-from node.cli.options import with_checksum
-from node.cluster.layout import GENESIS_OPTIONS, flag
 from node.config import NodeConfig
 from primitives.hashing import keccak256
 from primitives.parameters import Parameters
+from shardnet.cli.options import with_checksum
+from shardnet.cluster.layout import GENESIS_OPTIONS, flag
 
 ROOT = Path(__file__).parent.parent
 PAGES = sorted(page for page in [*ROOT.glob("*.md"), *(ROOT / "docs").rglob("*.md")] if "node_modules" not in page.parts)
-"""Without those that docs/wallets.md has npm install."""
+"""Without those that docs/guide/wallets.md has npm install."""
 README = ROOT / "README.md"
 
 
@@ -64,21 +64,21 @@ def test_files_named_in_words_exist(page: Path) -> None:
 
 
 def test_the_quoted_contract_is_in_the_example() -> None:
-    quoted = re.findall(r"^```solidity\n(contract .*?)^```", (ROOT / "docs" / "cross-shard.md").read_text(), re.MULTILINE | re.DOTALL)
+    quoted = re.findall(r"^```solidity\n(contract .*?)^```", (ROOT / "docs" / "guide/cross-shard.md").read_text(), re.MULTILINE | re.DOTALL)
     source = (ROOT / "docs" / "examples" / "callback" / "Asker.sol").read_text()
     assert quoted
     assert [text for text in quoted if text not in source] == []
 
 
 def test_values_of_parameters_are_the_defaults() -> None:
-    told = re.findall(r"`([a-z_]+)` \(?([\d,]+)\b", (ROOT / "docs" / "protocol.md").read_text())
+    told = re.findall(r"`([a-z_]+)` \(?([\d,]+)\b", (ROOT / "docs" / "reference/protocol/shards.md").read_text())
     told = [(name, int(value.replace(",", ""))) for name, value in told if name in Parameters.model_fields]
     assert len(told) > 8
     assert told == [(name, getattr(Parameters(), name)) for name, _ in told]
 
 
 def test_every_setting_is_told() -> None:
-    page = (ROOT / "docs" / "operating.md").read_text()
+    page = (ROOT / "docs" / "guide/operating.md").read_text()
     rows = re.findall(r"^\| (`[^|]*`) \|", page[page.index("## Configuration"):], re.MULTILINE)
     told = {name for row in rows for name in re.findall(r"`([a-z0-9_]+)`", row)}
     assert set(NodeConfig.model_fields) <= told
@@ -116,7 +116,7 @@ def test_commands_to_type_name_the_program_where_it_is(page: str) -> None:
 
 
 def test_the_call_in_the_docs_deploys_the_contract_that_they_name_next() -> None:
-    page = (ROOT / "docs" / "cross-shard.md").read_text()
+    page = (ROOT / "docs" / "guide/cross-shard.md").read_text()
     called, data = re.findall(r"--to (0x\w{40}) --to-shard 1[^\n]*\n  --data 0x(\w+)", page)[0]
     salt, creation = bytes.fromhex(data)[:32], bytes.fromhex(data)[32:]
     deployed = keccak256(b"\xff" + bytes.fromhex(called[2:]) + salt + keccak256(creation))[12:]

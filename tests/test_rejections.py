@@ -23,7 +23,7 @@ from primitives.errors import (
 )
 
 ROOT = Path(__file__).parents[1]
-PACKAGES = ("primitives", "consensus", "shard", "p2p", "node")
+PACKAGES = ("primitives", "consensus", "shard", "p2p", "node", "shardnet")
 PROVOKED = {
     EncodingReason.MALFORMED: (Fault.PEER, "p2p/test_messages.py", "test_a_known_kind_with_other_bytes_is_malformed"),
     EncodingReason.NOT_CANONICAL: (Fault.PEER, "primitives/test_headers.py", "test_numbers_are_canonical_and_bounded"),
@@ -111,11 +111,11 @@ PROVOKED = {
     BlockReason.STORAGE_MISSING: (
         Fault.SELF, "shard/moving/test_storage.py", "test_a_node_without_the_storage_cannot_judge_the_block_until_it_has_it",
     ),
-    ReceiptsReason.EMPTY: (Fault.PEER, "node/core/test_channels.py", "test_form"),
-    ReceiptsReason.WRONG_CHANNEL: (Fault.PEER, "node/core/test_channels.py", "test_form"),
-    ReceiptsReason.NOT_CONTIGUOUS: (Fault.PEER, "node/core/test_channels.py", "test_form"),
+    ReceiptsReason.EMPTY: (Fault.PEER, "node/core/receipts/test_channels.py", "test_form"),
+    ReceiptsReason.WRONG_CHANNEL: (Fault.PEER, "node/core/receipts/test_channels.py", "test_form"),
+    ReceiptsReason.NOT_CONTIGUOUS: (Fault.PEER, "node/core/receipts/test_channels.py", "test_form"),
     ReceiptsReason.DOES_NOT_FOLD: (
-        Fault.PEER, "node/core/test_channels.py",
+        Fault.PEER, "node/core/receipts/test_channels.py",
         "test_a_page_that_does_not_fold_is_refused_and_the_peer_is_to_blame",
     ),
     ProofReason.MALFORMED: (

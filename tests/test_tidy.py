@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 ROOT = Path(__file__).parent.parent
-PACKAGES = ("primitives", "consensus", "shard", "p2p", "node")
+PACKAGES = ("primitives", "consensus", "shard", "p2p", "node", "shardnet")
 FILE_LINES_MAX = 500
 FUNCTION_LINES_MAX = 70
 # libp2p installs these as top-level packages, so ours would be shadowed or shadow them.

@@ -14,9 +14,9 @@ from collections.abc import Iterator
 import consensus.committee
 import node.core.core
 from node.faults.personas.registry import PERSONAS
-from node.simulator import world as worlds
-from node.simulator.drawn import REAL_EVERY_SEEDS, run_drawn
-from node.simulator.world import SimulationReport, World, play, run
+from shardnet.simulator import world as worlds
+from shardnet.simulator.drawn import REAL_EVERY_SEEDS, run_drawn
+from shardnet.simulator.world import SimulationReport, World, play, run
 
 _TIMED_SEEDS = range(1, 4)
 _TIMED_VIEWS, _VIEWS, _REAL_VIEWS = 30, 10, 4

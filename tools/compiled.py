@@ -22,7 +22,7 @@ from tools.compilable import compilable
 
 ROOT = Path(__file__).parents[1]
 TARGET = ROOT / "build" / "compiled"
-PACKAGES = ("primitives", "consensus", "shard", "p2p", "node", "benchmarks", "typings")
+PACKAGES = ("primitives", "consensus", "shard", "p2p", "node", "shardnet", "benchmarks", "typings")
 OTHER_FILES = (
     "pyproject.toml",
     "requirements.lock",
@@ -33,9 +33,9 @@ OTHER_FILES = (
 )
 STAMP = "sources"
 """A file in the folder: the hash of what it was made from."""
-COMPILED = ("primitives/*.py", "consensus/**/*.py", "p2p/messages.py", "p2p/topics.py", "node/core/*.py", "node/simulator/**/*.py")
+COMPILED = ("primitives/*.py", "consensus/**/*.py", "p2p/messages.py", "p2p/topics.py", "node/core/**/*.py", "shardnet/simulator/**/*.py")
 INTERPRETED = frozenset({
-    "primitives/sedes.py", "node/simulator/seeds.py", "consensus/beacon/staked.py", "consensus/economy/records.py",
+    "primitives/sedes.py", "shardnet/simulator/seeds.py", "consensus/beacon/staked.py", "consensus/economy/records.py",
 })  # fmt: skip
 """Classes whose bases are a library's, which a compiled class cannot have, or replace inherited fields; and what `python -m` runs."""
 _BUILD = """

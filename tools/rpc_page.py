@@ -1,4 +1,4 @@
-"""Writes the tables of methods in docs/json-rpc.md from the methods that the server answers, and their docstrings: `make rpc-page`."""
+"""Writes the tables of methods in docs/reference/json-rpc.md from the methods that the server answers, and their docstrings: `make rpc-page`."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from node.rpc.methods.controls import ALIASES
 from node.rpc.methods.registry import DEVELOPMENT, SHARD
 from node.rpc.methods.signatures import SIGNATURES, summary
 
-PAGE = Path(__file__).parents[1] / "docs" / "json-rpc.md"
+PAGE = Path(__file__).parents[1] / "docs" / "reference/json-rpc.md"
 FAMILIES = {
     "Ethereum": ("eth", "net", "web3", "rpc"),
     "This network": ("shard", "beacon"),

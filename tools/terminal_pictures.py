@@ -19,9 +19,9 @@ from pathlib import Path
 from rich.console import Console
 from rich.text import Text
 
-from node.cli.display import make_table
-from node.cluster.layout import Layout, require_options
-from node.cluster.status import Watcher
+from shardnet.cli.display import make_table
+from shardnet.cluster.layout import Layout, require_options
+from shardnet.cluster.status import Watcher
 
 ROOT = Path(__file__).parent.parent
 IMAGES = ROOT / "docs" / "images"

@@ -13,9 +13,9 @@ from pathlib import Path
 
 from benchmarks.cluster import find_ports
 from benchmarks.load.target import Target
-from node.cluster.client import Client, Unreachable
-from node.hosting.accounts import FAUCET_COINS, TEST_ACCOUNTS, TEST_MNEMONIC
+from primitives.dev_accounts import FAUCET_COINS, TEST_ACCOUNTS, TEST_MNEMONIC
 from primitives.errors import UserError
+from shardnet.client.rpc import Client, Unreachable
 
 PACKAGE = "@foundry-rs/anvil"
 START_SECONDS_MAX = 60.0

@@ -27,13 +27,13 @@ from benchmarks.load.request import Request, make_request
 from benchmarks.load.run import default_pace, index_places, run
 from benchmarks.load.target import Target, running_network
 from benchmarks.load.workload import SENDERS_MAX, Kind
-from node.cli.main import CONTEXT_SETTINGS
-from node.cli.options import SENDER, as_json
-from node.cluster.client import Client
-from node.cluster.layout import Options, flag
-from node.scenarios.packs import OF_CONTRACTS
-from node.scenarios.playing import Wanted, perform
 from primitives.errors import InvalidConfig, UserError
+from shardnet.apps.scenarios.packs import OF_CONTRACTS
+from shardnet.apps.scenarios.playing import Wanted, perform
+from shardnet.cli.main import CONTEXT_SETTINGS
+from shardnet.cli.options import SENDER, as_json
+from shardnet.client.rpc import Client
+from shardnet.cluster.layout import Options, flag
 
 NODES_MAX, SHARDS_MAX = 16, 16
 TRANSACTIONS_MAX = 1_000_000

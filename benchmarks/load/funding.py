@@ -10,10 +10,10 @@ import coincurve
 from benchmarks.load.signing import TOKEN_UNITS, VALUE_WEI, sign, token_address, token_transfer
 from benchmarks.load.target import Target
 from benchmarks.load.workload import MAX_FEE_WEI, Action, Kind, Workload, address_of
-from node.cli.options import show_coins
-from node.cluster.client import Client
 from primitives.errors import UserError
 from shard.contracts.artefacts import artefact
+from shardnet.client.format import show_coins
+from shardnet.client.rpc import Client
 
 BATCH_CALLS = 100
 SECONDS_MAX = 120.0

@@ -14,10 +14,10 @@ import coincurve
 from benchmarks.load.stage import AWAY, HOME, LOCAL_GAS, SECONDS_MAX, Account, Stage, call, set_up
 from benchmarks.load.target import Target
 from benchmarks.load.workload import MAX_FEE_WEI
-from node.cluster.client import CallRefused, Client
 from primitives.errors import UserError
 from primitives.hashing import keccak256
 from shard.contracts import OUTBOX, OUTBOX_CONTRACT
+from shardnet.client.rpc import CallRefused, Client
 
 USERS = 24
 TRANSACTIONS, PER_SECOND = 600, 12.0

@@ -7,8 +7,8 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from benchmarks.load.watching import CALL_SECONDS_MAX, Seen, SeenBlock
-from node.cluster.client import Client
 from shard.contracts import OUTBOX, OUTBOX_CONTRACT
+from shardnet.client.rpc import Client
 
 BLOCK_RECEIPTS_MAX = 10_000
 """Receipts asked for at once. An answer may have 25 MiB, and a receipt takes up to 2 KiB."""

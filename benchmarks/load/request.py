@@ -11,8 +11,8 @@ import coincurve
 
 from benchmarks.load.networks import Settings
 from benchmarks.load.workload import Kind, Workload
-from node.cluster.layout import flag
 from primitives.errors import InvalidConfig
+from shardnet.cluster.layout import flag
 
 BATCHES_PER_SECOND = 10
 """Of a connection whose rate is limited: small batches spread the load evenly."""

@@ -15,13 +15,13 @@ from eth_abi import encode
 from benchmarks.load.signing import sign
 from benchmarks.load.target import Target
 from benchmarks.load.workload import address_of
-from node.cli.journey import NotDone
-from node.cli.token_deploy import deploy_everywhere
-from node.cluster.client import Client
 from primitives.errors import UserError
 from primitives.hashing import keccak256
 from shard.contracts.artefacts import artefact
 from shard.transactions.rlp import creation_address
+from shardnet.cli.token_deploy import deploy_everywhere
+from shardnet.client.rpc import Client
+from shardnet.client.tracker import NotDone
 
 EXAMPLES = Path(__file__).parents[2] / "docs" / "examples"
 HOME, AWAY = 0, 1

@@ -5,8 +5,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 from urllib.parse import urlsplit, urlunsplit
 
-from node.cluster.client import CallRefused, Client
 from primitives.errors import InvalidConfig, UserError
+from shardnet.client.rpc import CallRefused, Client
 
 METHOD_UNKNOWN = -32601
 

@@ -8,8 +8,8 @@ from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
-from node.cluster.client import PASSING, CallRefused, Client
 from primitives.errors import UserError
+from shardnet.client.rpc import PASSING, CallRefused, Client
 
 POLL_SECONDS = 0.05
 CALL_SECONDS_MAX = 60.0

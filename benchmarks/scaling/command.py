@@ -15,9 +15,9 @@ from benchmarks.scaling.comparison import COST_MOST, GROWTH_LEAST, Row, compare
 from benchmarks.scaling.measure import FULL_LENGTH_FACTOR, Plan, Result, measure
 from benchmarks.scaling.network import Setup, cores, require_memory, running
 from benchmarks.scaling.shares import SHARE_LEAST, Shares
-from node.cli.main import CONTEXT_SETTINGS
-from node.cli.options import as_json
 from primitives.errors import InvalidConfig
+from shardnet.cli.main import CONTEXT_SETTINGS
+from shardnet.cli.options import as_json
 
 SETUPS = {4: 1, 8: 2, 16: 4}
 """Shards by number of nodes: four nodes for each shard."""

@@ -20,7 +20,7 @@ from benchmarks.load.watching import Seen, Watch
 from benchmarks.load.workload import Kind, Workload
 from benchmarks.scaling.network import Running, Setup
 from benchmarks.scaling.shares import Shares
-from node.hosting.accounts import FAUCET_ACCOUNT
+from primitives.dev_accounts import FAUCET_ACCOUNT
 
 SENDERS, CONNECTIONS, BATCH = 100, 4, 25
 LOOK_SECONDS = 0.5

@@ -14,11 +14,11 @@ import psutil
 
 from benchmarks.cluster import CHAIN_ID_BASE, Cluster
 from benchmarks.load.target import Target
-from node.cluster.client import Client
-from node.cluster.files import write_network
-from node.cluster.layout import Layout, Options, require_options
-from node.cluster.processes import find_nodes
 from primitives.errors import UserError
+from shardnet.client.rpc import Client
+from shardnet.cluster.files import write_network
+from shardnet.cluster.layout import Layout, Options, require_options
+from shardnet.cluster.processes import find_nodes
 
 EPOCH_LENGTH = 1_000
 """Beacon blocks. The committees of a measurement are those of its first minute."""

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Mapping
 
 from node.admission.head_reads import read_at_head
-from node.core.shard_chain import ShardChain
+from node.core.chains.shard_chain import ShardChain
 from node.executors.executor import Executor
 from node.executors.requests.reads import Accounts
 from primitives.errors import Unavailable

@@ -17,9 +17,9 @@ from node.admission.examining import Examination, Examined, Examiner
 from node.admission.impersonated import Impersonated
 from node.admission.known_senders import KnownSenders
 from node.admission.waiting import Outcome, Sent, Waiting
+from node.core.chains.shard_chain import ShardChain
 from node.core.core import Core
 from node.core.effects import Admit, Effect, Now
-from node.core.shard_chain import ShardChain
 from node.core.submission import Submission
 from node.executors.executor import Executor
 from primitives.errors import Busy, ExecutorLost, Fault, InvalidTransaction, Reason, TransactionReason, Unavailable

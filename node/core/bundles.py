@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 from consensus.simplex import events as simplex
-from node.core.beacon_chain import BeaconChain
+from node.core.chains.beacon_chain import BeaconChain
+from node.core.chains.shard_chain import ShardChain
 from node.core.context import Context
 from node.core.effects import OutgoingRead, Peer
-from node.core.inbound import Inbound, Missing
-from node.core.inbox import Inbox
-from node.core.shard_chain import ShardChain
+from node.core.receipts.inbound import Inbound, Missing
+from node.core.receipts.inbox import Inbox
 from primitives.receipts import Bundle
 
 

@@ -11,10 +11,10 @@ from consensus.beacon.transition import process_block
 from consensus.beacon.verifier import Verifier
 from consensus.signatures import SignatureScheme, Verified
 from node.core.effects import Effect, Now, Observe, Peer, Penalize, Persist
-from node.core.fetch import Fetcher
-from node.core.passages import Passages
+from node.core.message_timing import Passages
 from node.core.records import INCARNATION_VIEW_BITS
-from node.core.returning import Returning
+from node.core.sync.fetch import Fetcher
+from node.core.sync.vote_recovery import Returning
 from p2p.messages import Request
 from primitives.blocks import BeaconBlock, Evidence
 from primitives.errors import Reason
@@ -70,7 +70,7 @@ class Context:
     found: list[Evidence] = field(default_factory=list)
     """Evidence that the engines found in this turn."""
     unsound: str = ""
-    """What does not add up here (node/core/soundness.py), as a sentence; empty while all does. Only a restart empties it."""
+    """What does not add up here (node/core/chains/soundness.py), as a sentence; empty while all does. Only a restart empties it."""
     on_unsound: Callable[[], None] = lambda: None
     """Has every engine abstain."""
 
@@ -110,7 +110,7 @@ class Context:
         self.said.setdefault(chain, []).append(message)
 
     def doubt(self, complaint: str) -> None:
-        """Takes a complaint of `node.core.soundness`, if it is one: from the first on, this node casts no vote on any chain."""
+        """Takes a complaint of `node.core.chains.soundness`, if it is one: from the first on, this node casts no vote on any chain."""
         if complaint and not self.unsound:
             self.unsound = complaint
             self.observe("unsound", why=complaint)

@@ -1,6 +1,6 @@
 """A node's core: chains, agreement, receipts and pools behind one machine, from an event to effects.
 
-It holds no clock, socket, disk or randomness; the daemon (node/daemon.py) and the simulator (node/simulator/) drive it.
+It holds no clock, socket, disk or randomness; the daemon (node/daemon.py) and the simulator (shardnet/simulator/) drive it.
 """
 
 from __future__ import annotations
@@ -13,9 +13,11 @@ from consensus.beacon.state import BeaconState
 from consensus.beacon.transition import process_block
 from consensus.signatures import SignatureScheme
 from consensus.simplex import events as simplex
-from node.core.beacon_chain import BeaconChain
 from node.core.bundles import Bundles
-from node.core.chain import Chain
+from node.core.chains.beacon_chain import BeaconChain
+from node.core.chains.chain import Chain
+from node.core.chains.evidence import CLIENT
+from node.core.chains.shard_chain import ShardChain
 from node.core.context import Context, Transition
 from node.core.effects import (
     AwaitWork,
@@ -40,15 +42,13 @@ from node.core.effects import (
     ShardTruncated,
     Tick,
 )
-from node.core.evidence import CLIENT
-from node.core.instructions import Instructions
-from node.core.ranges import is_far
-from node.core.readiness import Readiness
+from node.core.gossip import Gathering, consensus_batches
+from node.core.operation_pool.instructions import Instructions
+from node.core.operation_pool.readiness import Readiness
+from node.core.operation_pool.shard_heads import ShardHeads
 from node.core.records import INCARNATION_KEY, Opening, instance_key, outdated
-from node.core.shard_chain import ShardChain
-from node.core.shard_heads import ShardHeads
-from node.core.speech import Gathering, consensus_batches
 from node.core.submission import Submission
+from node.core.sync.ranges import is_far
 from p2p.messages import (
     GOSSIP_BYTES_MAX,
     Blocks,

@@ -10,17 +10,17 @@ import trio
 
 from consensus.beacon.committees import compute_epoch
 from node.admission.impersonated import Impersonated
-from node.core.chain import Chain
+from node.backend.controls_interface import Mining, Unsigned
+from node.backend.feed import Feed
+from node.backend.interface import ShardBackend
+from node.backend.values import FeedEvent
+from node.core.building.times import HELD_MS
+from node.core.chains.chain import Chain
 from node.core.core import Core
 from node.core.effects import AwaitWork, DropTransaction, Effect, Event, Mine, SetMining, SetTimestamp
-from node.core.times import HELD_MS
-from node.developer.past import Past
+from node.developer.snapshot_service import Past
 from node.driver.clock import Clock
 from node.executors.requests.reads import Account, BlockReceipts
-from node.views.controls_interface import Mining, Unsigned
-from node.views.feed import Feed
-from node.views.interface import ShardBackend
-from node.views.values import FeedEvent
 from primitives.errors import ControlReason, Interrupted, InvalidControl
 from primitives.hashing import keccak256
 from shard.contracts import DEVELOPER
@@ -49,7 +49,7 @@ _EMPTY_CODE = keccak256(b"")
 
 
 class Controls:
-    """Implements `node.views.controls_interface.ControlsBackend`; one order at a time."""
+    """Implements `node.backend.controls_interface.ControlsBackend`; one order at a time."""
 
     def __init__(
         self, core: Core, clock: Clock, feed: Feed, tell: Callable[[Event], Awaitable[None]], perform: Callable[[list[Effect]], None],

@@ -1,4 +1,4 @@
-"""The executors of a node, by shard. Which shards they are may change while the node runs (node/driver/moves.py)."""
+"""The executors of a node, by shard. Which shards they are may change while the node runs (node/driver/shard_rotation.py)."""
 
 from __future__ import annotations
 

@@ -2,7 +2,7 @@
 
 A page meets the faults of its channel where it leaves the node that has it: on the way from the node's own executor (to
 the node's own destination shard, and from there into gossip), and in the answer to a peer. The core knows nothing of it.
-Source: docs/operating.md, "Message faults".
+Source: docs/guide/operating.md, "Message faults".
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """Faults on demand, for networks for development: an order in the data folder, and SIGUSR1 to have it carried out.
 
-Whoever may write into the folder and signal the process may give orders, and nobody else; node/cluster/chaos.py does.
-Source: docs/operating.md, "Chaos".
+Whoever may write into the folder and signal the process may give orders, and nobody else; shardnet/cluster/chaos.py does.
+Source: docs/guide/operating.md, "Chaos".
 """
 
 from __future__ import annotations

@@ -19,7 +19,7 @@ from shard.views import small
 def hosted_shards(genesis: Genesis, listed: Collection[int] | None, *, has_validators: bool) -> tuple[int, ...]:
     """The shards a node runs as long as it lives: those its operator lists (None: all), and those its validators always serve.
 
-    Without sampled committees validators serve every shard. With them, a node follows their seats (node/driver/moves.py).
+    Without sampled committees validators serve every shard. With them, a node follows their seats (node/driver/shard_rotation.py).
 
     Raises:
         InvalidConfig: a listed shard is not of this network.

@@ -1,4 +1,4 @@
-"""What /health says besides whether the node is well (docs/operating.md, "Health")."""
+"""What /health says besides whether the node is well (docs/guide/operating.md, "Health")."""
 
 from __future__ import annotations
 
@@ -8,8 +8,8 @@ from typing import Any
 import trio
 
 from node.core.core import Core
-from node.driver.joining import Progress
 from node.driver.loop import clocks
+from node.driver.state_sync import Progress
 from node.faults.bundle_gate import BundleGate
 from node.faults.chaos import Suffered
 

@@ -15,11 +15,11 @@ import h11
 import trio
 from trio_typing import TaskStatus
 
+from node.backend.interface import NetworkBackend
 from node.monitoring.explorer.site import REFUSED, Answer, Site
 from node.monitoring.metrics import NodeMetrics
-from node.rpc.allowances import Clients, Guest, Rates
-from node.rpc.shares import Shares, client_of
-from node.views.interface import NetworkBackend
+from node.rpc.rate_limits import Clients, Guest, Rates
+from node.rpc.transport.connection_limits import Shares, client_of
 from p2p.limits import Rate
 from primitives.errors import StartupRefused
 
@@ -27,7 +27,7 @@ CONNECTIONS_MAX = 32
 """Open connections; one more is closed at once, under the limit's name `metrics_connections_max`."""
 CLIENT_CONNECTIONS_MAX = 12
 """Of those, that one address holds, or one /64 of IPv6 addresses (two browsers take six each): `metrics_client_connections_max`. Not for
-this machine's own (`node/rpc/shares.py`)."""
+this machine's own (`node/rpc/transport/connection_limits.py`)."""
 BACKLOG_MAX = 32
 """Connections the system holds until they are accepted."""
 HEAD_BYTES_MAX = 8 * 1024

@@ -1,4 +1,4 @@
-"""Metrics of one node: a registry of its own, so that many nodes can live in one process (docs/metrics.md says which to watch).
+"""Metrics of one node: a registry of its own, so that many nodes can live in one process (docs/reference/metrics.md says which to watch).
 
 Counters and histograms are fed by `Observe`; what is a state of the core is read off it at each scrape.
 """
@@ -16,7 +16,7 @@ from prometheus_client.registry import Collector
 
 from consensus.beacon.supply import imbalance
 from node.core.core import Core
-from node.core.passages import STEPS
+from node.core.message_timing import STEPS
 from node.monitoring.economy import economy_families
 from node.monitoring.flights import Flights
 from node.monitoring.logs import log_observation
@@ -191,18 +191,18 @@ class NodeMetrics:
         self.flights.note(state)
 
     def request(self, method: str, outcome: str) -> None:
-        """See `node.views.interface.RpcObserver`."""
+        """See `node.backend.interface.RpcObserver`."""
         counter = self._calls_by_labels.get((method, outcome))
         if counter is None:
             counter = self._calls_by_labels[method, outcome] = self._calls.labels(method, outcome)
         counter.inc()
 
     def limit_hit(self, limit: str) -> None:
-        """See `node.views.interface.RpcObserver`."""
+        """See `node.backend.interface.RpcObserver`."""
         self._counters["limit_hits"][1].labels(limit).inc()
 
     def connections(self, open_now: int) -> None:
-        """See `node.views.interface.RpcObserver`."""
+        """See `node.backend.interface.RpcObserver`."""
         self._connections = open_now
 
     def render(self) -> bytes:

@@ -14,12 +14,12 @@ import trio
 
 from node.admission.waiting import SOURCE
 from node.core.core import Core
-from node.core.ranges import is_far
-from node.rpc.app import Application
+from node.core.sync.ranges import is_far
 from node.rpc.errors import BUSY, METHOD_NOT_FOUND, PRUNED, SERVER, TIMEOUT, RpcError, Unhosted, batch_too_slow
 from node.rpc.limits import BATCH_SECONDS_MAX
 from node.rpc.methods.registry import SLOW
 from node.rpc.nesting import is_deeper
+from node.rpc.transport.app import Application
 from p2p.messages import RPC_BODY_BYTES_MAX, RpcAnswer, RpcCall, decode_response, encode_request
 from p2p.network import PeerId, RequestFailed, RequestFailure
 from primitives.errors import EncodingReason, InvalidEncoding, Reason
@@ -85,7 +85,7 @@ _REFUSAL = msgspec.json.Decoder(_Refusal)
 
 
 class Forwarder:
-    """Passes calls on; see `node.rpc.methods.context.Elsewhere`."""
+    """Passes calls on; see `node.rpc.context.Elsewhere`."""
 
     def __init__(self, network: Asked, core: Core, observe: Observe, penalize: Callable[[str, Reason], None]) -> None:
         self._network, self._core, self._observe, self._penalize = network, core, observe, penalize

@@ -8,7 +8,7 @@ from collections import defaultdict
 import trio
 
 from node.core.core import Core
-from node.core.speech import transaction_batches
+from node.core.gossip import transaction_batches
 from node.executors.executor import Executor
 from node.executors.requests import work
 from p2p.messages import ANCESTORS_PER_RESPONSE_MAX, STATE_BYTES_MAX, Ancestry, AncestryOf, Pooled, StateNodes, StateOf

@@ -6,10 +6,10 @@ import msgspec
 
 from node.executors.requests.base import ClientCall, ClientRead, Result
 from node.executors.requests.calls import Call
-from node.rpc.elsewhere import ask
+from node.rpc.context import Context
 from node.rpc.errors import REVERTED, SERVER, RpcError, of_query
-from node.rpc.forms import data
-from node.rpc.methods.context import Context
+from node.rpc.params.forms import data
+from node.rpc.remote_shards import ask
 from primitives.errors import InvalidQuery
 from shard.views import CallRequest
 
@@ -17,7 +17,7 @@ VIEW_GAS = 1_000_000
 
 
 async def read(context: Context, shard: int, question: ClientRead[Result] | ClientCall[Result]) -> Result:
-    """What a shard's executor answers. Only the types in `node.rpc.elsewhere.QUESTIONS` can be asked.
+    """What a shard's executor answers. Only the types in `node.rpc.remote_shards.QUESTIONS` can be asked.
 
     Raises:
         RpcError: nobody answers, or the question is refused.

@@ -9,10 +9,10 @@ import msgspec
 from node.executors.requests.calls import Creator, Logs
 from node.executors.requests.reads import Code
 from node.rpc.anywhere import read
+from node.rpc.context import Context
 from node.rpc.errors import RpcError
-from node.rpc.forms import data
 from node.rpc.history import begins_late
-from node.rpc.methods.context import Context
+from node.rpc.params.forms import data
 from primitives.errors import Interrupted, InvalidQuery, Unavailable
 from shard.contracts import MOVER, MOVER_CONTRACT
 from shard.moving.signs import read_sign

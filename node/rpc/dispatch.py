@@ -1,6 +1,6 @@
 """From the bytes of a request to the bytes of its answer: envelopes, batches, and errors of every kind.
 
-Source: JSON-RPC 2.0; docs/json-rpc.md for the form rules.
+Source: JSON-RPC 2.0; docs/reference/json-rpc.md for the form rules.
 """
 
 from __future__ import annotations
@@ -13,6 +13,7 @@ from typing import Any, TypeVar
 import msgspec
 import trio
 
+from node.rpc.context import Context, Method
 from node.rpc.errors import (
     CODES,
     INTERNAL,
@@ -42,7 +43,6 @@ from node.rpc.limits import (
     RESPONSE_BYTES_MAX,
     SINGLE_RESPONSE_BYTES_MAX,
 )
-from node.rpc.methods.context import Context, Method
 from node.rpc.methods.registry import HEAVY
 from node.rpc.nesting import is_deeper
 from node.rpc.subscriptions.session import Notifier

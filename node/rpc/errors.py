@@ -1,4 +1,4 @@
-"""JSON-RPC errors: geth's codes and words, because clients match on them (docs/json-rpc.md, errors)."""
+"""JSON-RPC errors: geth's codes and words, because clients match on them (docs/reference/json-rpc.md, errors)."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ import math
 from eth_abi import decode as abi_decode
 from eth_abi.exceptions import DecodingError
 
-from node.rpc.allowances import Overrun
+from node.rpc.rate_limits import Overrun
 from primitives.errors import Interrupted, InvalidControl, InvalidQuery, InvalidTransaction, QueryReason, TransactionReason, Unavailable
 from shard.views import CallOutcome
 

@@ -1,4 +1,4 @@
-"""The faucet of a devnet: real transactions of a well-known account, through the ordinary pool (docs/json-rpc.md, dev_faucet)."""
+"""The faucet of a devnet: real transactions of a well-known account, through the ordinary pool (docs/reference/json-rpc.md, dev_faucet)."""
 
 from __future__ import annotations
 
@@ -8,17 +8,11 @@ from dataclasses import dataclass, field
 import trio
 from coincurve import PrivateKey
 
+from node.backend.interface import RpcObserver, ShardBackend
 from node.executors.requests.reads import Account, Code
-from node.hosting.accounts import COIN, FAUCET_ACCOUNT
 from node.rpc.errors import BUSY, SERVER, RpcError
-from node.rpc.limits import (
-    FAUCET_GRANTS_MAX,
-    FAUCET_GRANTS_PER_ADDRESS_MAX,
-    FAUCET_NONCE_TRIES_MAX,
-    FAUCET_WINDOW_SECONDS,
-    ITEMS_PER_TURN,
-)
-from node.views.interface import RpcObserver, ShardBackend
+from node.rpc.limits import FAUCET_GRANTS_MAX, FAUCET_GRANTS_PER_ADDRESS_MAX, FAUCET_NONCE_TRIES_MAX, FAUCET_WINDOW_SECONDS, ITEMS_PER_TURN
+from primitives.dev_accounts import FAUCET_ACCOUNT, GRANT_WEI
 from primitives.errors import InvalidTransaction, TransactionReason
 from primitives.hashing import keccak256
 from shard.pool import PoolLimits
@@ -26,8 +20,6 @@ from shard.transactions import Transaction, read_transaction
 from shard.transactions.rlp import encode_list, encode_number, encode_text
 from shard.views import small
 
-GRANT_WEI = 100 * COIN
-"""What one call gives."""
 TIP_WEI = 10**9
 """Wei a gas offered to the proposer."""
 _BASE_FEE_MULTIPLE = 2

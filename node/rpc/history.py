@@ -10,11 +10,11 @@ import re
 from collections.abc import Coroutine, Iterator
 from typing import Any
 
+from node.backend.interface import ShardBackend
 from node.executors.requests.reads import TransactionAt
-from node.rpc.elsewhere import Elsewhere
+from node.rpc.context import Context
 from node.rpc.errors import PRUNED, NotFound, RpcError, Unhosted
-from node.rpc.methods.context import Context
-from node.views.interface import ShardBackend
+from node.rpc.remote_shards import Elsewhere
 from primitives.errors import InvalidQuery, InvalidTransaction, QueryReason, Unavailable
 
 NOTHING = "nothing"

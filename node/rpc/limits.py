@@ -9,7 +9,7 @@ CONNECTIONS_MAX = 512
 OWN_CONNECTIONS = 32
 """Of those, that only programs of this machine may open, so that whoever operates a node can always ask it."""
 CLIENT_CONNECTIONS_MAX = 128
-"""Of those, that one address holds, or one /64 of IPv6; one above is closed at once. Not for this machine's own (`node/rpc/shares.py`)."""
+"""Of those, that one address holds, or one /64 of IPv6; one above is closed at once. Not for this machine's own (`node/rpc/transport/connection_limits.py`)."""
 CONNECTION_CALLS_RATE = Rate(200, 2_000)
 """Calls of one connection, and how many of them at once after a pause; beyond it HTTP 429, or -32005 on a WebSocket connection. A wallet
 makes a few a second, an explorer's page some hundred at once. Not for this machine's own, as all rates here."""

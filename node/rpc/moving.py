@@ -12,9 +12,9 @@ from eth_abi import decode
 
 from node.executors.requests.calls import Creator, Logs
 from node.rpc.anywhere import read, view
+from node.rpc.context import Context
 from node.rpc.contracts import read_code
 from node.rpc.errors import RpcError
-from node.rpc.methods.context import Context
 from shard.contracts import MOVER, MOVER_CONTRACT
 from shard.contracts.artefacts import kind_of
 from shard.moving.records import Stage

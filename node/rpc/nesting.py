@@ -2,17 +2,12 @@
 
 from __future__ import annotations
 
-import itertools
-from collections.abc import Iterator
-
 import trio
 
-SLICE_BYTES = 64 * 1024
-"""Looked at between two turns of the event loop."""
+from primitives.json_depth import slice_depths
+
 SLICE_VALUES = 4096
 """The same for MessagePack."""
-_OTHERS = bytes(set(range(256)) - set(b"[]{}"))
-_STEPS = {ord("["): 1, ord("{"): 1, ord("]"): -1, ord("}"): -1}
 _LENGTH_BYTES = {first + i: 1 << i for first in (0xC4, 0xC7, 0xD9) for i in range(3)}
 """By MessagePack marker (bin, ext, str): the size of the length that follows it."""
 _FIXED_BYTES = (
@@ -33,16 +28,11 @@ async def is_deeper(body: bytes, levels_max: int) -> bool:
     """Whether arrays and objects nest deeper than `levels_max`, in a body that is JSON or up to where it is none."""
     if body.count(b"[") + body.count(b"{") <= levels_max:
         return False
-    for deepest in _deepest(body):
+    for deepest in slice_depths(body):
         if deepest > levels_max:
             return True
         await trio.lowlevel.checkpoint()
     return False
-
-
-def is_deeper_at_once(body: bytes, levels_max: int) -> bool:
-    """As `is_deeper`, for a thread."""
-    return any(deepest > levels_max for deepest in _deepest(body))
 
 
 def has_more_values(packed: bytes, values_max: int) -> bool:
@@ -81,15 +71,3 @@ def _next_marker(packed: bytes, at: int) -> int:
     return end + int.from_bytes(packed[at + 1 : end], "big") + _FIXED_BYTES.get(marker, 0)
 
 
-def _deepest(body: bytes) -> Iterator[int]:
-    """The deepest level in each slice."""
-    # Outside strings a backslash is where a decoder stops, so what comes of the rest does not matter.
-    unescaped = body.replace(b"\\\\", b"").replace(b'\\"', b"")
-    level, in_string = 0, False
-    for start in range(0, len(unescaped), SLICE_BYTES):
-        parts = unescaped[start : start + SLICE_BYTES].split(b'"')
-        brackets = b"".join(parts[in_string::2]).translate(None, _OTHERS)
-        in_string ^= len(parts) % 2 == 0
-        levels = list(itertools.accumulate(map(_STEPS.__getitem__, brackets), initial=level))
-        yield max(levels)
-        level = levels[-1]

@@ -8,12 +8,12 @@ import trio
 
 from node.executors.requests.calls import Call
 from node.executors.requests.reads import Load
+from node.rpc.context import Context
 from node.rpc.contracts import read_code
-from node.rpc.elsewhere import ask
 from node.rpc.errors import RpcError
-from node.rpc.forms import data
 from node.rpc.history import begins_late
-from node.rpc.methods.context import Context
+from node.rpc.params.forms import data
+from node.rpc.remote_shards import ask
 from primitives.errors import Interrupted, InvalidQuery, InvalidTransaction, Unavailable
 from shard.moving.signs import read_sign
 from shard.placement.advice import Move

@@ -1,6 +1,6 @@
 """Blocks, transactions, receipts and logs as JSON-RPC objects.
 
-Source: the Ethereum execution API specification; docs/json-rpc.md for deliveries of cross-shard receipts.
+Source: the Ethereum execution API specification; docs/reference/json-rpc.md for deliveries of cross-shard receipts.
 """
 
 from __future__ import annotations
@@ -11,9 +11,9 @@ import msgspec
 import trio
 from eth_abi import decode as abi_decode
 
-from node.rpc.forms import data, quantity
+from node.backend.values import PooledTransaction
 from node.rpc.limits import ITEMS_PER_TURN, RENDERED_BYTES_PER_TURN
-from node.views.values import PooledTransaction
+from node.rpc.params.forms import data, quantity
 from primitives.headers import ShardHeader
 from primitives.receipts import ReceiptKind
 from primitives.rules import RECEIPT_TYPES, VERSIONS

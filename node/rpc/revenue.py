@@ -8,9 +8,9 @@ from dataclasses import dataclass
 from node.executors.requests.base import Question, Result
 from node.executors.requests.calls import Logs
 from node.executors.requests.reads import Header
-from node.rpc.elsewhere import ask
+from node.rpc.context import Context
 from node.rpc.errors import RpcError
-from node.rpc.methods.context import Context
+from node.rpc.remote_shards import ask
 from primitives.errors import InvalidQuery, QueryReason, Unavailable
 from primitives.hashing import keccak256
 from primitives.headers import ShardHeader

@@ -9,15 +9,7 @@ from collections import deque
 
 import trio
 
-from p2p.network import (
-    EVENT_BYTES_MAX,
-    EVENTS_MAX,
-    PEER_EVENTS_RESERVED,
-    STRANGERS_EVENTS_MAX,
-    GossipReceived,
-    NetworkEvent,
-    Observe,
-)
+from p2p.network import EVENT_BYTES_MAX, EVENTS_MAX, PEER_EVENTS_RESERVED, STRANGERS_EVENTS_MAX, GossipReceived, NetworkEvent, Observe
 
 
 class EventQueue:

@@ -25,15 +25,7 @@ from p2p.adapter.frames import FrameReader, MalformedFrameError, StreamEndedErro
 from p2p.adapter.guard import Guard
 from p2p.adapter.identity import peer_id_from
 from p2p.limits import MessageLimit
-from p2p.network import (
-    REQUEST_BYTES_MAX,
-    REQUESTS_PER_PEER_MAX,
-    RESPONSE_BYTES_MAX,
-    Observe,
-    RequestFailed,
-    RequestFailure,
-    RequestHandler,
-)
+from p2p.network import REQUEST_BYTES_MAX, REQUESTS_PER_PEER_MAX, RESPONSE_BYTES_MAX, Observe, RequestFailed, RequestFailure, RequestHandler
 from primitives.errors import EncodingReason, PeerReason, Rejection
 
 log = logging.getLogger(__name__)

@@ -250,7 +250,7 @@ class Engine(Protocol):
         """
 
     def trace_call(self, state_root: bytes, context: BlockContext, request: CallRequest, config: TraceConfig, meter: Meter) -> bytes:
-        """As `call`; the trace as JSON (docs/json-rpc.md, Traces).
+        """As `call`; the trace as JSON (docs/reference/json-rpc.md, Traces).
 
         Raises:
             InvalidTransaction, Interrupted: as for `call`.

@@ -1,6 +1,6 @@
 """Which contracts should live on another shard: bundles of contracts that belong together, moved while that pays.
 
-The method is the one that served best in experiments on synthetic load (docs/placement.md).
+The method is the one that served best in experiments on synthetic load (docs/guide/placement.md).
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""What placement costs, in gas. Gas with a limit of its own counts by its share of that limit (docs/placement.md)."""
+"""What placement costs, in gas. Gas with a limit of its own counts by its share of that limit (docs/guide/placement.md)."""
 
 from __future__ import annotations
 

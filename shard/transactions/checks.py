@@ -1,7 +1,7 @@
 """The rules a transaction must meet, in geth's words; pool, block building and block import all come through here.
 
 The EVM library accepts several transactions a block must not hold, so nothing reaches it that did not pass both checks.
-Source: EIP-155, EIP-1559, EIP-3607, EIP-3860, EIP-7623, EIP-7702; PROTOCOL 1 for chain ids; docs/json-rpc.md for the words.
+Source: EIP-155, EIP-1559, EIP-3607, EIP-3860, EIP-7623, EIP-7702; PROTOCOL 1 for chain ids; docs/reference/json-rpc.md for the words.
 """
 
 from __future__ import annotations

@@ -7,13 +7,13 @@ import pytest
 from benchmarks.estimate import HEADER, beacon_block_bytes, beacon_messages, byzantine_at
 from consensus.beacon.seats import sizes
 from node.core.effects import GossipReceived
-from node.simulator.world import World
 from p2p.messages import ConsensusBatch
 from primitives.blocks import BeaconBlock, Crosslink, SummaryChange
 from primitives.parameters import Committees, Parameters
 from primitives.receipts import ChannelTotals
 from primitives.rules import DRAFT, NEWEST
 from primitives.votes import Certificate, Instance
+from shardnet.simulator.world import World
 
 INSTANCE = Instance(1, 1)
 

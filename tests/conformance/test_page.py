@@ -1,4 +1,4 @@
-"""docs/conformance.md says what runs."""
+"""docs/contributing/testing.md says what runs."""
 
 import re
 from collections import Counter
@@ -7,7 +7,7 @@ from pathlib import Path
 from tests.conformance.cases import load_exclusions
 from tests.conformance.suites import SUITES, cases_of
 
-PAGE = (Path(__file__).parents[2] / "docs" / "conformance.md").read_text()
+PAGE = (Path(__file__).parents[2] / "docs" / "contributing/testing.md").read_text()
 
 
 def test_suites_and_counts() -> None:

@@ -8,8 +8,8 @@ from eth_account import Account
 from eth_account.signers.local import LocalAccount
 from eth_utils.address import to_checksum_address
 
-from node.cluster.client import Client
-from node.hosting.accounts import TEST_ACCOUNTS
+from primitives.dev_accounts import TEST_ACCOUNTS
+from shardnet.client.rpc import Client
 
 GWEI = 10**9
 LOG_TOPIC = 0x2A

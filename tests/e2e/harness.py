@@ -18,11 +18,11 @@ from typing import Any, TypeVar
 
 from prometheus_client.parser import text_string_to_metric_families
 
-from node.cluster.client import CallRefused, Client, Unreachable
-from node.cluster.files import write_network
-from node.cluster.layout import Layout, Options
-from node.cluster.processes import last_lines, start_node, stop_nodes
-from node.cluster.status import ChainStatus, NodeStatus, Watcher
+from shardnet.client.rpc import CallRefused, Client, Unreachable
+from shardnet.cluster.files import write_network
+from shardnet.cluster.layout import Layout, Options
+from shardnet.cluster.processes import last_lines, start_node, stop_nodes
+from shardnet.cluster.status import ChainStatus, NodeStatus, Watcher
 
 ROOT = Path(__file__).parents[2]
 NODES, SHARDS = 4, 2
@@ -196,7 +196,7 @@ def running(folder: Path, options: Options) -> Iterator[Cluster]:
 
 
 def command_line(*arguments: str) -> list[str]:
-    return [sys.executable, "-P", "-m", "node.cli.main", *arguments]
+    return [sys.executable, "-P", "-m", "shardnet", *arguments]
 
 
 def run_command(*arguments: str, seconds: float = 90.0) -> subprocess.CompletedProcess[str]:

@@ -7,7 +7,7 @@ from typing import Any
 from eth_account.signers.local import LocalAccount
 from websockets.sync.client import ClientConnection, connect
 
-from node.cluster.client import Client
+from shardnet.client.rpc import Client
 from tests.e2e.accounts import KEEPER_INIT, LOG_TOPIC, known_account, next_nonce, sign
 from tests.e2e.harness import wait_for
 

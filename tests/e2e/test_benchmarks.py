@@ -26,7 +26,7 @@ def processes_of(folder: Path) -> list[int]:
 @pytest.mark.long
 @pytest.mark.parametrize(("name", "number"), [("latency", signal.SIGTERM), ("load", signal.SIGINT)])
 def test_a_signal_stops_the_network_too(tmp_path: Path, name: str, number: signal.Signals) -> None:
-    command = [sys.executable, "-P", "-m", "node.cli.main", "bench", name]
+    command = [sys.executable, "-P", "-m", "shardnet", "bench", name]
     environment = {**os.environ, "TMPDIR": str(tmp_path)}
     bench = subprocess.Popen(command, cwd=ROOT, env=environment, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
     try:

@@ -11,13 +11,13 @@ import msgspec
 import pytest
 
 from benchmarks.load.anvil import find_anvil, running_anvil
-from node.cli.bridges.chain import SALT, Chain
-from node.cli.bridges.side import GATEWAY, Settings, Side
-from node.cli.journey import NotDone
-from node.cluster.client import Client
-from node.hosting.accounts import TEST_ACCOUNTS
+from primitives.dev_accounts import TEST_ACCOUNTS
 from primitives.errors import UserError
 from shard.contracts.artefacts import DEPLOYER, created_address
+from shardnet.apps.bridge.chain import SALT, Chain
+from shardnet.apps.bridge.side import GATEWAY, Settings, Side
+from shardnet.client.rpc import Client
+from shardnet.client.tracker import NotDone
 from tests.e2e.harness import make_options, running, wait_for
 
 COIN = 10**18
@@ -50,7 +50,7 @@ def sides(cluster, url):
 
 @contextmanager
 def relaying(cluster, url):
-    whole = [sys.executable, "-m", "node.cli.main", "bridge", "up", "--to", url, "--json", "--data-dir", str(cluster.layout.folder)]
+    whole = [sys.executable, "-m", "shardnet", "bridge", "up", "--to", url, "--json", "--data-dir", str(cluster.layout.folder)]
     process = subprocess.Popen(whole, stdout=subprocess.PIPE, text=True)
     try:
         told = [json.loads(process.stdout.readline())["event"] for _ in range(3)]

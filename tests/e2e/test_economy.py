@@ -9,10 +9,10 @@ from pathlib import Path
 
 import pytest
 
-from node.cluster.configs import settle_configs
-from node.hosting.accounts import TEST_ACCOUNTS
+from primitives.dev_accounts import TEST_ACCOUNTS
 from primitives.economy import COIN, STAKING
 from shard.contracts import STAKING_CONTRACT
+from shardnet.cluster.configs import settle_configs
 from tests.e2e.harness import ROOT, Cluster, balance, make_options, running, wait_for
 
 TRAITOR = 2
@@ -27,7 +27,7 @@ def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
 
 def run(cluster: Cluster, *arguments: object) -> list[dict[str, object]]:
     """What a command prints as JSON."""
-    command = [sys.executable, "-m", "node.cli.main", *map(str, arguments), "--data-dir", str(cluster.layout.folder), "--json"]
+    command = [sys.executable, "-m", "shardnet", *map(str, arguments), "--data-dir", str(cluster.layout.folder), "--json"]
     done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, timeout=400, check=False)
     assert done.returncode == 0, done.stdout + done.stderr
     return [json.loads(line) for line in done.stdout.splitlines()] if done.stdout.startswith('{"step"') else [json.loads(done.stdout)]

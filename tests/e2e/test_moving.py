@@ -12,9 +12,9 @@ import pytest
 from benchmarks.load.profiles import Profile, send_load
 from benchmarks.load.stage import AWAY, HOME, SUPPLY, Account, Stage, call, set_up
 from benchmarks.load.target import running_network
-from node.cluster.client import CallRefused, Client
-from node.hosting.accounts import FAUCET_ACCOUNT
+from primitives.dev_accounts import FAUCET_ACCOUNT
 from shard.contracts import OUTBOX, OUTBOX_CONTRACT
+from shardnet.client.rpc import CallRefused, Client
 from tests.e2e.accounts import GWEI, known_account, next_nonce, sign
 from tests.e2e.harness import Cluster, lines_of, make_options, running, wait_for
 from tests.e2e.joining.guest import Guest, joining

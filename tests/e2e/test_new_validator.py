@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from node.hosting.accounts import TEST_ACCOUNTS
+from primitives.dev_accounts import TEST_ACCOUNTS
 from primitives.economy import COIN
 from tests.e2e.harness import Cluster, balance, lines_of, make_options, running, wait_for
 from tests.e2e.joining.guest import joining

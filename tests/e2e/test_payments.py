@@ -7,7 +7,7 @@ from contextlib import contextmanager
 
 import pytest
 
-from node.hosting.accounts import TEST_ACCOUNTS
+from primitives.dev_accounts import TEST_ACCOUNTS
 from tests.e2e.harness import make_options, running, wait_for
 
 COIN = 10**18
@@ -22,7 +22,7 @@ class Commands:
         self._end = ["--data-dir", str(cluster.layout.folder), "--json"]
 
     def run(self, *words):
-        command = [sys.executable, "-m", "node.cli.main", "pay", *words, *self._end]
+        command = [sys.executable, "-m", "shardnet", "pay", *words, *self._end]
         done = subprocess.run(command, capture_output=True, text=True, timeout=120, check=False)
         assert done.returncode == 0, done.stdout + done.stderr
         return [json.loads(line) for line in done.stdout.splitlines()]
@@ -30,7 +30,7 @@ class Commands:
     @contextmanager
     def serving(self, *words):
         """The address of a party that runs meanwhile, and the lines it writes."""
-        command = [sys.executable, "-m", "node.cli.main", "pay", *words, "--port", "0", *self._end]
+        command = [sys.executable, "-m", "shardnet", "pay", *words, "--port", "0", *self._end]
         process = subprocess.Popen(command, stdout=subprocess.PIPE, text=True)
         try:
             yield json.loads(process.stdout.readline())["url"], process.stdout

@@ -9,8 +9,8 @@ from pathlib import Path
 import pytest
 import tomli_w
 
-from node.cluster.files import write_network
-from node.cluster.layout import Layout, Options
+from shardnet.cluster.files import write_network
+from shardnet.cluster.layout import Layout, Options
 from tests.e2e.harness import Cluster, make_options, run_command, running
 
 REFUSED = 2

@@ -9,7 +9,7 @@ import pytest
 from eth_account import Account
 from web3 import Web3
 
-from node.hosting.accounts import TEST_ACCOUNTS
+from primitives.dev_accounts import TEST_ACCOUNTS
 from tests.e2e.harness import make_options, running, wait_for
 
 COIN = 10**18
@@ -24,7 +24,7 @@ class Commands:
         self._end = ["--data-dir", str(cluster.layout.folder), "--json"]
 
     def run(self, *words):
-        command = [sys.executable, "-m", "node.cli.main", "rollup", *words, *self._end]
+        command = [sys.executable, "-m", "shardnet", "rollup", *words, *self._end]
         done = subprocess.run(command, capture_output=True, text=True, timeout=280, check=False)
         assert done.returncode == 0, done.stdout + done.stderr
         return [json.loads(line) for line in done.stdout.splitlines()]
@@ -32,7 +32,7 @@ class Commands:
     @contextmanager
     def running(self, *words):
         """The lines that a command writes meanwhile."""
-        command = [sys.executable, "-m", "node.cli.main", "rollup", *words, *self._end]
+        command = [sys.executable, "-m", "shardnet", "rollup", *words, *self._end]
         process = subprocess.Popen(command, stdout=subprocess.PIPE, text=True)
         try:
             yield map(json.loads, process.stdout)

@@ -16,7 +16,7 @@ from websockets.exceptions import ConnectionClosed
 from websockets.sync.client import connect
 
 from consensus.beacon.seats import SEATS_MIN
-from node.cluster.client import Client
+from shardnet.client.rpc import Client
 from tests.e2e.accounts import known_account, new_account, sign
 from tests.e2e.harness import SHARDS, Cluster, make_options, running, try_call, wait_for
 from tests.e2e.sockets import Socket

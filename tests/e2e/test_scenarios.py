@@ -9,9 +9,9 @@ from pathlib import Path
 
 import pytest
 
-from node.scenarios.packs import OF_CONTRACTS, OF_NETWORK
+from shardnet.apps.scenarios.packs import OF_CONTRACTS, OF_NETWORK
 from tests.e2e.harness import Cluster, make_options, running
-from tests.node.scenarios.test_playing import is_near
+from tests.shardnet.apps.scenarios.test_playing import is_near
 
 SECONDS_MAX = 600
 KILLED_IN = list(OF_CONTRACTS) if os.environ.get("SCENARIOS") == "all" else ["art"]

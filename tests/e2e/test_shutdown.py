@@ -14,12 +14,12 @@ import psutil
 from websockets.exceptions import ConnectionClosed
 from websockets.sync.client import connect
 
-from node.cluster.client import CallRefused, Client, Unreachable
-from node.cluster.files import write_network
-from node.cluster.layout import Layout, Options
-from node.cluster.status import Watcher
 from node.monitoring.logs import rotated
 from shard.contracts import OUTBOX_CONTRACT
+from shardnet.client.rpc import CallRefused, Client, Unreachable
+from shardnet.cluster.files import write_network
+from shardnet.cluster.layout import Layout, Options
+from shardnet.cluster.status import Watcher
 from tests.e2e.accounts import LOOP_INIT, known_account, new_account, next_nonce, sign
 from tests.e2e.harness import ROOT, make_options, wait_for
 
@@ -37,7 +37,7 @@ def up_arguments(folder: Path, options: Options) -> list[str]:
         "metrics-port": options.metrics_port, "block-time": options.block_time_ms / 1000, "idle-block-time": 1, "data-dir": folder,
     }  # fmt: skip
     options_given = [f"--{name}={value}" for name, value in words.items()]
-    return [sys.executable, "-P", "-m", "node.cli.main", "up", "--json", "--log-format=json", *options_given]
+    return [sys.executable, "-P", "-m", "shardnet", "up", "--json", "--log-format=json", *options_given]
 
 
 class Load:
@@ -205,7 +205,7 @@ def is_ready(watcher: Watcher) -> bool:
 def test_one_node_stops_under_load(tmp_path: Path) -> None:
     options, layout = make_options(nodes=1), Layout(tmp_path / "network")
     write_network(layout.folder, options)
-    words = [sys.executable, "-P", "-m", "node.cli.main", "node", "--config", str(layout.config(0)), "--log-format", "json"]
+    words = [sys.executable, "-P", "-m", "shardnet", "node", "--config", str(layout.config(0)), "--log-format", "json"]
     with (tmp_path / "log").open("w") as log:
         process = subprocess.Popen(words, cwd=ROOT, stderr=log, text=True, start_new_session=True)
     watcher = Watcher(options)
@@ -222,7 +222,7 @@ def test_one_node_stops_under_load(tmp_path: Path) -> None:
 def test_a_node_that_is_stopped_while_it_starts_ends_in_order(tmp_path: Path) -> None:
     layout = Layout(tmp_path / "network")
     write_network(layout.folder, make_options(nodes=1))
-    words = [sys.executable, "-P", "-m", "node.cli.main", "node", "--config", str(layout.config(0)), "--log-format", "json"]
+    words = [sys.executable, "-P", "-m", "shardnet", "node", "--config", str(layout.config(0)), "--log-format", "json"]
     with (tmp_path / "log").open("w") as log:
         process = subprocess.Popen(words, cwd=ROOT, stderr=log, text=True, start_new_session=True)
     with ended_with(process):

@@ -11,9 +11,9 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Any, Protocol
 
-from node.cluster.client import Client
-from node.cluster.layout import Options
-from node.cluster.status import NodeStatus
+from shardnet.client.rpc import Client
+from shardnet.cluster.layout import Options
+from shardnet.cluster.status import NodeStatus
 from tests.e2e.accounts import known_account, next_nonce, sign
 from tests.e2e.harness import EVENT_SECONDS_MAX, Cluster, run_command, try_call, wait_for
 from tests.network.namespaces import Namespace, address_of

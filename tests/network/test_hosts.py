@@ -11,7 +11,7 @@ from typing import Any
 
 import pytest
 
-from node.cluster.processes import stop_nodes
+from shardnet.cluster.processes import stop_nodes
 from tests.e2e.harness import command_line, lines_of, run_command, wait_for
 from tests.network.harness import Reaper
 from tests.network.namespaces import Bridged, Namespace, address_of

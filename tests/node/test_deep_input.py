@@ -17,23 +17,23 @@ ThreadPoolExecutor().submit(exec, sys.argv[1], globals()).result()
 CASES = {
     "answer of a peer": r"""
 import trio
-from tests.node.rpc.test_elsewhere import NestingPeer, RpcError, ask_leaving, ask_pooled
+from tests.node.rpc.test_remote_shards import NestingPeer, RpcError, ask_leaving, ask_pooled
 for level in (b"\x91", b"\x81\x00"):
     assert trio.run(ask_leaving, NestingPeer(level), 1) == ()
     pytest.raises(RpcError, trio.run, ask_pooled, NestingPeer(level), 1, 0)
 """,
     "message to a party": """
-from tests.node.cli.payments.test_wire import post, serving, talk
+from tests.shardnet.apps.payments.test_wire import post, serving, talk
 with serving() as server:
     assert "nested too deeply" in talk(server, post(DEEP))
 """,
     "answer of a party": """
-from node.cli.payments.wire import Agreed, Peer, Refused
+from shardnet.apps.payments.wire import Agreed, Peer, Refused
 Peer._exchange = lambda *_: (200, DEEP)
 pytest.raises(Refused, Peer("http://127.0.0.1:1").ask, "bill", Agreed(), Agreed)
 """,
     "answer of a node": r"""
-from node.cluster.client import Client, Unreachable
+from shardnet.client.rpc import Client, Unreachable
 for answer in (DEEP, ('["\u0122",' + "[" * 250_000).encode("utf-16")):
     Client._exchange = lambda *_: answer
     pytest.raises(Unreachable, Client("http://127.0.0.1:1").call, "eth_chainId")

@@ -7,7 +7,7 @@ from typing import Any
 
 import click
 
-from node.cli.main import cli
+from tests.released.entry import cli
 
 _NAMES = {"integer range": "integer", "float range": "float"}
 

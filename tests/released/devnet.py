@@ -13,8 +13,8 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 import node
-from node.cli.main import main
 from tests.e2e.harness import make_options
+from tests.released.entry import main
 
 
 class Told(NamedTuple):

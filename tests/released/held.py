@@ -44,7 +44,7 @@ def _health(network: Network) -> Any:
 @contextlib.contextmanager
 def _fault(network: Network, lines: list[Any]) -> Iterator[None]:
     """The command that holds messages, ended as by Ctrl-C; `lines` takes what it printed."""
-    command = [sys.executable, "-m", "node.cli.main", *HELD, "--data-dir", str(network.folder)]
+    command = [sys.executable, "-m", "shardnet", *HELD, "--data-dir", str(network.folder)]
     process = subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True)
     try:
         yield

@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from node.cluster.client import Client
+from shardnet.client.rpc import Client
 from tests.e2e.harness import balance, command_line, is_free, make_options, run_command, try_call, wait_for
 from tests.released.kept import RELEASES
 

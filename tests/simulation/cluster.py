@@ -8,8 +8,8 @@ from __future__ import annotations
 from typing import Any, Self
 
 from consensus.beacon.state import BeaconState
-from node.simulator.node import SimulatedNode
-from node.simulator.world import World
+from shardnet.simulator.node import SimulatedNode
+from shardnet.simulator.world import World
 
 
 class Cluster:

@@ -9,8 +9,6 @@ from typing import Any
 from node.core.effects import Effect, GossipReceived, Publish
 from node.faults.personas.persona import Action, Send
 from node.faults.personas.proposers import EquivocatingProposer
-from node.simulator.node import SimulatedNode
-from node.simulator.world import World, newest_parameters
 from p2p.messages import Blocks, ConsensusBatch, OperationBatch, ShardHead, decode_request
 from p2p.topics import Topic, TopicKind
 from primitives.blocks import ExtraData, ShardBlock
@@ -18,6 +16,8 @@ from primitives.headers import EMPTY_TRIE_ROOT, ShardHeader
 from primitives.operations import Ready, encode_operation, ready_signing_root
 from primitives.votes import Certificate, Vote, VoteKind, vote_signing_root
 from shard.views import small
+from shardnet.simulator.node import SimulatedNode
+from shardnet.simulator.world import World, newest_parameters
 
 
 def make_world(

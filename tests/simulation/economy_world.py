@@ -16,7 +16,6 @@ from consensus.beacon.inbound import choose_pages
 from consensus.beacon.reference import shard_reference
 from consensus.economy.messages import Outcome
 from consensus.economy.records import WEI_REQUESTS, ResultKind
-from node.simulator.executors.reference import ReferenceDisk
 from primitives.economy import COIN, STAKING
 from primitives.genesis import Genesis, GenesisAccount, GenesisValidator
 from primitives.headers import ShardHeader
@@ -28,6 +27,7 @@ from shard.contracts import STAKING_CONTRACT
 from shard.engine.interface import BlockContext
 from shard.results import BuildContext
 from shard.views import CallRequest, big, small
+from shardnet.simulator.executors.reference import ReferenceDisk
 from tests.consensus.beacon.network import GENESIS_TIME, HashScheme, Network, key_of
 from tests.shard.executor.support import ROOM_MS, address, transfer
 

@@ -21,12 +21,9 @@ from consensus.beacon.verifier import Verifier
 from consensus.committee import Committee
 from consensus.simplex import certificates, intake, journal, proposals, state, votebook, voting
 from consensus.simplex.events import Observe
-from node.core import beacon_chain, channels, evidence, forks, shard_chain
 from node.core import effects as fx
-from node.simulator.drawn import draw_personas
-from node.simulator.executors import ledger, standin
-from node.simulator.node import SYNC_MS, SimulatedNode
-from node.simulator.world import World, play
+from node.core.chains import beacon_chain, evidence, forks, shard_chain
+from node.core.receipts import channels
 from p2p.topics import TopicKind
 from primitives.errors import InvalidTransaction
 from primitives.parameters import Parameters
@@ -35,6 +32,10 @@ from primitives.votes import VoteKind
 from shard.contracts import OUTBOX
 from shard.engine.reference import cover
 from shard.inbound import choose_inbound
+from shardnet.simulator.drawn import draw_personas
+from shardnet.simulator.executors import ledger, standin
+from shardnet.simulator.node import SYNC_MS, SimulatedNode
+from shardnet.simulator.world import World, play
 from tests.shard.engine.support import RICH, Shard
 from tests.simulation import corrupted
 

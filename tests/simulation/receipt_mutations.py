@@ -12,13 +12,13 @@ from typing import Any
 import msgspec
 
 from consensus.beacon import crosslinks
-from node.simulator.storage import CrashingDatabase
 from primitives.receipts import ReceiptKind
 from shard import callbacks
 from shard.engine.reference import delivery, moving, results
 from shard.engine.reference.accounts import Accounts
 from shard.executor import executor
 from shard.moving.signs import write_sign
+from shardnet.simulator.storage import CrashingDatabase
 from tests.simulation.mutations import choose_again, replaced
 from tests.simulation.receipt_machine import run_steps
 

@@ -8,7 +8,6 @@ from consensus.beacon.crosslinks import apply_crosslink
 from consensus.beacon.genesis import ShardGenesis, build_genesis_state
 from consensus.beacon.reference import shard_reference
 from consensus.beacon.supply import imbalance
-from node.simulator.executors.reference import ReferenceDisk
 from primitives.blocks import ShardBlock
 from primitives.callbacks import Outcome
 from primitives.errors import BlockReason, InvalidBlock
@@ -20,6 +19,7 @@ from primitives.rules import DRAFT, NEWEST
 from shard import callbacks
 from shard.contracts import OUTBOX, OUTBOX_CONTRACT
 from shard.results import BuildContext
+from shardnet.simulator.executors.reference import ReferenceDisk
 from tests.consensus.beacon.network import GENESIS_TIME, STAKE, HashScheme, Network, key_of
 from tests.shard.engine.callers import BURNING, ENDLESS, LEAVING, RECORDING, REVERTING, caller
 from tests.shard.executor.support import RICH, ROOM_MS, address, transfer

@@ -4,8 +4,8 @@ import dataclasses
 
 import pytest
 
-from node.simulator import World
 from shard.contracts import OUTBOX
+from shardnet.simulator import World
 
 
 def test_calls_arrive_and_failed_ones_come_back_under_heavy_faults() -> None:

@@ -7,12 +7,12 @@ from dataclasses import dataclass, field
 import pytest
 
 from consensus.beacon.state import BeaconState
-from node.simulator.workload import FORWARDER, REFUSER, User, sign
 from primitives.blocks import ShardBlock
 from primitives.parameters import Parameters
 from primitives.receipts import ReceiptKind
 from shard.contracts import OUTBOX, OUTBOX_CONTRACT
 from shard.executor.rules import decode_header
+from shardnet.simulator.workload import FORWARDER, REFUSER, User, sign
 from tests.simulation.cluster import Cluster
 
 FLOODING, CROWDED, QUIET = 0, 1, 2

@@ -1,13 +1,13 @@
-"""docs/simulation.md says what there is."""
+"""docs/contributing/testing.md says what there is."""
 
 from pathlib import Path
 
 from node.faults.personas.names import PERSONA_NAMES
 from node.faults.personas.persona import LEAKED_SHARE
 from node.faults.personas.proposers import BOTH_TO_ALL_SHARE
-from node.simulator.checks.progress import VIEWS_WITHOUT_FINALITY_MAX
-from node.simulator.drawn import EPOCHS, REAL_EVERY_SEEDS
-from node.simulator.faults import FAULTS
+from shardnet.simulator.checks.progress import VIEWS_WITHOUT_FINALITY_MAX
+from shardnet.simulator.drawn import EPOCHS, REAL_EVERY_SEEDS
+from shardnet.simulator.faults import FAULTS
 
 DOCS = Path(__file__).parents[2] / "docs"
 TEXT = (DOCS / "simulation.md").read_text()

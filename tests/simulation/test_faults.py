@@ -4,8 +4,8 @@ from random import Random
 
 import pytest
 
-from node.simulator import World
-from node.simulator.faults import FAULTS, Faults, Weather
+from shardnet.simulator import World
+from shardnet.simulator.faults import FAULTS, Faults, Weather
 from tests.simulation.cluster import Cluster
 
 

@@ -2,8 +2,8 @@
 
 from consensus.beacon.lineage import check_set
 from consensus.beacon.state import BeaconState, ShardRecord
+from node.backend.finality import FinalityReads
 from node.driver.store import NodeStore
-from node.views.finality import FinalityReads
 from primitives.merkle import climb, field_position
 from primitives.votes import VoteKind, vote_signing_root
 from tests.simulation.test_instances import make_world, run_past_epoch

@@ -2,9 +2,9 @@
 
 import pytest
 
-from node.core.forks import ForkingChain
-from node.simulator.checks.agreement import final_root
+from node.core.chains.forks import ForkingChain
 from p2p.topics import TopicKind
+from shardnet.simulator.checks.agreement import final_root
 from tests.simulation.corrupted import Forgers, Gang, corrupt, forge, make_world, state_of, tell
 
 

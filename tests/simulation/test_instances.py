@@ -5,10 +5,10 @@ from dataclasses import replace
 import pytest
 
 from consensus.evidence import make_evidence
-from node.simulator import World
 from primitives.errors import BlockReason, InvalidBlock
 from primitives.parameters import Parameters
 from primitives.votes import Instance, Vote, VoteKind, vote_signing_root
+from shardnet.simulator import World
 
 EPOCH = 6
 

@@ -6,15 +6,15 @@ import pytest
 
 from consensus.simplex.events import ProposalReceived, WakeReceived
 from node.core import effects as fx
-from node.core.instances import EARLY_BYTES_MAX, EARLY_MESSAGES_MAX, EARLY_MESSAGES_PER_PEER_MAX
+from node.core.chains.instances import EARLY_BYTES_MAX, EARLY_MESSAGES_MAX, EARLY_MESSAGES_PER_PEER_MAX
+from node.core.chains.shard_chain import ShardChain
 from node.core.records import certificate_key
-from node.core.shard_chain import ShardChain
-from node.simulator import World
-from node.simulator.node import SimulatedNode
 from p2p.messages import Blocks, BlocksByRange, ConsensusBatch
 from p2p.topics import Topic, TopicKind
 from primitives.headers import ShardHeader
 from primitives.votes import EMPTY_SIGNATURE, Certificate, Instance, Proposal, Vote, VoteKind, Wake
+from shardnet.simulator import World
+from shardnet.simulator.node import SimulatedNode
 from tests.simulation.test_instances import beacon_state, make_world
 
 FOUR = frozenset({0, 1, 2, 3})

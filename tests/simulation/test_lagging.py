@@ -3,7 +3,7 @@
 import pytest
 
 from node.faults.personas.registry import PERSONAS
-from node.simulator import World
+from shardnet.simulator import World
 
 SILENCE_MS_MAX = 80_000
 """Between two final blocks. Delta has to grow from 250 ms to 4 s first."""

@@ -4,11 +4,11 @@ from typing import Any
 
 import pytest
 
-from node.simulator.executors.ledger import Ledger, genesis_state
 from primitives.blocks import RETURN_CHANNEL_CLOSED, ChannelTerms, ShardReference
 from primitives.parameters import Parameters
 from primitives.receipts import EMPTY_CHANNEL, CrossShardReceipt, ReceiptKind, empty_summary
 from shard.contracts import OUTBOX, OUTBOX_CONTRACT
+from shardnet.simulator.executors.ledger import Ledger, genesis_state
 from tests.shard.engine.support import GWEI, Shard
 
 TO, REFUND_TO, SENDER = b"\x01" * 20, b"\x02" * 20, b"\x03" * 20

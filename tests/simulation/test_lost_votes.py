@@ -3,12 +3,12 @@
 import pytest
 
 from consensus.simplex import journal
-from node.core.chain import Chain
+from node.core.chains.chain import Chain
 from node.core.records import engine_key
-from node.core.returning import CAREFUL_VIEWS
-from node.simulator.storage import SimulatedStore
-from node.simulator.world import World, newest_parameters
+from node.core.sync.vote_recovery import CAREFUL_VIEWS
 from primitives.parameters import Parameters
+from shardnet.simulator.storage import SimulatedStore
+from shardnet.simulator.world import World, newest_parameters
 
 LOST_AT_HEIGHT = 3
 DEAF_MS = 3000

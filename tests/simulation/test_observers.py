@@ -3,11 +3,11 @@
 import pytest
 
 from node.core import effects as fx
-from node.core.ranges import WALK_BLOCKS_MAX
-from node.simulator import World
-from node.simulator.node import SimulatedNode
+from node.core.sync.ranges import WALK_BLOCKS_MAX
 from p2p.messages import BLOCKS_PER_RESPONSE_MAX, BlocksByRange
 from primitives.parameters import Parameters
+from shardnet.simulator import World
+from shardnet.simulator.node import SimulatedNode
 
 
 def final_roots(node: SimulatedNode, shard: int, heights: range) -> list[tuple[bytes, bytes]]:

@@ -3,16 +3,16 @@
 import pytest
 from click.testing import CliRunner
 
-from node.cli.simulate import simulate
 from node.core import effects as fx
 from node.faults.personas import persona
 from node.faults.personas.names import PERSONA_NAMES
-from node.simulator import World, run
 from p2p.messages import ConsensusBatch
 from primitives.blocks import ShardBlock
 from primitives.errors import InvalidConfig
 from primitives.headers import ShardHeader
 from primitives.votes import VoteKind
+from shardnet.cli.simulate import simulate
+from shardnet.simulator import World, run
 
 BUILDERS = ("equivocating-proposer", "fork-builder", "invalid-root-proposer")
 """They have executors build blocks that no honest node asks for. To the others it is all the same who executes."""

@@ -4,9 +4,9 @@ import pytest
 from click.testing import CliRunner
 
 from consensus.beacon.committees import seated_shards
-from node.cli.simulate import simulate
-from node.simulator.world import World, newest_parameters, play, run
 from primitives.errors import InvalidConfig
+from shardnet.cli.simulate import simulate
+from shardnet.simulator.world import World, newest_parameters, play, run
 
 
 def make_world(seed, faults="standard", shards=2, **options):

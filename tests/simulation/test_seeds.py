@@ -7,11 +7,11 @@ from click.testing import CliRunner
 
 from consensus.beacon.state import BeaconState
 from consensus.simplex.events import Build
-from node.core.beacon_chain import EXAMINED_PER_TURN_MAX, BeaconChain
-from node.core.tree import Held
+from node.core.chains.beacon_chain import EXAMINED_PER_TURN_MAX, BeaconChain
+from node.core.chains.tree import Held
 from node.faults.personas.names import PERSONA_NAMES
-from node.simulator import drawn, seeds
-from node.simulator.world import run
+from shardnet.simulator import drawn, seeds
+from shardnet.simulator.world import run
 
 
 def test_a_seed_draws_the_same_every_time_and_seeds_draw_all_there_is() -> None:

@@ -8,19 +8,19 @@ import pytest
 
 from consensus.committee import Committee
 from node.core.core import Core
-from node.simulator import World, run
-from node.simulator.checks import Checks
-from node.simulator.signatures import FastKeys
-from node.simulator.storage import CrashingDatabase
 from primitives.blocks import ShardBlock
 from primitives.errors import ConsensusReason, EncodingReason
 from primitives.parameters import Parameters
 from primitives.receipts import CrossShardReceipt, empty_summary
+from shardnet.simulator import World, run
+from shardnet.simulator.checks import Checks
+from shardnet.simulator.signatures import FastKeys
+from shardnet.simulator.storage import CrashingDatabase
 from tests.consensus.beacon.network import make_header
 
 COMMAND = """
-from node.simulator import run
-from node.simulator.drawn import run_drawn
+from shardnet.simulator import run
+from shardnet.simulator.drawn import run_drawn
 for r in run(7, 7, 2, 12, 'standard'), run_drawn(4, views=20, faults='heavy'):
     print(r.digest, r.violations)
 """

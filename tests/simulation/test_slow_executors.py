@@ -6,11 +6,11 @@ from typing import Any
 import pytest
 
 from node.core import effects as fx
-from node.simulator import node as simulated
-from node.simulator.world import World
 from primitives.blocks import ShardBlock
 from primitives.headers import ShardHeader
 from primitives.parameters import Parameters
+from shardnet.simulator import node as simulated
+from shardnet.simulator.world import World
 
 BLOCK_MS = 7000
 """Of a core, for each block of shard 0 built or executed; a view lasts half a second at first."""

@@ -5,7 +5,7 @@ from typing import Any
 
 import pytest
 
-from node.simulator.node import SimulatedNode
+from shardnet.simulator.node import SimulatedNode
 from tests.simulation.cluster import Cluster
 
 

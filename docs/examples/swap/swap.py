@@ -176,7 +176,7 @@ def run(rpc: str) -> None:
     swap_that_succeeds(home, away, trader, pool, token)
     swap_that_reverts(home, away, trader, pool, token)
     print("audit:")
-    audit = subprocess.run([sys.executable, "-m", "node.cli.main", "audit", "--rpc", rpc], cwd=ROOT, check=False)
+    audit = subprocess.run([sys.executable, "-m", "shardnet", "audit", "--rpc", rpc], cwd=ROOT, check=False)
     check("exit code of the audit", audit.returncode, 0)
     print("done")
 
@@ -187,7 +187,7 @@ def own_network() -> Iterator[str]:
     with tempfile.TemporaryDirectory(prefix="shardnet-swap-") as folder:
         base = next(port for port in range(20_000, 30_000, 1000) if all(_is_free(port + offset) for offset in _OFFSETS))
         ports = ("--rpc-port", base, "--p2p-port", base + 900, "--metrics-port", base + 950)
-        command = [sys.executable, "-m", "node.cli.main", "up", "--json", "--data-dir", folder, *map(str, ports)]
+        command = [sys.executable, "-m", "shardnet", "up", "--json", "--data-dir", folder, *map(str, ports)]
         # In a session of its own, so that Ctrl-C reaches this process only, which then stops the network.
         with subprocess.Popen(command, cwd=ROOT, stdout=subprocess.PIPE, text=True, start_new_session=True) as network:
             assert network.stdout is not None

@@ -76,7 +76,7 @@ class ClientRead(Request[Result_co], frozen=True):
 
 
 class RuledRead(Request[Result_co], frozen=True):
-    """A quick read that `node.views` makes for clients, because a rule of its own comes with it."""
+    """A quick read that `node.backend` makes for clients, because a rule of its own comes with it."""
 
     lane = Lane.READ
 

@@ -10,17 +10,7 @@ from node.executors.requests.base import ClientRead, RuledRead
 from shard.placement.measure import ShardLoad
 from shard.placement.record import RecordedPage
 from shard.results import Leaving
-from shard.views import (
-    AccountView,
-    BalancePage,
-    Big,
-    BlockSelector,
-    BlockView,
-    LogView,
-    OutgoingReceipt,
-    ReceiptView,
-    TransactionView,
-)
+from shard.views import AccountView, BalancePage, Big, BlockSelector, BlockView, LogView, OutgoingReceipt, ReceiptView, TransactionView
 
 
 class Load(ClientRead[ShardLoad], frozen=True):

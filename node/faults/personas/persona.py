@@ -1,7 +1,7 @@
 """What a persona can change: the effects of its node's core, the answers to peers, and when gossip arrives.
 
 The core behind a persona is the honest one and does not know about it. A persona signs with its own node's keys only.
-The daemon (node/driver/loop.py) and the simulator (node/simulator/node.py) drive the same personas.
+The daemon (node/driver/loop.py) and the simulator (shardnet/simulator/node.py) drive the same personas.
 """
 
 from __future__ import annotations

@@ -8,10 +8,10 @@ from dataclasses import replace
 
 from msgspec import structs
 
+from node.core.chains.tree import Status
 from node.core.core import Core
 from node.core.effects import Build, Effect, Publish
 from node.core.records import certificate_key
-from node.core.tree import Status
 from node.faults.personas.persona import Action, Chance, Persona, publish
 from p2p.messages import ConsensusBatch
 from primitives.blocks import BeaconBlock, ShardBlock

@@ -8,7 +8,7 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from pathlib import Path
 
-from node.rpc.hosts import HostGuard
+from node.rpc.transport.hosts import HostGuard
 from primitives.genesis import Genesis
 from primitives.hashing import sha256
 

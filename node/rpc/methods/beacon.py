@@ -8,12 +8,12 @@ from typing import Any
 import trio
 from pydantic.alias_generators import to_camel
 
+from node.backend.beacon_interface import BeaconBlockView
+from node.backend.values import BlockRef
+from node.rpc.context import Context, Method
 from node.rpc.errors import SERVER, RpcError, invalid_params
-from node.rpc.forms import data, parse_block, parse_quantity
 from node.rpc.limits import BEACON_BLOCKS_DEFAULT, BEACON_BLOCKS_MAX
-from node.rpc.methods.context import Context, Method
-from node.views.beacon_interface import BeaconBlockView
-from node.views.values import BlockRef
+from node.rpc.params.forms import data, parse_block, parse_quantity
 from primitives.blocks import Crosslink, Evidence
 from primitives.hashing import keccak256
 from primitives.headers import ShardHeader

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from node.executors.requests.calls import Logs
 from node.executors.requests.reads import Block
-from node.rpc.forms import parse_bool, parse_filter, parse_hash, parse_number_or_tag, parse_quantity
+from node.rpc.context import Context, Method
 from node.rpc.limits import INDEX_BITS
-from node.rpc.methods.context import Context, Method
+from node.rpc.params.forms import parse_bool, parse_filter, parse_hash, parse_number_or_tag, parse_quantity
 from node.rpc.render import render_block, render_logs
 from shard.views import BlockSelector, BlockView
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from node.rpc.forms import data
+from node.rpc.params.forms import data
 from primitives.callbacks import Outcome, callback_gas_in
 from primitives.receipts import RECEIPT_DATA_BYTES_MAX, ReceiptKind
 from shard.views import OutgoingReceipt

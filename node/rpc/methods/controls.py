@@ -6,14 +6,14 @@ are refused with a sentence (docs/decisions/0015).
 
 from __future__ import annotations
 
-from node.rpc.calls import parse_call
+from node.backend.controls_interface import Unsigned
+from node.rpc.context import Context, Method
 from node.rpc.errors import invalid_params
-from node.rpc.forms import data, parse_address, parse_bool, parse_data, parse_quantity, parse_slot
 from node.rpc.methods import mining, states
-from node.rpc.methods.context import Context, Method
 from node.rpc.methods.execution import TIP_DEFAULT_WEI, estimate_gas
 from node.rpc.methods.orders import controls_of, order, parse_number, shard_of
-from node.views.controls_interface import Unsigned
+from node.rpc.params.calls import parse_call
+from node.rpc.params.forms import data, parse_address, parse_bool, parse_data, parse_quantity, parse_slot
 from shard.operations import Operation, OperationKind
 from shard.views import small
 

@@ -6,14 +6,14 @@ from typing import Any
 
 import msgspec
 
+from node.backend.interface import ShardBackend
 from node.executors.requests.reads import Storage
+from node.rpc.context import Context, Method
 from node.rpc.errors import SERVER, RpcError, invalid_params
-from node.rpc.forms import data, moment, parse_address, parse_data, parse_hash, parse_quantity
 from node.rpc.history import begins_late
 from node.rpc.limits import CROSSINGS_PER_TRANSACTION_MAX
-from node.rpc.methods.context import Context, Method
-from node.rpc.methods.lives import completed, life, time_of
-from node.views.interface import ShardBackend
+from node.rpc.methods.message_status import completed, life, time_of
+from node.rpc.params.forms import data, moment, parse_address, parse_data, parse_hash, parse_quantity
 from primitives.callbacks import CALLBACK_GAS_BYTES
 from primitives.receipts import BUNDLE_RECEIPTS_MAX, CrossShardReceipt
 from primitives.rules import RECEIPT_TYPES

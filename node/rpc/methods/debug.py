@@ -5,10 +5,10 @@ from __future__ import annotations
 import trio
 
 from node.executors.requests.reads import Block, BlockReceipts, Header
-from node.rpc.forms import data, parse_block
+from node.rpc.context import Context, Method
 from node.rpc.limits import ITEMS_PER_TURN
-from node.rpc.methods.context import Context, Method
 from node.rpc.methods.transactions import raw_transaction
+from node.rpc.params.forms import data, parse_block
 from node.rpc.render import transaction_type
 from shard.engine.encoding import encode_receipt
 from shard.engine.interface import Log

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
+from node.rpc.context import Context, Method
 from node.rpc.errors import SERVER, RpcError, invalid_params
-from node.rpc.faucet import GRANT_WEI
-from node.rpc.forms import data, parse_address, parse_quantity
-from node.rpc.methods.context import Context, Method
+from node.rpc.params.forms import data, parse_address, parse_quantity
+from primitives.dev_accounts import GRANT_WEI
 
 
 async def faucet(context: Context, arguments: list[object]) -> object:

@@ -11,11 +11,11 @@ from consensus.economy.flows import FLOWS, PARTS, PLACES, Term, closing
 from consensus.economy.ledger import Ledger
 from consensus.economy.messages import Outcome
 from consensus.economy.records import PARAMETERS, PAYMENT, Proposal, Validator
+from node.backend.interface import ShardBackend
 from node.executors.requests.reads import Storage
+from node.rpc.context import Context, Method
 from node.rpc.errors import BUSY, SERVER, RpcError, invalid_params
-from node.rpc.forms import data, parse_address, parse_data, parse_hash, parse_quantity
-from node.rpc.methods.context import Context, Method
-from node.views.interface import ShardBackend
+from node.rpc.params.forms import data, parse_address, parse_data, parse_hash, parse_quantity
 from primitives.blocks import Evidence
 from primitives.economy import STAKING
 from primitives.errors import InvalidBlock, InvalidEncoding

@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 from node.executors.requests.calls import Call, CreateAccessList, EstimateGas, FeeHistory
-from node.rpc.block_overrides import parse_block_override
-from node.rpc.calls import parse_call
+from node.rpc.context import Context, Method
 from node.rpc.errors import SERVER, RpcError, header_not_found, invalid_params, of_outcome
-from node.rpc.forms import data, parse_block, parse_data, parse_number_or_tag, parse_quantity, quantity
 from node.rpc.limits import FEE_HISTORY_BLOCKS_MAX, FEE_HISTORY_PERCENTILES_MAX
-from node.rpc.methods.context import Context, Method
+from node.rpc.params.block_overrides import parse_block_override
+from node.rpc.params.calls import parse_call
+from node.rpc.params.forms import data, parse_block, parse_data, parse_number_or_tag, parse_quantity, quantity
 from shard.views import BlockSelector, CallRequest, small
 
 TIP_DEFAULT_WEI = 1_000_000_000

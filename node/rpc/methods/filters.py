@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from node.executors.requests.calls import Logs
+from node.rpc.context import ASKER, Context, Method
 from node.rpc.errors import SERVER, RpcError, invalid_params
-from node.rpc.forms import data, parse_filter
-from node.rpc.methods.context import ASKER, Context, Method
+from node.rpc.params.forms import data, parse_filter
 from node.rpc.render import render_logs
 from node.rpc.subscriptions.filters import Filters
 from shard.views import LogFilter

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from node.rpc.forms import data, parse_data
-from node.rpc.methods.context import Context, Method
+from node.rpc.context import Context, Method
+from node.rpc.params.forms import data, parse_data
 from primitives.hashing import keccak256
 
 

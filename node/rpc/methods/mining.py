@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
+from node.backend.controls_interface import Mining
 from node.executors.requests.reads import Header
+from node.rpc.context import Context
 from node.rpc.errors import SERVER, RpcError, header_not_found, invalid_params
-from node.rpc.forms import data, kind_of, parse_address, parse_bool, parse_hash
-from node.rpc.methods.context import Context
 from node.rpc.methods.execution import TIP_DEFAULT_WEI
 from node.rpc.methods.orders import controls_of, order, parse_number, parse_optional, shard_of
-from node.views.controls_interface import Mining
+from node.rpc.params.forms import data, kind_of, parse_address, parse_bool, parse_hash
 from primitives.headers import ShardHeader
 from shard.contracts import DEVELOPER
 from shard.operations import GAS_LIMIT_MIN, BlockField, Operation, OperationKind

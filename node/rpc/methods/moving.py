@@ -7,11 +7,11 @@ from collections.abc import Iterator
 import trio
 
 from node.rpc.anywhere import view
+from node.rpc.context import Context, Method
 from node.rpc.contracts import read_code
 from node.rpc.errors import SERVER, RpcError, invalid_params
-from node.rpc.forms import data, parse_address, parse_hash, parse_quantity
-from node.rpc.methods.context import Context, Method
 from node.rpc.moving import Record, find_derivation, read_events, read_record
+from node.rpc.params.forms import data, parse_address, parse_hash, parse_quantity
 from primitives.hashing import keccak256
 from shard.contracts import MOVER, MOVER_CONTRACT
 from shard.moving.records import ASSETS_MAX, GROUP_MAX, Stage

@@ -4,14 +4,14 @@ from __future__ import annotations
 
 import msgspec
 
+from node.backend.interface import ShardBackend
+from node.backend.values import BeaconHead
 from node.executors.requests.reads import Account, AccountsPage
+from node.rpc.context import Context, Method
 from node.rpc.errors import RpcError, invalid_params
-from node.rpc.forms import data, parse_address, parse_hash, parse_number_or_tag, parse_quantity, quantity
 from node.rpc.limits import ACCOUNTS_PER_PAGE_MAX
 from node.rpc.methods.beacon import ref
-from node.rpc.methods.context import Context, Method
-from node.views.interface import ShardBackend
-from node.views.values import BeaconHead
+from node.rpc.params.forms import data, parse_address, parse_hash, parse_number_or_tag, parse_quantity, quantity
 
 
 def _shard_entry(context: Context, number: int, shard: ShardBackend | None, head: BeaconHead) -> dict[str, object]:

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
+from node.backend.controls_interface import ControlsBackend
+from node.rpc.context import Context, Handler, Method
 from node.rpc.errors import invalid_params
-from node.rpc.forms import kind_of, parse_quantity
-from node.rpc.methods.context import Context, Handler, Method
-from node.views.controls_interface import ControlsBackend
+from node.rpc.params.forms import kind_of, parse_quantity
 
 _DIGITS_MAX = 80
 """Of a decimal number; the largest of 256 bits has 78, and what is cut off here is out of any range."""

@@ -8,10 +8,10 @@ import msgspec
 
 from node.executors.requests.calls import Creator, Search, SentBy, TraceTransaction
 from node.executors.requests.reads import Block, BlockReceipts, Code, Header
+from node.rpc.context import Context, Method
 from node.rpc.errors import header_not_found, invalid_params
-from node.rpc.forms import data, parse_address, parse_block, parse_hash, parse_number_or_tag, parse_quantity
 from node.rpc.limits import OTS_PAGE_MAX
-from node.rpc.methods.context import Context, Method
+from node.rpc.params.forms import data, parse_address, parse_block, parse_hash, parse_number_or_tag, parse_quantity
 from node.rpc.render import Json, render_block, render_header, render_receipt, render_transaction
 from primitives.hashing import keccak256
 from primitives.headers import ShardHeader

@@ -5,10 +5,10 @@ from __future__ import annotations
 import trio
 
 from node.executors.requests.reads import RecordedLoad
+from node.rpc.context import Context, Method
 from node.rpc.contracts import Home, count_created, find_home
 from node.rpc.errors import RpcError, invalid_params
-from node.rpc.forms import data, parse_address, parse_quantity
-from node.rpc.methods.context import Context, Method
+from node.rpc.params.forms import data, parse_address, parse_quantity
 from node.rpc.placement import has_left, read_loads, shared_contracts, warnings_for
 from primitives.hashing import keccak256
 from shard.placement.advice import Move, State, advise, graph_of

@@ -6,12 +6,12 @@ from collections.abc import Callable, Mapping
 
 import trio
 
+from node.backend.values import PooledTransaction
+from node.rpc.context import Context, Method
 from node.rpc.errors import RESPONSE_TOO_LARGE, RpcError
-from node.rpc.forms import data, parse_address
 from node.rpc.limits import ITEMS_PER_TURN, POOL_LISTED_BYTES_MAX, POOL_LISTED_MAX
-from node.rpc.methods.context import Context, Method
+from node.rpc.params.forms import data, parse_address
 from node.rpc.render import render_pooled
-from node.views.values import PooledTransaction
 from shard.transactions import read_transaction
 
 Show = Callable[[PooledTransaction], object]

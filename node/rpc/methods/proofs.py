@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 from node.executors.requests.calls import Proof
+from node.rpc.context import Context, Method
 from node.rpc.errors import header_not_found, invalid_params
-from node.rpc.forms import data, kind_of, parse_address, parse_block, parse_slot, quantity
 from node.rpc.limits import PROOF_SLOTS_MAX
-from node.rpc.methods.context import Context, Method
+from node.rpc.params.forms import data, kind_of, parse_address, parse_block, parse_slot, quantity
 from shard.views import big
 
 _WORD_CHARACTERS = 66

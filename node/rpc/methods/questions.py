@@ -1,4 +1,4 @@
-"""What only peers may ask: questions to a shard's executor, and the newest transactions of its pool (node/rpc/elsewhere.py)."""
+"""What only peers may ask: questions to a shard's executor, and the newest transactions of its pool (node/rpc/remote_shards.py)."""
 
 from __future__ import annotations
 
@@ -9,11 +9,11 @@ import msgspec
 from node.executors.requests.base import Request, request_decoder
 from node.executors.requests.calls import Logs
 from node.executors.requests.reads import Receipt
-from node.rpc.elsewhere import ASK, POOLED, QUESTIONS, UNDECODABLE
+from node.rpc.context import Context, Method
 from node.rpc.errors import RpcError, invalid_params, of_query
-from node.rpc.forms import TAGS
-from node.rpc.methods.context import Context, Method
 from node.rpc.nesting import has_more_values
+from node.rpc.params.forms import TAGS
+from node.rpc.remote_shards import ASK, POOLED, QUESTIONS, UNDECODABLE
 from primitives.errors import InvalidQuery
 
 HASH_BYTES = 32

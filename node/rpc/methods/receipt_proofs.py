@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import msgspec
 
+from node.rpc.context import Context, Method
 from node.rpc.errors import SERVER, RpcError, invalid_params
-from node.rpc.forms import data, parse_hash
-from node.rpc.methods.context import Context, Method
+from node.rpc.params.forms import data, parse_hash
 from primitives.errors import InvalidProof
 from shard.views import OutgoingReceipt
 

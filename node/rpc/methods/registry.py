@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from node.rpc.context import Context, Method
 from node.rpc.methods import (
     beacon,
     blocks,
@@ -27,7 +28,6 @@ from node.rpc.methods import (
     traces,
     transactions,
 )
-from node.rpc.methods.context import Context, Method
 from node.rpc.methods.signatures import describe
 from primitives.parameters import Parameters
 

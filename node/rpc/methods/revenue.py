@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import re
 
+from node.rpc.context import Context, Method
 from node.rpc.errors import invalid_params
-from node.rpc.forms import data, parse_quantity
-from node.rpc.methods.context import Context, Method
+from node.rpc.params.forms import data, parse_quantity
 from node.rpc.revenue import STREAMS_MAX, read_incomes
 
 _WORD_BYTES = 32

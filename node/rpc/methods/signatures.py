@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from functools import cache
 
-from node.rpc.methods.context import Method
+from node.rpc.context import Method
 from node.rpc.methods.controls import ALIASES
 
 OPENRPC_VERSION = "1.3.2"

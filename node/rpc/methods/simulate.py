@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from node.executors.requests.calls import Simulate
 from node.executors.requests.reads import Header
+from node.rpc.context import Context, Method
 from node.rpc.errors import OVER_LIMIT, RpcError, header_not_found, of_outcome, of_simulation
-from node.rpc.forms import data, parse_block, quantity
-from node.rpc.methods.context import Context, Method
+from node.rpc.params.forms import data, parse_block, quantity
+from node.rpc.params.simulations import parse_simulation, place
 from node.rpc.render import Json, render_header, render_logs
-from node.rpc.simulations import parse_simulation, place
 from primitives.errors import InvalidQuery, InvalidTransaction, QueryReason
 from primitives.headers import ShardHeader
 from shard.simulations import SimulatedBlock, SimulatedCall, SimulatedTransaction

@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 from node.executors.requests.reads import Account, Code, Header, Storage
+from node.rpc.context import Context, Method
 from node.rpc.errors import RpcError, header_not_found, invalid_params
-from node.rpc.forms import data, kind_of, parse_address, parse_block, parse_slot, quantity
 from node.rpc.history import first_block
 from node.rpc.limits import STORAGE_VALUES_MAX
-from node.rpc.methods.context import Context, Method
+from node.rpc.params.forms import data, kind_of, parse_address, parse_block, parse_slot, quantity
 from primitives.errors import InvalidControl
 from primitives.headers import ShardHeader
 from shard.views import BlockSelector, big

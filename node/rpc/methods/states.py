@@ -9,11 +9,11 @@ import msgspec
 import trio
 
 from node.executors.requests.calls import DumpState
+from node.rpc.context import Context
 from node.rpc.errors import invalid_params
-from node.rpc.forms import data, parse_address, parse_data
-from node.rpc.methods.context import Context
 from node.rpc.methods.orders import controls_of, order, parse_number
-from node.rpc.nesting import is_deeper_at_once
+from node.rpc.params.forms import data, parse_address, parse_data
+from primitives.json_depth import is_deeper_at_once
 from shard.operations import Operation, OperationKind, is_protected
 
 STATE_BYTES_MAX = 32 * 1024 * 1024

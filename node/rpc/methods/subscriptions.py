@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
+from node.rpc.context import Context, Method
 from node.rpc.errors import METHOD_NOT_FOUND, SERVER, RpcError, invalid_params
-from node.rpc.forms import parse_address, parse_bool, parse_filter, parse_hash, parse_quantity
-from node.rpc.methods.context import Context, Method
+from node.rpc.params.forms import parse_address, parse_bool, parse_filter, parse_hash, parse_quantity
 from node.rpc.subscriptions.crossings import ReceiptFilter
 from node.rpc.subscriptions.filters import choices_of
 from node.rpc.subscriptions.session import Notifier

@@ -1,15 +1,15 @@
-"""debug: what transactions and calls do while they run, in the forms of geth's tracers (docs/json-rpc.md, Traces)."""
+"""debug: what transactions and calls do while they run, in the forms of geth's tracers (docs/reference/json-rpc.md, Traces)."""
 
 from __future__ import annotations
 
 import msgspec
 
 from node.executors.requests.calls import TraceBlock, TraceCall, TraceTransaction
-from node.rpc.block_overrides import parse_block_override
-from node.rpc.calls import parse_call
+from node.rpc.context import Context, Method
 from node.rpc.errors import NotFound, header_not_found, invalid_params
-from node.rpc.forms import kind_of, parse_block, parse_bool, parse_hash, parse_number_or_tag, parse_quantity
-from node.rpc.methods.context import Context, Method
+from node.rpc.params.block_overrides import parse_block_override
+from node.rpc.params.calls import parse_call
+from node.rpc.params.forms import kind_of, parse_block, parse_bool, parse_hash, parse_number_or_tag, parse_quantity
 from shard.views import BlockSelector, TraceConfig
 
 TRACERS = ("callTracer", "prestateTracer", "erc7562Tracer")

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from node.executors.requests.reads import BlockReceipts, TransactionAt
-from node.rpc.forms import data, parse_block, parse_hash, parse_number_or_tag, parse_quantity
+from node.rpc.context import Context, Method
 from node.rpc.limits import INDEX_BITS
-from node.rpc.methods.context import Context, Method
+from node.rpc.params.forms import data, parse_block, parse_hash, parse_number_or_tag, parse_quantity
 from node.rpc.render import render_pooled, render_receipt, render_receipts, render_transaction
 from shard.views import BlockSelector, TransactionView
 

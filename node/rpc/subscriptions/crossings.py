@@ -9,13 +9,13 @@ from typing import NamedTuple
 
 import msgspec
 
-from node.rpc.forms import data, moment, quantity
+from node.backend.interface import NetworkBackend, RpcObserver
+from node.backend.values import BlockRef
 from node.rpc.limits import ITEMS_PER_TURN, RECEIPTS_REMEMBERED_MAX, SUBSCRIBERS_PER_TURN
+from node.rpc.params.forms import data, moment, quantity
 from node.rpc.subscriptions.session import Subscription, Topic
 from node.rpc.subscriptions.source import ShardSource
 from node.rpc.subscriptions.turns import Turns
-from node.views.interface import NetworkBackend, RpcObserver
-from node.views.values import BlockRef
 from primitives.headers import ShardHeader
 from primitives.receipts import CrossShardReceipt
 from primitives.rules import RECEIPT_TYPES

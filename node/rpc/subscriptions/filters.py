@@ -7,6 +7,7 @@ from dataclasses import dataclass, field
 import msgspec
 import trio
 
+from node.backend.interface import RpcObserver
 from node.executors.requests.calls import Logs
 from node.rpc.errors import BUSY, SERVER, RpcError
 from node.rpc.limits import (
@@ -20,7 +21,6 @@ from node.rpc.limits import (
 )
 from node.rpc.subscriptions.session import new_id
 from node.rpc.subscriptions.stream import ShardStream
-from node.views.interface import RpcObserver
 from primitives.errors import InvalidQuery, QueryReason
 from shard.views import LogFilter, LogView
 

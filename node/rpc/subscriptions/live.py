@@ -6,14 +6,14 @@ import logging
 
 import trio
 
-from node.rpc.elsewhere import Elsewhere
+from node.backend.call_gate import CallGate
+from node.backend.interface import NetworkBackend, RpcObserver
+from node.backend.values import FeedEvent, HeadMoved, TransactionPooled, WentBack
+from node.rpc.remote_shards import Elsewhere
 from node.rpc.subscriptions.crossings import Crossings
 from node.rpc.subscriptions.filters import Filters
 from node.rpc.subscriptions.source import ShardSource
 from node.rpc.subscriptions.stream import ShardStream
-from node.views.call_gate import CallGate
-from node.views.interface import NetworkBackend, RpcObserver
-from node.views.values import FeedEvent, HeadMoved, TransactionPooled, WentBack
 
 _LOG = logging.getLogger(__name__)
 

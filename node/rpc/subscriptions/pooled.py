@@ -7,6 +7,8 @@ from collections.abc import Callable
 
 import trio
 
+from node.backend.interface import RpcObserver
+from node.backend.values import PooledTransaction, TransactionPooled
 from node.rpc.limits import (
     FILTER_SECONDS_MAX,
     ITEMS_PER_TURN,
@@ -17,8 +19,6 @@ from node.rpc.limits import (
     POOLED_QUEUED_MAX,
 )
 from node.rpc.subscriptions.source import ShardSource
-from node.views.interface import RpcObserver
-from node.views.values import PooledTransaction, TransactionPooled
 from primitives.errors import InvalidTransaction
 from primitives.hashing import keccak256
 from shard.transactions import read_transaction

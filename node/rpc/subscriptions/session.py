@@ -10,7 +10,7 @@ from typing import Any, Generic, TypeVar
 
 import trio
 
-from node.rpc.allowances import Held
+from node.backend.interface import RpcObserver
 from node.rpc.errors import BUSY, RpcError
 from node.rpc.limits import (
     CLIENT_SUBSCRIPTIONS_MAX,
@@ -22,8 +22,8 @@ from node.rpc.limits import (
     SUBSCRIPTIONS_MAX,
     WRITE_CHUNK_BYTES,
 )
+from node.rpc.rate_limits import Held
 from node.rpc.subscriptions.frames import HEAD_BYTES_MAX, TEXT, frame_head
-from node.views.interface import RpcObserver
 
 _TAIL = b"}}"
 """Of a notification, after its result."""

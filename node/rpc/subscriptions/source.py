@@ -8,13 +8,13 @@ from __future__ import annotations
 from collections.abc import Awaitable, Callable
 from typing import TypeVar
 
+from node.backend.interface import NetworkBackend, ShardBackend
+from node.backend.values import PooledTransaction
 from node.executors.requests.base import Question, Request, Result
 from node.executors.requests.reads import Header, Receipt
-from node.rpc import elsewhere
-from node.rpc.elsewhere import Elsewhere
+from node.rpc import remote_shards as elsewhere
 from node.rpc.errors import BUSY, RpcError, Unhosted
-from node.views.interface import NetworkBackend, ShardBackend
-from node.views.values import PooledTransaction
+from node.rpc.remote_shards import Elsewhere
 from primitives.errors import InvalidQuery, QueryReason
 from primitives.headers import ShardHeader
 from shard.views import ReceiptView

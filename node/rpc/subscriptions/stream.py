@@ -8,10 +8,12 @@ from collections.abc import Sequence
 import msgspec
 import trio
 
+from node.backend.call_gate import CallGate
+from node.backend.interface import RpcObserver
+from node.backend.values import HeadMoved, TransactionPooled
 from node.executors.requests.base import Question, Result
 from node.executors.requests.reads import Block, BlockLogs, Header, OutgoingIn
 from node.rpc.errors import RpcError
-from node.rpc.forms import data
 from node.rpc.limits import (
     BLOCK_HASHES_REMEMBERED_MAX,
     HEADS_BEHIND_MAX,
@@ -20,15 +22,13 @@ from node.rpc.limits import (
     POOLED_PAUSE_SECONDS,
     POOLED_PER_TURN,
 )
+from node.rpc.params.forms import data
 from node.rpc.render import render_header, render_log, render_pooled
 from node.rpc.subscriptions.crossings import Crossings
 from node.rpc.subscriptions.pooled import PeersPool, PooledTransactions
 from node.rpc.subscriptions.session import Subscription, Topic
 from node.rpc.subscriptions.source import ShardSource
 from node.rpc.subscriptions.turns import Turns
-from node.views.call_gate import CallGate
-from node.views.interface import RpcObserver
-from node.views.values import HeadMoved, TransactionPooled
 from primitives.errors import Interrupted, Unavailable
 from primitives.hashing import keccak256
 from primitives.headers import ShardHeader

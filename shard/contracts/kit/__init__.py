@@ -1,1 +1,1 @@
-"""Contracts for users to deploy, each with one purpose; the scenarios are made of them (docs/kit.md)."""
+"""Contracts for users to deploy, each with one purpose; the scenarios are made of them (docs/apps/kit.md)."""

@@ -2,12 +2,7 @@
 
 from __future__ import annotations
 
-from shard.engine.fast.computation import (
-    FastComputation,
-    FastInboundComputation,
-    FastMeteredComputation,
-    FastMeteredInboundComputation,
-)
+from shard.engine.fast.computation import FastComputation, FastInboundComputation, FastMeteredComputation, FastMeteredInboundComputation
 from shard.engine.fast.programs import Programs
 from shard.engine.interface import BlockContext, Meter
 from shard.engine.reference.accounts import Accounts

@@ -11,8 +11,8 @@ from benchmarks.load.anvil import find_anvil, running_anvil
 from benchmarks.load.command import load
 from benchmarks.load.networks import fresh_anvil
 from benchmarks.load.target import running_network
-from node.cli.main import run_to_end
 from primitives.errors import InvalidConfig, UserError
+from shardnet.cli.main import run_to_end
 from tests.benchmarks.load.standin import install
 
 Captured = pytest.CaptureFixture[str]

@@ -7,7 +7,7 @@ import pytest
 
 from benchmarks.load import command
 from tests.benchmarks.load.test_command import run
-from tests.node.scenarios.network import PAYER, Network
+from tests.shardnet.apps.scenarios.network import PAYER, Network
 
 PROFILE = ("--profile", "art", "--rpc", "http://127.0.0.1:1", "--from", PAYER)
 

@@ -10,10 +10,10 @@ from typing import Any, cast
 import trio
 
 from node.admission.submission import Admission
+from node.backend.shard_reads import ShardReads
+from node.core.chains.shard_chain import ShardChain
 from node.core.core import Core
-from node.core.shard_chain import ShardChain
 from node.executors.inline import InlineExecutor
-from node.views.shard_reads import ShardReads
 from primitives.errors import InvalidTransaction
 from primitives.genesis import Genesis
 from shard.database import MemoryDatabase

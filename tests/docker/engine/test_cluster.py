@@ -16,7 +16,7 @@ from typing import Any
 
 import pytest
 
-from node.cluster.status import NodeStatus, ask_at
+from shardnet.cluster.status import NodeStatus, ask_at
 from tests.docker.dashboard import targets
 from tests.docker.engine import images
 from tests.docker.engine.engine import ONLY_BUILDS, Engine, may_run
@@ -52,7 +52,7 @@ class Containers:
 
     def shardnet(self, *words: str) -> str:
         with self._namespace.inside():
-            return images.run(sys.executable, "-m", "node.cli.main", *words)
+            return images.run(sys.executable, "-m", "shardnet", *words)
 
     def ask_too_much(self) -> None:
         """A call that fails, and one that reaches a limit: the dashboard shows both."""

@@ -2,8 +2,8 @@
 
 import pytest
 
-from node.cluster.client import CallRefused
 from shard.transactions import encode_impersonated
+from shardnet.client.rpc import CallRefused
 from tests.e2e.accounts import KEEPER_INIT, known_account, sign
 from tests.e2e.harness import balance, make_options, running, wait_for
 

@@ -7,7 +7,7 @@ import urllib.request
 
 import pytest
 
-from node.cluster.client import CallRefused
+from shardnet.client.rpc import CallRefused
 from tests.e2e.controls.test_controls import SOMEBODY, newest
 from tests.e2e.harness import make_options, running, try_call, wait_for
 from tests.e2e.joining.guest import joining

@@ -10,9 +10,9 @@ from coincurve import PrivateKey
 
 from benchmarks.load.profiles import Profile, play
 from benchmarks.load.target import running_network
-from node.cluster.client import Client
-from node.hosting.accounts import COIN, FAUCET_ACCOUNT
+from primitives.dev_accounts import COIN, FAUCET_ACCOUNT
 from shard.contracts import OUTBOX_CONTRACT, STAKING_CONTRACT
+from shardnet.client.rpc import Client
 from tests.e2e.accounts import known_account, next_nonce, sign
 from tests.e2e.explorer.browser import Page, browsing
 from tests.e2e.explorer.hostile import init_code

@@ -6,7 +6,7 @@ from dataclasses import replace
 
 import pytest
 
-from node.hosting.accounts import TEST_ACCOUNTS
+from primitives.dev_accounts import TEST_ACCOUNTS
 from tests.e2e.harness import Cluster, make_options, running, wait_for
 
 CUT = "document.documentElement.scrollWidth > window.innerWidth"

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from node.hosting.accounts import COIN
+from primitives.dev_accounts import COIN
 from shard.contracts import OUTBOX_CONTRACT
 from tests.e2e.accounts import known_account, new_account
 from tests.e2e.explorer.browser import Page

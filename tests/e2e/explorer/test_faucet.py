@@ -2,7 +2,7 @@
 
 from concurrent.futures import ThreadPoolExecutor
 
-from node.hosting.accounts import COIN
+from primitives.dev_accounts import COIN
 from tests.e2e.accounts import new_account
 from tests.e2e.harness import Cluster, balance, lines_of, wait_for
 

@@ -4,7 +4,7 @@ import json
 
 from eth_abi import encode
 
-from node.hosting.accounts import COIN
+from primitives.dev_accounts import COIN
 from shard.contracts import OUTBOX_CONTRACT
 from tests.e2e.accounts import known_account
 from tests.e2e.explorer.browser import Page

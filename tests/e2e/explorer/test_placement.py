@@ -4,7 +4,7 @@ import coincurve
 
 from benchmarks.load.profiles import Profile, play
 from benchmarks.load.target import running_network
-from node.hosting.accounts import FAUCET_ACCOUNT
+from primitives.dev_accounts import FAUCET_ACCOUNT
 
 CUT = "document.documentElement.scrollWidth > window.innerWidth"
 

@@ -9,10 +9,10 @@ from collections.abc import Callable, Iterator
 import pytest
 from click.testing import CliRunner
 
-from node.cli.fault import fault
-from node.cluster.client import Client
-from node.cluster.health import ask_health
 from primitives.hashing import keccak256
+from shardnet.cli.fault import fault
+from shardnet.client.rpc import Client
+from shardnet.cluster.health import ask_health
 from tests.e2e.accounts import known_account, new_account, next_nonce, sign
 from tests.e2e.harness import ROOT, Cluster, balance, wait_for
 
@@ -35,7 +35,7 @@ def begin(cluster: Cluster) -> Iterator[Begin]:
     started: list[subprocess.Popen[str]] = []
 
     def start(*words: str) -> subprocess.Popen[str]:
-        command = [sys.executable, "-P", "-m", "node.cli.main", "fault", *words, "--json", "--data-dir", str(cluster.layout.folder)]
+        command = [sys.executable, "-P", "-m", "shardnet", "fault", *words, "--json", "--data-dir", str(cluster.layout.folder)]
         process = subprocess.Popen(command, cwd=ROOT, stdout=subprocess.PIPE, text=True)
         started.append(process)
         assert process.stdout is not None

@@ -8,7 +8,7 @@ from collections.abc import Iterator
 
 import pytest
 
-from node.cluster.processes import find_nodes, terminate
+from shardnet.cluster.processes import find_nodes, terminate
 from tests.e2e.harness import ROOT, Cluster, lines_of, make_options, running, wait_for
 
 SECONDS = "3s"
@@ -38,7 +38,7 @@ def heights(cluster: Cluster, node: int) -> list[int]:
 
 @pytest.mark.long
 def test_a_partition_stops_every_chain_until_it_ends(cluster: Cluster) -> None:
-    command = [sys.executable, "-P", "-m", "node.cli.main", "chaos", "partition", "0,1/2,3", "--for", "60s", "--json"]
+    command = [sys.executable, "-P", "-m", "shardnet", "chaos", "partition", "0,1/2,3", "--for", "60s", "--json"]
     command += ["--data-dir", str(cluster.layout.folder)]
     process = subprocess.Popen(command, cwd=ROOT, stdout=subprocess.PIPE, text=True)
     assert process.stdout is not None

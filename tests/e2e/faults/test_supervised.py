@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 
-from node.cluster.layout import Layout
-from node.cluster.processes import find_nodes
+from shardnet.cluster.layout import Layout
+from shardnet.cluster.processes import find_nodes
 from tests.e2e.harness import ROOT, command_line, lines_of, make_options, run_command, wait_for
 
 pytestmark = pytest.mark.timeout(300)

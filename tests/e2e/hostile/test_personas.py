@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from node.cluster.configs import settle_configs
+from shardnet.cluster.configs import settle_configs
 from tests.e2e.explorer.browser import browsing
 from tests.e2e.harness import Cluster, make_options, wait_for
 from tests.released import slashing

@@ -10,9 +10,9 @@ from collections.abc import Iterator
 from contextlib import closing, contextmanager
 from pathlib import Path
 
-from node.cluster.client import CallRefused, Client, Unreachable
-from node.cluster.processes import last_lines, stop_nodes
 from shard.contracts import OUTBOX, OUTBOX_CONTRACT
+from shardnet.client.rpc import CallRefused, Client, Unreachable
+from shardnet.cluster.processes import last_lines, stop_nodes
 from tests.e2e.accounts import known_account, new_account, sign
 from tests.e2e.harness import ROOT, SHARDS, Cluster
 
@@ -32,7 +32,7 @@ class Guest:
 
     def start(self) -> None:
         command = [
-            sys.executable, "-P", "-m", "node.cli.main", "node", "--genesis", str(self._cluster.layout.genesis),
+            sys.executable, "-P", "-m", "shardnet", "node", "--genesis", str(self._cluster.layout.genesis),
             "--peer", self._cluster.layout.peer_address(self._cluster.options, 0), "--data-dir", str(self.folder),
             "--rpc-port", str(self.rpc_port), "--p2p-port", str(self.p2p_port), "--metrics-port", str(self.metrics_port),
         ]  # fmt: skip

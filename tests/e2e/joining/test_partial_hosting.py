@@ -10,7 +10,7 @@ import requests
 from web3 import HTTPProvider, Web3
 from web3.middleware import ExtraDataToPOAMiddleware
 
-from node.hosting.accounts import COIN
+from primitives.dev_accounts import COIN
 from shard.contracts import OUTBOX, OUTBOX_CONTRACT
 from tests.e2e.accounts import GWEI, known_account, new_account
 from tests.e2e.harness import Cluster, make_options, run_command, running, try_call, wait_for

@@ -8,14 +8,14 @@ from typing import Any
 import pytest
 from eth_abi import encode
 
-from node.cli.options import show_coins
-from node.cluster.client import Client
-from node.hosting.accounts import COIN
+from primitives.dev_accounts import COIN
 from primitives.hashing import keccak256
 from primitives.receipts import alias_of
 from shard import system
 from shard.contracts import INBOX, OUTBOX_CONTRACT
 from shard.engine.interface import Log
+from shardnet.client.format import show_coins
+from shardnet.client.rpc import Client
 from tests.e2e.accounts import GWEI, KEEPER_INIT, known_account, new_account, next_nonce, sign
 from tests.e2e.harness import ROOT, Cluster, balance, lines_of, wait_for
 

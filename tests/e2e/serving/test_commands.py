@@ -4,7 +4,7 @@ import threading
 from collections.abc import Iterator
 from contextlib import contextmanager
 
-from node.hosting.accounts import COIN
+from primitives.dev_accounts import COIN
 from shard.contracts import OUTBOX_CONTRACT
 from tests.e2e.accounts import known_account, new_account, next_nonce, sign
 from tests.e2e.harness import SHARDS, Cluster, balance, lines_of, wait_for

@@ -4,8 +4,8 @@ import pytest
 import requests
 from prometheus_client.parser import text_string_to_metric_families
 
-from node.hosting.accounts import TEST_ACCOUNTS
 from node.rpc.limits import BATCH_CALLS_MAX
+from primitives.dev_accounts import TEST_ACCOUNTS
 from tests.docker.dashboard import TARGET_LABELS, parse, targets
 from tests.e2e.harness import Cluster
 

@@ -8,8 +8,8 @@ import pytest
 from eth_account import Account
 from eth_account.signers.local import LocalAccount
 
-from node.cluster.client import CallRefused, Client, Unreachable
-from node.hosting.accounts import COIN, FAUCET_ACCOUNT
+from primitives.dev_accounts import COIN, FAUCET_ACCOUNT
+from shardnet.client.rpc import CallRefused, Client, Unreachable
 from tests.e2e.accounts import GWEI, LOOP_INIT, known_account, new_account, next_nonce, sign
 from tests.e2e.harness import SHARDS, Cluster, balance, try_call, wait_for
 
@@ -18,7 +18,7 @@ VIEWS_WITHOUT_FINALIZATION_MAX = 12
 """Delta has doubled four times by then; a chain that stands still passes more while the calls are cut off."""
 RETRY_SECONDS = 0.5
 CUT_OFF = -32002
-"""Code of a call that ran into its deadline (docs/json-rpc.md)."""
+"""Code of a call that ran into its deadline (docs/reference/json-rpc.md)."""
 
 
 class Progress:

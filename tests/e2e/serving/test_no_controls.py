@@ -2,7 +2,7 @@
 
 import pytest
 
-from node.cluster.client import CallRefused
+from shardnet.client.rpc import CallRefused
 from tests.e2e.harness import Cluster
 
 SOMEBODY = "0x" + "5b" * 20

@@ -15,11 +15,11 @@ from web3 import HTTPProvider, Web3
 from web3.exceptions import Web3RPCError
 from web3.middleware import ExtraDataToPOAMiddleware
 
-from node.cluster.client import Client
-from node.hosting.accounts import COIN
+from primitives.dev_accounts import COIN
 from primitives.hashing import keccak256
 from shard.contracts import OUTBOX
 from shard.engine.list_root import list_root
+from shardnet.client.rpc import Client
 from tests.e2e.accounts import GWEI, KEEPER_INIT, known_account, new_account, next_nonce, sign
 from tests.e2e.harness import Cluster, run_command, try_call, wait_for
 

@@ -6,7 +6,7 @@ import subprocess
 import pytest
 from eth_utils.address import to_checksum_address
 
-from node.hosting.accounts import COIN
+from primitives.dev_accounts import COIN
 from shard.contracts import OUTBOX_CONTRACT
 from tests.e2e.accounts import known_account, new_account
 from tests.e2e.harness import ROOT, SHARDS, Cluster, command_line, lines_of

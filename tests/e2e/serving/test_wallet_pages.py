@@ -1,4 +1,4 @@
-"""docs/wallets.md: each transcript is what its script prints against a live network."""
+"""docs/guide/wallets.md: each transcript is what its script prints against a live network."""
 
 import os
 import re
@@ -20,7 +20,7 @@ SECONDS_MAX = 120.0
 
 def transcript(script: str) -> str:
     """What the page says that a script prints."""
-    page = (ROOT / "docs" / "wallets.md").read_text()
+    page = (ROOT / "docs" / "guide/wallets.md").read_text()
     found = re.search(rf"^```console\n\$ [^\n]*/{re.escape(script)}\n(.*?)^```", page, re.MULTILINE | re.DOTALL)
     assert found is not None
     return found[1]
@@ -87,7 +87,7 @@ def test_the_transcript_of_forge_is_what_it_prints(cluster: Cluster, tmp_path: P
 
 
 def test_what_the_page_quotes_is_in_the_scripts() -> None:
-    page = (ROOT / "docs" / "wallets.md").read_text()
+    page = (ROOT / "docs" / "guide/wallets.md").read_text()
     scripts = "".join(path.read_text() for path in SCRIPTS.glob("*.mjs"))
     quoted = re.findall(r"^```js\n(.*?)^```", page, re.MULTILINE | re.DOTALL)
     assert quoted

@@ -9,7 +9,7 @@ from web3 import HTTPProvider, Web3
 from web3.exceptions import Web3RPCError
 from web3.middleware import ExtraDataToPOAMiddleware
 
-from node.hosting.accounts import COIN
+from primitives.dev_accounts import COIN
 from tests.e2e.accounts import GWEI, KEEPER_INIT, LOG_TOPIC, known_account, new_account, sign
 from tests.e2e.harness import SHARDS, Cluster, try_call, wait_for
 

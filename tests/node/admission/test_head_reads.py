@@ -11,17 +11,17 @@ import trio.testing
 
 from node.admission.head_reads import HEAD_READS_MAX, read_at_head
 from node.admission.submission import Admission
+from node.backend.shard_reads import ShardReads
 from node.core import effects as fx
 from node.core.submission import Submission
 from node.executors.requests.reads import Accounts
-from node.simulator.workload import sign
-from node.views.shard_reads import ShardReads
 from primitives.errors import Busy, ExecutorLost, InvalidTransaction, TransactionReason
 from primitives.headers import ShardHeader
 from primitives.parameters import Parameters
 from shard.pool import Pool, PoolLimits
 from shard.transactions import decode_transaction
 from shard.views import AccountView, big
+from shardnet.simulator.workload import sign
 from tests.simulation.cluster import Cluster
 
 PARAMETERS = Parameters(shard_count=1, developer_controls=True)

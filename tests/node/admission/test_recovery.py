@@ -11,9 +11,9 @@ import trio.testing
 
 from node.admission import recovery as module
 from node.admission.recovery import Recovery
-from node.simulator.workload import make_users, sign
 from primitives.parameters import Parameters
 from shard.transactions import decode_transaction, signing_hash
+from shardnet.simulator.workload import make_users, sign
 
 USERS = make_users(0, 3)
 NO_KEY = b"\1" * 32 + bytes(31) + b"\5" + bytes(31) + b"\1\0"

@@ -15,7 +15,6 @@ from node.admission.waiting import SOURCE
 from node.core.effects import Admit, Now
 from node.executors.inline import InlineExecutor
 from node.executors.requests.work import LearnSenders
-from node.simulator.workload import make_users, sign
 from p2p.messages import TransactionBatch
 from primitives.blocks import TRANSACTION_BYTES_MAX
 from primitives.errors import Busy, InvalidTransaction, TransactionReason
@@ -24,6 +23,7 @@ from primitives.parameters import Parameters
 from shard.database import MemoryDatabase
 from shard.pool import DropReason
 from shard.transactions import decode_transaction
+from shardnet.simulator.workload import make_users, sign
 from tests.node.support import make_core, make_genesis
 
 PARAMETERS = Parameters(shard_count=2)

@@ -11,7 +11,7 @@ from primitives.rules import DRAFT, NEWEST
 from shard.pool import Pool, PoolLimits
 from shard.results import BuildContext
 from shard.views import big, small
-from tests.node.core.test_soundness import core_with, executors
+from tests.node.core.chains.test_soundness import core_with, executors
 from tests.node.support import make_genesis
 
 NOW = Now(2_000, 1_000_000)

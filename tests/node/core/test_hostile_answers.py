@@ -5,7 +5,8 @@ import dataclasses
 import pytest
 
 from consensus.simplex import events as simplex
-from node.core.chain import EXECUTIONS_LOST_MAX
+from node.core.chains.chain import EXECUTIONS_LOST_MAX
+from node.core.chains.tree import Held, Status
 from node.core.effects import (
     Ask,
     BlockExecuted,
@@ -19,7 +20,6 @@ from node.core.effects import (
     Tick,
     Withdraw,
 )
-from node.core.tree import Held, Status
 from p2p.messages import Blocks, BlocksByRange, BlocksByRoot, BundleByNonce
 from primitives.blocks import ExtraData, ShardBlock
 from primitives.errors import BlockReason, Fault, InvalidBlock, ReceiptsReason

@@ -2,8 +2,8 @@
 
 import dataclasses
 
+from node.core.chains.tree import Held, Status
 from node.core.effects import Execute
-from node.core.tree import Held, Status
 from primitives.blocks import ExtraData, ShardBlock
 from primitives.headers import ShardHeader
 from primitives.receipts import CrossShardReceipt

@@ -13,7 +13,7 @@ from p2p.messages import GOSSIP_BYTES_MAX, BundleByNonce, decode_gossip, decode_
 from p2p.topics import Topic, TopicKind
 from primitives.errors import EncodingReason, Fault, InvalidEncoding, ReceiptsReason
 from primitives.receipts import BUNDLE_RECEIPTS_MAX, RECEIPT_DATA_BYTES_MAX, Bundle
-from tests.node.core.test_channels import RECEIPTS, page, receipt, totals
+from tests.node.core.receipts.test_channels import RECEIPTS, page, receipt, totals
 from tests.node.support import make_core
 
 GOOD = page(0, 3)

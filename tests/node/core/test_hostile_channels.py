@@ -1,7 +1,7 @@
 """What a peer pushes before anybody can tell whether it is true."""
 
 from primitives.errors import InvalidReceipts
-from tests.node.core.test_channels import RECEIPTS, channel, page, receipt, totals
+from tests.node.core.receipts.test_channels import RECEIPTS, channel, page, receipt, totals
 
 
 def test_a_forged_page_kept_for_later_neither_raises_nor_stands_in_the_way():

@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 
 from node.core.effects import GossipReceived, Now, Penalize
-from node.core.shard_heads import ShardHeads
+from node.core.operation_pool.shard_heads import ShardHeads
 from p2p.messages import ShardHead
 from p2p.topics import Topic, TopicKind
 from primitives.hashing import keccak256

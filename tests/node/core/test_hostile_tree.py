@@ -3,7 +3,7 @@
 import pytest
 
 from consensus.simplex.events import BlockInfo
-from node.core.tree import BLOCK_BYTES_HELD_MAX, BLOCKS_HELD_MAX, BlockTree, Held, Status
+from node.core.chains.tree import BLOCK_BYTES_HELD_MAX, BLOCKS_HELD_MAX, BlockTree, Held, Status
 
 
 def block(number: int, height: int, status: Status = Status.UNCHECKED, data: bytes = b"x", certified: bool = False) -> Held:

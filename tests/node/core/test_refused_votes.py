@@ -6,9 +6,9 @@ import msgspec
 import pytest
 
 from consensus.simplex.events import Build
+from node.core.chains.shard_outcome import ShardOutcome
+from node.core.chains.tree import Held, Status
 from node.core.effects import Now
-from node.core.shard_outcome import ShardOutcome
-from node.core.tree import Held, Status
 from primitives.blocks import ExtraData
 from primitives.errors import BlockReason, Fault
 from primitives.headers import ShardHeader

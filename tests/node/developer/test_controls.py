@@ -6,17 +6,17 @@ from types import SimpleNamespace
 import pytest
 import trio
 
+from node.backend.controls_interface import Mining
+from node.backend.dev_mode import check_granted
+from node.backend.feed import Feed
 from node.config import NodeConfig
+from node.core.building.times import HELD_MS
 from node.core.effects import DropTransaction, Mine, SetMining, SetTimestamp
-from node.core.grants import check_granted
 from node.core.records import CLOCK_KEY
-from node.core.times import HELD_MS
 from node.developer.controls import MINED_BLOCKS_MAX, OPERATION_BLOCKS_MAX, ORDER_SECONDS_MAX, TIMESTAMP_MAX, Controls
 from node.driver.clock import Clock
 from node.driver.loop import clocks
 from node.rpc.errors import of_control
-from node.views.controls_interface import Mining
-from node.views.feed import Feed
 from node.wiring import load_identity
 from primitives.errors import ControlReason, Interrupted, InvalidConfig, InvalidControl
 from primitives.genesis import parse_genesis
@@ -82,8 +82,8 @@ def test_controls_want_a_network_for_development():
 
 
 def test_a_part_of_the_validators_does_not_start(tmp_path):
-    from node.cluster.files import write_network
-    from node.cluster.layout import Layout, Options
+    from shardnet.cluster.files import write_network
+    from shardnet.cluster.layout import Layout, Options
 
     genesis, layout = write_network(tmp_path, Options(nodes=1, validators_per_node=2)), Layout(tmp_path)
     assert genesis.parameters.developer_controls

@@ -15,7 +15,7 @@ from primitives.headers import ShardHeader
 from primitives.receipts import Summary, empty_summary
 from shard.database import MemoryDatabase
 from shard.sync.nodes import join
-from tests.node.driver.test_joining import Peers
+from tests.node.driver.test_state_sync import Peers
 from tests.shard.sync.test_joining import BLOCKS, Source
 
 CODE = b"\x60\x00" * 20

@@ -10,14 +10,7 @@ from node.executors.link import ExecutorLink
 from node.executors.requests import work
 from shard.database import LevelDatabase
 from shard.views import CallRequest
-from tests.shard.executor.support import (
-    COINBASE,
-    ROOM_MS,
-    address,
-    context,
-    make_genesis,
-    reference,
-)
+from tests.shard.executor.support import COINBASE, ROOM_MS, address, context, make_genesis, reference
 
 GENESIS = make_genesis(gas_limit=2**40)
 """With so much gas a loop is endless."""

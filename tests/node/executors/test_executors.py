@@ -41,18 +41,7 @@ from shard.simulations import BlockToSimulate, CallToSimulate
 from shard.sync.nodes import EMPTY_CODE_HASH, Kind, join
 from shard.views import LogFilter, TraceConfig, big, small
 from tests.node.executors.support import GENESIS, NEVER_MS, add_block, build, execute, make, request, started
-from tests.shard.executor.support import (
-    LOGGER,
-    LOOP,
-    RECURSION,
-    RICH,
-    address,
-    context,
-    outbox_transfer,
-    receipts,
-    transfer,
-    without_time,
-)
+from tests.shard.executor.support import LOGGER, LOOP, RECURSION, RICH, address, context, outbox_transfer, receipts, transfer, without_time
 
 CALL = CallToSimulate(address(0), LOGGER, None, None, *[b""] * 4)
 def committing(block, **change):

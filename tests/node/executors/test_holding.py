@@ -10,17 +10,9 @@ import trio.testing
 
 from node.executors import link as link_module
 from node.executors.requests import calls, reads, work
-from primitives.errors import (
-    ExecutorLost,
-    Interrupted,
-)
+from primitives.errors import ExecutorLost, Interrupted
 from tests.node.executors.support import GENESIS, LATE_MS, add_block, make, request, started
-from tests.shard.executor.support import (
-    LOGGER,
-    LOOP,
-    address,
-    transfer,
-)
+from tests.shard.executor.support import LOGGER, LOOP, address, transfer
 
 
 @pytest.mark.parametrize("kind", ["link", "inline"])

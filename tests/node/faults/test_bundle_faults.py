@@ -7,8 +7,6 @@ import pytest
 import trio
 import trio.testing
 
-from node.cluster.bundle_faults import KINDS, ChannelFault, describe
-from node.cluster.layout import Layout, Options
 from node.faults.bundle_faults import (
     CORRUPTED_TOLD_MAX,
     FAULTS_MAX,
@@ -23,7 +21,9 @@ from node.faults.bundle_faults import (
 from node.faults.bundle_gate import DELAYED_ANSWERS_MAX, BundleGate
 from primitives.errors import InvalidReceipts, ReceiptsReason
 from primitives.receipts import Bundle
-from tests.node.core.test_channels import FORM, RECEIPTS, channel, page, totals
+from shardnet.cluster.bundle_faults import KINDS, ChannelFault, describe
+from shardnet.cluster.layout import Layout, Options
+from tests.node.core.receipts.test_channels import FORM, RECEIPTS, channel, page, totals
 
 ONE, NEXT, THIRD = page(0, 2), page(2, 3), page(3, 4)
 

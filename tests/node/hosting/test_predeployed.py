@@ -3,11 +3,11 @@
 import rlp
 from eth_account import Account
 
-from node.cluster.files import write_network
-from node.cluster.layout import Options
 from node.hosting.predeployed import DETERMINISTIC_DEPLOYER, PREDEPLOYED
 from primitives.hashing import keccak256
 from shard.views import CallRequest
+from shardnet.cluster.files import write_network
+from shardnet.cluster.layout import Options
 from tests.shard.engine.support import Shard, address
 
 INIT_CODE = bytes.fromhex("604580600e600039806000f350fe") + DETERMINISTIC_DEPLOYER.code

@@ -3,7 +3,7 @@
 import pytest
 
 from consensus.beacon.genesis import build_genesis_state
-from node.core.ranges import WALK_BLOCKS_MAX
+from node.core.sync.ranges import WALK_BLOCKS_MAX
 from node.hosting.shards import genesis_of_shards, hosted_shards
 from primitives.errors import InvalidConfig
 from tests.node.support import make_core, make_genesis

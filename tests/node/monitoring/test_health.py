@@ -1,11 +1,11 @@
 """What /health says besides: the channels that wait, and since when."""
 
-from node.driver.joining import Progress
 from node.driver.loop import clocks
+from node.driver.state_sync import Progress
 from node.faults.chaos import Suffered
 from node.monitoring.health import health_fields
 from node.monitoring.metrics import NodeMetrics
-from tests.node.core.test_channels import page, totals
+from tests.node.core.receipts.test_channels import page, totals
 from tests.node.support import make_core
 
 

@@ -10,7 +10,7 @@ from node.monitoring import http_metrics
 from node.monitoring.explorer.site import Site
 from node.monitoring.http_metrics import CLIENT_CONNECTIONS_MAX, CONNECTIONS_MAX, IDLE_SECONDS_MAX, serve_metrics
 from node.monitoring.metrics import NodeMetrics
-from node.rpc import shares
+from node.rpc.transport import connection_limits as shares
 from p2p.limits import Rate
 from primitives.errors import StartupRefused
 from tests.node.rpc.fake import GENESIS

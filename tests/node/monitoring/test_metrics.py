@@ -1,4 +1,4 @@
-"""Metrics: every observation has one, each says what it means, and docs/metrics.md names only those that exist."""
+"""Metrics: every observation has one, each says what it means, and docs/reference/metrics.md names only those that exist."""
 
 import os
 import re

@@ -9,15 +9,15 @@ from dataclasses import replace
 import pytest
 import trio
 
-from node.core.ranges import WALK_BLOCKS_MAX
+from node.core.sync.ranges import WALK_BLOCKS_MAX
 from node.executors.requests.calls import Call
 from node.peers import forwarding
 from node.peers.forwarding import Forwarder, PeerRpc, read_answers
-from node.rpc.app import Application
 from node.rpc.errors import RpcError
+from node.rpc.forwarding import SERVED, STAY, answered
 from node.rpc.limits import BRACKETS_UNCHECKED_MAX, NESTING_MAX
 from node.rpc.methods.registry import EVERYWHERE, SHARD
-from node.rpc.passing import SERVED, STAY, answered
+from node.rpc.transport.app import Application
 from p2p.messages import RPC_BODY_BYTES_MAX, RpcAnswer, RpcCall, decode_request
 from p2p.network import PeerId, RequestFailed, RequestFailure
 from primitives.errors import EncodingReason, InvalidEncoding

@@ -8,6 +8,8 @@ from typing import Any
 import trio
 from eth_account import Account as Key
 
+from node.backend.finality import FinalityView
+from node.backend.values import BeaconHead, BlockRef, Crossing, CrosslinkView, Heads, PoolCounts, PooledTransaction, PoolView, SupplyTerms
 from node.executors.requests.calls import Call, CreateAccessList, DumpState, EstimateGas, FeeHistory, Logs
 from node.executors.requests.reads import (
     Account,
@@ -21,9 +23,7 @@ from node.executors.requests.reads import (
     Storage,
     TransactionAt,
 )
-from node.rpc.app import Application, Request
-from node.views.finality import FinalityView
-from node.views.values import BeaconHead, BlockRef, Crossing, CrosslinkView, Heads, PoolCounts, PooledTransaction, PoolView, SupplyTerms
+from node.rpc.transport.app import Application, Request
 from primitives.errors import BlockReason, InvalidBlock, InvalidQuery, QueryReason
 from primitives.genesis import Genesis, GenesisValidator
 from primitives.headers import ShardHeader

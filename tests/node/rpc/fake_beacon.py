@@ -1,6 +1,6 @@
 """A beacon chain in memory that answers with real structures."""
 
-from node.views.beacon_interface import BeaconBlockView, ChannelView, CommitteesView, CommitteeView, ValidatorView
+from node.backend.beacon_interface import BeaconBlockView, ChannelView, CommitteesView, CommitteeView, ValidatorView
 from primitives.blocks import BLOCK_VERSION, BeaconBlock, Crosslink, Evidence, ExtraData
 from primitives.headers import EMPTY_TRIE_ROOT, EMPTY_UNCLES_HASH, ShardHeader
 from primitives.receipts import CrossShardReceipt

@@ -1,7 +1,7 @@
 """A developer's orders, noted and not carried out."""
 
 from node.admission.impersonated import Impersonated
-from node.views.controls_interface import Mining
+from node.backend.controls_interface import Mining
 
 
 class FakeControls:

@@ -3,9 +3,9 @@
 import pytest
 import rlp
 
+from node.backend.values import PoolCounts
 from node.rpc import limits
 from node.rpc.methods.registry import EVERYWHERE, SHARD
-from node.views.values import PoolCounts
 from primitives.hashing import keccak256
 from shard.engine.encoding import encode_receipt
 from shard.engine.interface import Log

@@ -5,10 +5,10 @@ import json
 
 import pytest
 
+from node.backend.controls_interface import Mining, Unsigned
 from node.rpc.errors import INVALID_PARAMS
 from node.rpc.methods.controls import ALIASES, EVERYWHERE, METHODS
 from node.rpc.methods.registry import SHARD
-from node.views.controls_interface import Mining, Unsigned
 from primitives.errors import ControlReason, InvalidControl
 from shard.contracts import DEVELOPER
 from shard.operations import BlockField, Operation, OperationKind, decode_operation

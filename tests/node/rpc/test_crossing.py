@@ -6,9 +6,9 @@ import msgspec
 import pytest
 from eth_abi import decode as abi_decode
 
+from node.backend.values import PooledTransaction
 from node.executors.requests.reads import Header
 from node.rpc import limits
-from node.views.values import PooledTransaction
 from primitives.callbacks import Outcome
 from primitives.receipts import CrossShardReceipt, ReceiptKind
 from shard.contracts import CLOSED, OUTBOX, OUTBOX_CONTRACT, RETURN_CLOSED

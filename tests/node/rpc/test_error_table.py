@@ -1,4 +1,4 @@
-"""The errors of JSON-RPC (docs/json-rpc.md), word by word, on a node with real pools and executors."""
+"""The errors of JSON-RPC (docs/reference/json-rpc.md), word by word, on a node with real pools and executors."""
 
 import json
 import random
@@ -9,13 +9,13 @@ from eth_account import Account
 from eth_utils import to_checksum_address
 
 from node.admission.submission import Admission
+from node.backend.backend import NodeBackend
+from node.backend.feed import Feed
 from node.core.effects import Now
 from node.driver.store import NodeStore
 from node.executors.inline import InlineExecutor
 from node.rpc import limits
 from node.rpc.methods.registry import SHARD
-from node.views.backend import NodeBackend
-from node.views.feed import Feed
 from primitives.genesis import GenesisAccount
 from shard.database import MemoryDatabase
 from shard.pool import PoolLimits

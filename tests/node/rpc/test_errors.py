@@ -1,4 +1,4 @@
-"""The error table of docs/json-rpc.md, each row by name."""
+"""The error table of docs/reference/json-rpc.md, each row by name."""
 
 import pytest
 import trio

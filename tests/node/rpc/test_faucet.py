@@ -5,10 +5,10 @@ import trio
 from eth_account import Account
 from trio.testing import MockClock
 
+from node.backend.values import PooledTransaction, PoolView
 from node.executors.requests import reads
-from node.hosting.accounts import COIN, FAUCET_ACCOUNT
 from node.rpc.limits import FAUCET_GRANTS_MAX, FAUCET_GRANTS_PER_ADDRESS_MAX, FAUCET_NONCE_TRIES_MAX, FAUCET_WINDOW_SECONDS
-from node.views.values import PooledTransaction, PoolView
+from primitives.dev_accounts import COIN, FAUCET_ACCOUNT
 from primitives.errors import InvalidTransaction, TransactionReason
 from shard.pool import Pool, PoolLimits
 from shard.transactions import decode_transaction, recover_sender

@@ -1,4 +1,4 @@
-"""The form rules of docs/json-rpc.md, each row by name."""
+"""The form rules of docs/reference/json-rpc.md, each row by name."""
 
 import json
 from dataclasses import replace
@@ -8,7 +8,7 @@ import trio
 import trio.testing
 
 from node.rpc import limits
-from node.rpc.app import Request
+from node.rpc.transport.app import Request
 from tests.node.rpc.fake import Client
 from tests.node.rpc.fake_connection import FakeConnection
 
@@ -183,7 +183,7 @@ async def test_far_too_large_is_413_too_and_closes_the_connection(declared):
 
 async def test_of_a_body_without_end_only_so_much_is_read(monkeypatch):
     for name, value in (("BODY_BYTES_MAX", 100), ("BODY_DRAINED_BYTES_MAX", 1000)):
-        monkeypatch.setattr(f"node.rpc.app.{name}", value)
+        monkeypatch.setattr(f"node.rpc.transport.app.{name}", value)
     client, events = Client(), []
 
     class Endless(FakeConnection):
@@ -331,7 +331,7 @@ async def test_too_many_requests_in_flight():
 
 
 async def test_too_many_bytes_of_bodies(monkeypatch):
-    monkeypatch.setattr("node.rpc.app.BODIES_BYTES_MAX", 1000)
+    monkeypatch.setattr("node.rpc.transport.app.BODIES_BYTES_MAX", 1000)
     client = Client()
     refused = await client.http(chunks=[b" " * 600, b" " * 600])
     assert refused.json["error"]["code"] == -32005

@@ -3,8 +3,8 @@
 import pytest
 
 from node.executors.requests.reads import Block
-from node.rpc.elsewhere import ask
-from node.rpc.passing import SERVED
+from node.rpc.forwarding import SERVED
+from node.rpc.remote_shards import ask
 from primitives.errors import InvalidQuery, QueryReason
 from tests.node.peers.test_forwarding import Guest, call, elsewhere, host, silent
 from tests.node.rpc.fake import ALICE, POOLED, RECEIPT_ID, FakeNode

@@ -7,7 +7,8 @@ import pytest
 import trio
 
 from node.rpc import nesting
-from node.rpc.nesting import is_deeper, is_deeper_at_once
+from node.rpc.nesting import is_deeper
+from primitives.json_depth import is_deeper_at_once
 
 PIECES = ["[", "]", "{", "}", '"', "\\", "\\\\", '\\"', "a", "[[", "]]"]
 

@@ -7,11 +7,11 @@ from dataclasses import replace
 import msgspec
 import pytest
 
+from node.backend.values import BlockRef
 from node.executors.requests.calls import Call
 from node.executors.requests.reads import Code, TransactionAt
-from node.rpc.app import Application
 from node.rpc.errors import METHOD_NOT_FOUND, RpcError
-from node.views.values import BlockRef
+from node.rpc.transport.app import Application
 from primitives.errors import InvalidQuery, QueryReason
 from primitives.parameters import Parameters
 from shard.moving.signs import MOVED, MOVING, write_sign

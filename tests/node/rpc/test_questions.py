@@ -4,9 +4,9 @@ import msgspec
 import pytest
 
 from node.executors.requests.calls import Logs
-from node.rpc.elsewhere import ASK, ask
 from node.rpc.limits import LOGS_ADDRESSES_MAX, LOGS_TOPICS_MAX
 from node.rpc.nesting import has_more_values, is_packed_deeper
+from node.rpc.remote_shards import ASK, ask
 from shard.views import LogFilter
 from tests.node.rpc.fake import FakeNode
 from tests.node.rpc.subscriptions.test_elsewhere import Peers

@@ -6,12 +6,14 @@ from contextlib import suppress
 import pytest
 import trio
 
-from node.rpc import allowances, app, server, shares, websocket
+from node.rpc import rate_limits as allowances
 from node.rpc.limits import CLIENT_EXECUTIONS_MAX
 from node.rpc.subscriptions import filters, session
+from node.rpc.transport import app, server, websocket
+from node.rpc.transport import connection_limits as shares
 from p2p.limits import Rate
 from tests.node.rpc.subscriptions.support import Running, Socket, accepted, handshake, masked, running
-from tests.node.rpc.test_server import CALL, Peer, request, result
+from tests.node.rpc.transport.test_server import CALL, Peer, request, result
 
 pytestmark = pytest.mark.network
 NEVER = 1e-3

@@ -3,8 +3,8 @@
 import msgspec
 import pytest
 
-from node.rpc.app import Application
 from node.rpc.errors import RpcError
+from node.rpc.transport.app import Application
 from primitives.errors import InvalidProof, ProofReason
 from tests.node.rpc.fake import RECEIPT, RECEIPT_ID, Client
 from tests.node.rpc.test_crossing import sent

@@ -3,7 +3,7 @@
 import pytest
 
 from node.executors.requests.calls import Simulate
-from node.rpc.simulations import parse_simulation, place
+from node.rpc.params.simulations import parse_simulation, place
 from primitives.errors import Interrupted, InvalidQuery, InvalidTransaction, QueryReason, TransactionReason
 from shard.simulations import BlockToSimulate, CallToSimulate, SimulatedBlock, SimulatedCall, SimulatedTransaction
 from shard.views import AccountOverride, CallOutcome, LogView, big

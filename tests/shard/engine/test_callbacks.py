@@ -384,7 +384,7 @@ def test_the_callbacks_interface_is_what_contracts_implement():
     assert callbacks.callback_data(said)[4:] == encode(("bytes32", "bool", "bytes"), (b"\7" * 32, True, b"\1\2"))
 
 
-# -- the example of docs/cross-shard.md
+# -- the example of docs/guide/cross-shard.md
 
 ORDERS = json.loads((Path(__file__).parents[3] / "docs" / "examples" / "callback" / "orders.json").read_text())
 ORDERED, TAKEN, REFUSED = 1, 2, 4

@@ -8,7 +8,6 @@ from unittest import mock
 from eth_abi import decode, encode
 
 from consensus.beacon.reference import shard_reference
-from node.simulator.executors.reference import ReferenceDisk
 from primitives.hashing import keccak256
 from primitives.headers import ShardHeader
 from shard import system
@@ -18,6 +17,7 @@ from shard.executor.simulation import Simulator
 from shard.moving.records import stage_of
 from shard.results import BuildContext
 from shard.views import CallRequest, big
+from shardnet.simulator.executors.reference import ReferenceDisk
 from tests.consensus.beacon.network import GENESIS_TIME
 from tests.shard.executor.support import ROOM_MS, address, transfer
 from tests.simulation.receipt_moves import copy_storage

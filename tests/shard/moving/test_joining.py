@@ -4,13 +4,13 @@ from types import SimpleNamespace
 
 import pytest
 
-from node.simulator.executors.reference import ReferenceDisk
 from primitives.errors import InvalidBlock
 from shard.executor.schema import StateReader
 from shard.results import CopyState
 from shard.sync.joining import Joining
 from shard.sync.nodes import join
 from shard.sync.serving import read_parts
+from shardnet.simulator.executors.reference import ReferenceDisk
 from tests.shard.moving.support import COIN, STRANGER, Shards, call_data, short_times
 from tests.shard.sync.test_joining import PART_BYTES, end, fetch
 

@@ -6,8 +6,8 @@ from shard.engine.reference.rollup import RollupEngine
 from shard.executor.rules import genesis_header
 from shard.rollup.replay import Recorder, encode_witness, judge, replay
 from shard.rollup.rules import CONTRACT, ROLLUP, Output, PostedBlock, parameters_of
-from tests.node.cli.rollups.lab import CHAIN_ID, GAS
 from tests.shard.engine.support import COINBASE, Shard, address
+from tests.shardnet.apps.rollup.lab import CHAIN_ID, GAS
 
 COIN = 10**18
 CALLED = b"\xaa" * 20

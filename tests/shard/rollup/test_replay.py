@@ -6,7 +6,6 @@ from unittest.mock import Mock
 import pytest
 from eth_abi import encode
 
-from node.cli.rollups.ledger import Ledger
 from primitives.errors import InvalidTransaction, TransactionReason
 from primitives.headers import ShardHeader
 from primitives.receipts import CrossShardReceipt, ReceiptKind, empty_summary
@@ -20,9 +19,10 @@ from shard.rollup.replay import BadWitness, InvalidPosted, Recorder, encode_witn
 from shard.rollup.rules import CONTRACT, ROLLUP, Output, PostedBlock
 from shard.system import receipt_of_log
 from shard.transactions.rlp import creation_address, encode_list
-from tests.node.cli.rollups.lab import CHAIN_ID, GAS, Lab
+from shardnet.apps.rollup.ledger import Ledger
 from tests.shard.engine.support import COINBASE, Shard, address
 from tests.shard.rollup.claims import CALLED, Claim, calling
+from tests.shardnet.apps.rollup.lab import CHAIN_ID, GAS, Lab
 
 COIN = 10**18
 ENGINES = (ReferenceEngine, FastEngine)

@@ -1,4 +1,4 @@
-"""The EVM's errors in geth's words, for calls and traces (docs/json-rpc.md)."""
+"""The EVM's errors in geth's words, for calls and traces (docs/reference/json-rpc.md)."""
 
 from __future__ import annotations
 

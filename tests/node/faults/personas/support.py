@@ -7,11 +7,11 @@ from types import SimpleNamespace
 from consensus.evidence import check_form, make_evidence, verify_evidence
 from node.core.effects import Publish
 from node.faults.personas.registry import PERSONAS
-from node.simulator.signatures import FastKeys
 from p2p.messages import ChainStatus, ConsensusBatch, Status
 from p2p.topics import Topic, TopicKind
 from primitives.types import ZERO_ROOT
 from primitives.votes import Instance, Proposal, Vote, VoteKind, base_certificate, vote_signing_root
+from shardnet.simulator.signatures import FastKeys
 from tests.node.support import make_genesis
 
 VALIDATORS = 4

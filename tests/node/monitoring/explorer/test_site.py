@@ -7,8 +7,8 @@ from pathlib import Path
 
 import pytest
 
-from node.hosting.accounts import FAUCET_ACCOUNT
 from node.monitoring.explorer.site import FOLDER, Site
+from primitives.dev_accounts import FAUCET_ACCOUNT
 from shard import contracts
 from shard.contracts import BEACON_ROOTS, BLOCK_HASHES, INBOX, OUTBOX, OUTBOX_CONTRACT
 from tests.node.rpc.fake import GENESIS

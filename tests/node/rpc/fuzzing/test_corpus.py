@@ -10,7 +10,7 @@ import pytest
 from tests.node.rpc.fuzzing.corpus import BAD, UNUSUAL, call
 from tests.node.rpc.subscriptions.support import masked
 from tests.node.rpc.subscriptions.support import running as running_live
-from tests.node.rpc.test_server import request, running
+from tests.node.rpc.transport.test_server import request, running
 
 pytestmark = pytest.mark.network
 TEXT = 1

@@ -8,10 +8,10 @@ import trio
 from wsproto.connection import Connection, ConnectionType
 from wsproto.events import BytesMessage, CloseConnection, Pong, TextMessage
 
+from node.backend.values import BeaconHead, BlockRef, CrosslinkView, HeadMoved, PooledTransaction, TransactionPooled, WentBack
 from node.executors.requests.reads import BlockLogs
-from node.rpc import server
-from node.rpc.app import Application
-from node.views.values import BeaconHead, BlockRef, CrosslinkView, HeadMoved, PooledTransaction, TransactionPooled, WentBack
+from node.rpc.transport import server
+from node.rpc.transport.app import Application
 from shard.transactions import decode_transaction
 from shard.views import BlockView, LogView, OutgoingReceipt, TransactionView
 from tests.node.rpc.fake import ALICE, BASE_FEE, POOLED, RECEIPT, FakeNode, FakeShard, Observer, header

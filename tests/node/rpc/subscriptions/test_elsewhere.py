@@ -4,14 +4,14 @@ import msgspec
 import pytest
 import trio.testing
 
+from node.backend.values import BlockRef, HeadMoved
 from node.executors.requests.calls import Logs
 from node.executors.requests.reads import Block, Header
 from node.peers.forwarding import read_answers
-from node.rpc.app import Application
-from node.rpc.elsewhere import ASK, POOLED, ask
 from node.rpc.errors import RpcError, Unhosted
+from node.rpc.remote_shards import ASK, POOLED, ask
 from node.rpc.subscriptions import pooled, stream
-from node.views.values import BlockRef, HeadMoved
+from node.rpc.transport.app import Application
 from primitives.errors import ExecutorLost
 from primitives.hashing import keccak256
 from tests.node.rpc.fake import ALICE, DYNAMIC, Client, Observer, sign

@@ -17,7 +17,7 @@ NOT_FOUND = (-32000, "filter not found")
 def make_client() -> Client:
     client = Client()
     client.node = make_node()
-    from node.rpc.app import Application
+    from node.rpc.transport.app import Application
 
     client.app = Application(client.node, version="t", allowed_hosts=[], observe=client.observer)
     return client

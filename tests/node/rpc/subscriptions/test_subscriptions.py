@@ -7,10 +7,10 @@ import pytest
 import trio
 import trio.testing
 
+from node.backend.values import BlockRef, HeadMoved
 from node.executors.requests.reads import BlockLogs
 from node.rpc.subscriptions import session as sessions
 from node.rpc.subscriptions import stream
-from node.views.values import BlockRef, HeadMoved
 from primitives.errors import Busy
 from shard.views import LogView, OutgoingReceipt, TransactionView, big
 from tests.node.rpc.fake import ALICE, BASE_FEE, CONTRACT, DYNAMIC, FORM, RECEIPT, RECEIPT_ID, TOPIC, Client, sign
@@ -443,7 +443,7 @@ async def test_a_reader_that_falls_behind_is_closed_with_1008(monkeypatch):
 
 async def test_a_client_that_never_reads_is_cut_off_and_holds_up_nobody(monkeypatch):
     monkeypatch.setattr(sessions, "NOTIFICATIONS_QUEUED_BYTES_MAX", 1_000_000)
-    monkeypatch.setattr("node.rpc.websocket.WEBSOCKET_CLOSE_SECONDS_MAX", 0.2)
+    monkeypatch.setattr("node.rpc.transport.websocket.WEBSOCKET_CLOSE_SECONDS_MAX", 0.2)
     async with running() as it:
         deaf, other = await it.socket(), await it.socket()
         await deaf.subscribe("eth_subscribe", "newPendingTransactions", True)

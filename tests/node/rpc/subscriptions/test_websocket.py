@@ -8,7 +8,8 @@ import pytest
 import trio
 import trio.testing
 
-from node.rpc import limits, websocket
+from node.rpc import limits
+from node.rpc.transport import websocket
 from tests.node.rpc.fake import FakeShard
 from tests.node.rpc.subscriptions.support import Socket, accepted, handshake, masked, running
 
@@ -134,7 +135,7 @@ async def test_a_message_over_the_limit_is_1009(monkeypatch):
 
 
 async def test_room_for_messages_under_way_is_bounded_and_given_back(monkeypatch):
-    monkeypatch.setattr("node.rpc.app.BODIES_BYTES_MAX", 1000)
+    monkeypatch.setattr("node.rpc.transport.app.BODIES_BYTES_MAX", 1000)
     async with running() as it:
         holder, other = await it.socket(), await it.socket()
         await holder.raw(masked(TEXT, b"x" * 900, fin=False) + masked(PING, b"taken"))
@@ -180,7 +181,7 @@ async def test_calls_of_one_connection_are_bounded_and_go_on():
 
 
 async def test_answers_being_sent_are_bounded_and_given_back(monkeypatch):
-    monkeypatch.setattr("node.rpc.app.ANSWERS_BYTES_MAX", 1000)
+    monkeypatch.setattr("node.rpc.transport.app.ANSWERS_BYTES_MAX", 1000)
     async with running() as it:
         socket = await it.socket()
         block = {"jsonrpc": "2.0", "id": 1, "method": "eth_getBlockByNumber", "params": ["0x5", True]}
@@ -222,7 +223,7 @@ async def test_a_stopping_node_says_so():
 
 
 async def test_half_a_handshake_is_cut_off(monkeypatch):
-    monkeypatch.setattr("node.rpc.connection.HEAD_SECONDS_MAX", 0.2)
+    monkeypatch.setattr("node.rpc.transport.connection.HEAD_SECONDS_MAX", 0.2)
     async with running() as it:
         stream = await it.stream()
         await stream.send_all(handshake()[:60])

@@ -7,16 +7,16 @@ import pytest
 from consensus.beacon.genesis import ShardGenesis, build_genesis_state
 from consensus.beacon.lineage import BeaconHeader, prove_set
 from consensus.beacon.state import EpochSet, FrozenMember
-from node.cli.bridges.light import Finality, change_arguments, creation_arguments
+from node.backend.finality import FinalityView
+from node.backend.values import BlockRef
 from node.rpc.methods import beacon
-from node.views.finality import FinalityView
-from node.views.values import BlockRef
 from primitives import bls
 from primitives.blocks import SHARDS_MAX
 from primitives.hashing import keccak256
 from primitives.merkle import element_branch, field_branch
 from primitives.receipts import empty_summary
 from primitives.votes import Certificate, Instance, VoteKind, vote_signing_root
+from shardnet.apps.bridge.light import Finality, change_arguments, creation_arguments
 from tests.consensus.beacon.network import make_genesis, make_header
 from tests.shard.contracts.kit.world import World
 from tests.shard.engine.support import address

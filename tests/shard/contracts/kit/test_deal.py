@@ -3,7 +3,7 @@
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
-from node.scenarios.trees import Tree, drawn_leaf
+from shardnet.apps.scenarios.trees import Tree, drawn_leaf
 from tests.shard.contracts.kit.world import COINS, World, header_of, mix_of, paid
 from tests.shard.engine.support import address
 

@@ -7,8 +7,8 @@ import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
-from node.cli.payments.terms import Lock, Signed, Terms, Voucher, close_digest, finish_digest, sign, split, voucher_digest
 from shard.contracts import OUTBOX
+from shardnet.apps.payments.terms import Lock, Signed, Terms, Voucher, close_digest, finish_digest, sign, split, voucher_digest
 from tests.shard.contracts.kit.world import FIRST_CHAIN, World
 from tests.shard.engine.support import address, key
 

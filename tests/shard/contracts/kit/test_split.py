@@ -7,12 +7,12 @@ from eth_account import Account
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
-from node.scenarios.stage import Stage, fund
 from shard.contracts import OUTBOX
-from tests.node.scenarios.network import PAYER, Network
+from shardnet.apps.scenarios.stage import Stage, fund
 from tests.shard.contracts.kit.world import COINS, FIRST_CHAIN, HOSTILE, World, calls_back, paid
 from tests.shard.contracts.peers import ADDRESS, Peers
 from tests.shard.engine.support import address
+from tests.shardnet.apps.scenarios.network import PAYER, Network
 
 PAYEES = [bytes([0xA0 + i]) * 20 for i in range(4)]
 REFUSES = b"\xfe" * 20

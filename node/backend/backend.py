@@ -1,0 +1,223 @@
+"""What JSON-RPC reads of this node: the core's published heads, the executors' chains, the pools (node/backend/interface.py)."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from types import MappingProxyType
+
+from consensus.beacon.committees import committee_of
+from consensus.beacon.state import BeaconState
+from node.backend.beacon_reads import BeaconReads
+from node.backend.channel_reads import ChannelReads
+from node.backend.controls_interface import ControlsBackend
+from node.backend.dev_mode import check_granted
+from node.backend.feed import Feed
+from node.backend.finality import FinalityReads, FinalityView
+from node.backend.health import Vigil
+from node.backend.receipt_proofs import ReceiptProofs
+from node.backend.shard_reads import ShardReads, Submit
+from node.backend.values import BeaconHead, BlockRef, Crossing, CrosslinkView, SupplyTerms
+from node.core.core import Core
+from node.core.effects import Effect, Now
+from node.core.records import crosslink_key
+from node.driver.loop import clocks
+from node.driver.state_sync import Progress
+from node.driver.store import NodeStore
+from node.executors.executor import Executor
+from node.executors.link import ExecutorLink
+from primitives.blocks import BeaconBlock, Evidence
+from primitives.genesis import Genesis
+from primitives.instructions import Instruction
+from shard.views import OutgoingReceipt
+
+
+class NodeBackend:
+    """This node, as `node.backend.interface.NetworkBackend` asks for it."""
+
+    def __init__(
+        self, *, core: Core, links: Mapping[int, Executor], store: NodeStore, submit: Submit, peers: Callable[[], int], feed: Feed,
+        now: Callable[[], Now] = clocks, controls: ControlsBackend | None = None, kept: frozenset[int] | None = None,
+        joining: Mapping[int, Progress] = MappingProxyType({}), perform: Callable[[list[Effect]], None] = lambda effects: None,
+    ) -> None:  # fmt: skip
+        """`kept` are the shards that run here as long as the node does; None: those that run now."""
+        self._kept, self._submit = frozenset(core.shards) if kept is None else kept, submit
+        self._controls, self._joining, self._perform = controls, joining, perform
+        self._now, self._vigil = now, Vigil(core, now())
+        self._core, self._links, self._store, self._peers, self._feed = core, links, store, peers, feed
+        self._beacon, self._channels = BeaconReads(core.beacon, store.read), ChannelReads(core, links)
+        self._proofs = ReceiptProofs(core, links, store)
+        self._shards: dict[int, ShardReads] = {}
+        for shard in core.shards:
+            self.host(shard)
+
+    def host(self, shard: int) -> None:
+        """The core runs a shard from now on."""
+        self._shards[shard] = ShardReads(self._core.shards[shard], self._links[shard], self._submit)
+
+    async def release(self, shard: int) -> None:
+        """The core gives a shard up."""
+        del self._shards[shard]
+
+    def joining(self, shard: int) -> float | None:
+        """See `NetworkBackend`."""
+        progress = self._joining.get(shard)
+        return None if progress is None else progress.share
+
+    def answers_for(self, shard: int) -> bool:
+        """See `NetworkBackend`."""
+        if shard not in self._shards or shard in self._kept:
+            return shard in self._shards
+        chain = self._core.shards[shard]
+        return not chain.is_behind and any(chain.committee.position(index) is not None for index in self._core.context.local)
+
+    def keeps(self, shard: int) -> bool:
+        """See `NetworkBackend`."""
+        return shard in self._kept
+
+    @property
+    def genesis(self) -> Genesis:
+        """See `NetworkBackend`."""
+        return self._core.context.genesis
+
+    @property
+    def feed(self) -> Feed:
+        """See `NetworkBackend`."""
+        return self._feed
+
+    @property
+    def beacon(self) -> BeaconReads:
+        """See `NetworkBackend`."""
+        return self._beacon
+
+    @property
+    def channels(self) -> ChannelReads:
+        """See `NetworkBackend`."""
+        return self._channels
+
+    @property
+    def controls(self) -> ControlsBackend:
+        """See `NetworkBackend`."""
+        check_granted(self._core)
+        assert self._controls is not None, "a node that may change its network has the means"
+        return self._controls
+
+    def shard(self, shard: int) -> ShardReads | None:
+        """See `NetworkBackend`."""
+        return self._shards.get(shard)
+
+    def went_back(self) -> None:
+        """The core was made anew from a snapshot."""
+        self._vigil = Vigil(self._core, self._now())
+        self._beacon = BeaconReads(self._core.beacon, self._store.read)
+        for shard, reads in self._shards.items():
+            reads.follow(self._core.shards[shard])
+
+    def after_turn(self) -> None:
+        """After each turn of the core: what has changed is told to subscribers, and noted for `health`."""
+        self._feed.after_turn()
+        self._vigil.look(self._now())
+
+    def _state(self) -> BeaconState:
+        state = self._core.beacon.tree.head.outcome
+        assert state is not None
+        return state
+
+    def beacon_head(self) -> BeaconHead:
+        """See `NetworkBackend`."""
+        head, state = self._core.beacon.tree.head, self._state()
+        block = BeaconBlock.decode(head.data)
+        return BeaconHead(
+            block=BlockRef(head.info.height, head.info.root), epoch=block.epoch, view=block.view, timestamp=block.timestamp,
+            proposer=block.proposer, parent_root=block.parent_root, state_root=block.state_root,
+            crosslinks=tuple(CrosslinkView(BlockRef(record.height, record.hash), record.base_fee) for record in state.shards),
+        )
+
+    def committee(self, chain: int) -> tuple[int, ...]:
+        """See `NetworkBackend`."""
+        return tuple(member.index for member in committee_of(self._state(), chain).members)
+
+    def peers(self) -> int:
+        """See `NetworkBackend`; those of another network are none."""
+        return max(0, self._peers() - len(self._core.context.fetcher.strangers))
+
+    def instruct(self, instruction: Instruction) -> None:
+        """See `NetworkBackend`."""
+        self._perform(self._core.instruct(instruction, self._now()))
+
+    def accuse(self, evidence: Evidence) -> None:
+        """See `NetworkBackend`."""
+        self._perform(self._core.accuse(evidence, self._now()))
+
+    def supply(self) -> SupplyTerms:
+        """See `NetworkBackend`."""
+        state, head = self._state(), self._core.beacon.tree.head.info
+        flows = tuple(
+            (source, destination, value) for source, row in enumerate(state.in_flight) for destination, value in enumerate(row) if value
+        )
+        return SupplyTerms(
+            block=BlockRef(head.height, head.root),
+            crosslinks=tuple(BlockRef(record.height, record.hash) for record in state.shards),
+            shards=tuple(record.supply for record in state.shards), in_flight=flows,
+            stakes=sum(v.stake for v in state.validators) + state.delegated + state.queued + state.unbonding,
+            unclaimed=state.unclaimed, fee_pool=state.fee_pool, treasury=state.treasury, genesis=state.genesis_wei,
+            issued=state.issued, burned=state.burned,
+        )
+
+    async def crossing(self, receipt: OutgoingReceipt) -> Crossing:
+        """See `NetworkBackend`: the first crosslink at or above the source block took it in."""
+        prefix = crosslink_key(receipt.source, 0)[:5]
+        found = self._store.first_from(crosslink_key(receipt.source, receipt.block_number), prefix)
+        if found is None:
+            return Crossing(None, None, None)
+        height, timestamp = int.from_bytes(found[1][:8], "big"), int.from_bytes(found[1][8:], "big")
+        root = self._core.beacon.root_at(height)
+        arrived = self.arrived_at(receipt.source, receipt.destination, receipt.nonce)
+        return Crossing(None if root is None else BlockRef(height, root), timestamp, arrived)
+
+    def arrived_at(self, source: int, destination: int, nonce: int) -> int | None:
+        """See `NetworkBackend`."""
+        return self._core.context.passages.arrived_ms(source, destination, nonce)
+
+    def final_at(self, chain: int, height: int) -> int | None:
+        """See `NetworkBackend`."""
+        return self._core.context.passages.final_ms(chain, height)
+
+    def queued_at(self, transaction: bytes) -> int | None:
+        """See `NetworkBackend`; of one that waits in a pool, too."""
+        context = self._core.context
+        found = (chain.pool.get(transaction) for chain in self._core.shards.values())
+        waiting = next((pooled.arrived_ms for pooled in found if pooled is not None), None)
+        if waiting is None:
+            return context.passages.queued_ms(transaction)
+        return context.now.wall_ms - (context.now.monotonic_ms - waiting)
+
+    async def finality(self, shard: int, epoch: int | None) -> FinalityView | None:
+        """See `NetworkBackend`."""
+        return await FinalityReads(self._core, self._store).find(shard, epoch)
+
+    async def receipt_proof(self, receipt: OutgoingReceipt) -> bytes | None:
+        """See `NetworkBackend`."""
+        proof = await self._proofs.prove(receipt)
+        return None if proof is None else proof.encode()
+
+    def is_ready(self) -> bool:
+        """See `NetworkBackend`: every followed chain has something final, no peer is known to be far ahead, it is not cut off."""
+        core = self._core
+        return (
+            core.beacon.tree.head.info.height >= 1
+            and self._kept <= self._shards.keys()
+            and all(reads.heads().finalized.number >= 1 for shard, reads in self._shards.items() if shard in self._kept)
+            and core.has_caught_up(self._kept)
+            and not self._vigil.is_cut_off(self._now())
+        )
+
+    def health(self) -> list[str]:
+        """See `NetworkBackend`."""
+        problems = [f"chain {chain.number} has halted here: {chain.halted}" for chain in self._core.chains if chain.halted]
+        for shard, link in self._links.items():
+            if isinstance(link, ExecutorLink) and link.process_id is None:
+                problems.append(f"the executor of shard {shard} is not running")
+        problems += self._vigil.problems(self._now())
+        if self._core.context.unsound:
+            problems.append(self._core.context.unsound)
+        return problems

@@ -1,0 +1,89 @@
+"""What goes on in the node, told as it happens to whoever listens (`node.backend.interface.Feed`).
+
+Listeners are called on the event loop, one after another, and hold their own bounded queues: nothing waits for them.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from functools import lru_cache
+
+from node.backend.values import BlockRef, FeedEvent, FeedListener, HeadMoved, PooledTransaction, TransactionPooled, WentBack
+from node.core.core import Core
+from primitives.headers import ShardHeader
+from primitives.types import Address
+from shard.transactions import Transaction
+
+
+class Feed:
+    """Tells of new final heads and of transactions taken into a pool.
+
+    Of a shard that does not run here all the time, it tells of each head that this node learns of in any way, if it is higher than the
+    last.
+    """
+
+    def __init__(self, core: Core, kept: Iterable[int] | None = None) -> None:
+        """`kept` are the shards that the node always runs, but while they join from a snapshot; None: those that run now."""
+        self._core = core
+        self._kept = frozenset(core.shards if kept is None else kept)
+        self._highest = [self._newest(shard).number for shard in range(core.context.parameters.shard_count)]
+        self._heads = {chain.number: chain.tree.head.info.root for chain in core.chains}
+        self._listeners: list[FeedListener] = []
+
+    def listen(self, listener: FeedListener) -> None:
+        """See `node.backend.interface.Feed`."""
+        self._listeners.append(listener)
+
+    def after_turn(self) -> None:
+        """Tells of every chain whose final head is another than after the turn before; of several blocks, the last."""
+        for number, highest in enumerate(self._highest):
+            if number in self._kept and number in self._core.shards:
+                continue
+            newest = self._newest(number)
+            if newest.number > highest:
+                self._highest[number] = newest.number
+                self._tell(HeadMoved(number, newest.number, newest.hash, b""))
+        for chain in self._core.chains:
+            head = chain.tree.head
+            is_told = chain.number in self._kept or chain is self._core.beacon
+            if not is_told or head.info.root == self._heads.get(chain.number):
+                continue
+            self._heads[chain.number] = head.info.root
+            shard = self._core.shards.get(chain.number)
+            header = b""
+            if shard is not None:
+                outcome = shard.tree.head.outcome
+                assert outcome is not None, "a final block is executed"
+                header = outcome.result.header
+            self._tell(HeadMoved(chain.number, head.info.height, head.info.root, header))
+
+    def _newest(self, shard: int) -> BlockRef:
+        """The highest of the heads that the beacon chain records, that a peer gossiped, and that the shard has here, if it runs here."""
+        state = self._core.beacon.tree.head.outcome
+        assert state is not None
+        record = state.shards[shard]
+        found = BlockRef(record.height, record.hash)
+        if (told := self._core.heads.newest(shard)) is not None and (number := _number_of(told.header)) > found.number:
+            found = BlockRef(number, told.finalization.root)
+        if (chain := self._core.shards.get(shard)) is not None and chain.tree.head.info.height > found.number:
+            found = BlockRef(chain.tree.head.info.height, chain.tree.head.info.root)
+        return found
+
+    def went_back(self) -> None:
+        """Every chain is where it was at a snapshot."""
+        self._heads = {chain.number: chain.tree.head.info.root for chain in self._core.chains}
+        self._tell(WentBack())
+
+    def pooled(self, shard: int, transaction: Transaction, sender: Address) -> None:
+        """A transaction was taken into a shard's pool."""
+        self._tell(TransactionPooled(shard, transaction.hash, PooledTransaction(transaction.raw, sender)))
+
+    def _tell(self, event: FeedEvent) -> None:
+        for listener in self._listeners:
+            listener(event)
+
+
+@lru_cache(maxsize=64)
+def _number_of(header: bytes) -> int:
+    """Looked up after each turn of the core."""
+    return ShardHeader.decode(header).number

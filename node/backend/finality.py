@@ -1,0 +1,116 @@
+"""What a light client on another chain needs: a final beacon block with its signature, by a committee that the client knows."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+import trio
+
+from consensus.beacon.committees import instance_of
+from consensus.beacon.lineage import BeaconHeader, SetProof, header_of, prove_set
+from consensus.beacon.state import FrozenMember, ShardRecord
+from node.backend.values import BlockRef
+from node.core.core import Core
+from node.core.records import beacon_block_key, certificate_key, set_proof_key
+from node.driver.store import NodeStore
+from primitives.blocks import SHARDS_MAX, BeaconBlock
+from primitives.merkle import Branch, element_branch, field_branch
+from primitives.votes import Certificate
+
+CHANGES_MAX = 64
+"""Of the committee that one answer may skip."""
+_CHAIN_PREFIX_BYTES = 5
+
+
+@dataclass(frozen=True, slots=True)
+class FinalityView:
+    """A final beacon block, as members of a known committee vouch for it."""
+
+    header: BeaconHeader
+    finalization: Certificate
+    members: tuple[FrozenMember, ...]
+    """The known committee."""
+    signers: tuple[bool, ...]
+    """By place in it."""
+    shard: BlockRef | None
+    """The newest block of the shard that this beacon block's state records; None if only a change of the committee is proven."""
+    branch: Branch
+    """From its hash to the state root."""
+    successor: SetProof | None
+    """The committee after this block, if it is another one."""
+
+
+class FinalityReads:
+    """Finds the newest block that a light client can check."""
+
+    def __init__(self, core: Core, store: NodeStore) -> None:
+        self._core, self._store = core, store
+        self._beacon = core.beacon.number
+
+    async def find(self, shard: int, epoch: int | None) -> FinalityView | None:
+        """See `NetworkBackend.finality`."""
+        head = self._core.beacon.tree.head
+        newest = self._certificate(head.info.height)
+        if newest is None:
+            return None
+        epoch = newest.instance.epoch if epoch is None else epoch
+        known = self._members(epoch)
+        if known is None:
+            return None
+        signers = self._signers(known, newest)
+        if signers is None:
+            return await self._boundary(epoch, known)
+        state = head.outcome
+        assert state is not None, "the final head is executed"
+        record, serves = state.shards[shard], instance_of(state, self._beacon).epoch
+        branch = (*field_branch(record, "hash"), *element_branch(state.shards, SHARDS_MAX, shard), *field_branch(state, "shards"))
+        assert isinstance(record, ShardRecord)
+        successor = prove_set(state, serves) if serves > epoch else None
+        header = header_of(BeaconBlock.decode(head.data))
+        return FinalityView(header, newest, known, signers, BlockRef(record.height, record.hash), branch, successor)
+
+    async def _boundary(self, epoch: int, known: tuple[FrozenMember, ...]) -> FinalityView | None:
+        """The last block of an instance that the known committee can vouch for, as late as one is found."""
+        found: tuple[Certificate, tuple[bool, ...], SetProof] | None = None
+        began = epoch
+        for _ in range(CHANGES_MAX):
+            start = set_proof_key(self._beacon, began + 1)
+            record = self._store.first_from(start, start[:_CHAIN_PREFIX_BYTES])
+            if record is None:
+                break
+            await trio.lowlevel.checkpoint()
+            began = int.from_bytes(record[0][_CHAIN_PREFIX_BYTES:], "big")
+            certificate = self._certificate(began * self._core.context.parameters.epoch_length)
+            assert certificate is not None, "a boundary has a finalization of its own"
+            signers = self._signers(known, certificate)
+            if signers is not None:
+                found = certificate, signers, SetProof.decode(record[1])
+        if found is None:
+            return None
+        certificate, signers, successor = found
+        height = successor.members.epoch * self._core.context.parameters.epoch_length
+        stored = self._store.read(beacon_block_key(self._beacon, height))
+        assert stored is not None, "final blocks are kept"
+        return FinalityView(header_of(BeaconBlock.decode(stored)), certificate, known, signers, None, (), successor)
+
+    def _certificate(self, height: int) -> Certificate | None:
+        stored = self._store.read(certificate_key(self._beacon, height))
+        return None if stored is None else Certificate.decode(stored)
+
+    def _members(self, epoch: int) -> tuple[FrozenMember, ...] | None:
+        """The beacon chain's committee whose run began in an epoch."""
+        if epoch == 0:
+            validators = self._core.context.genesis.validators
+            return tuple(FrozenMember(i, validator.public_key, validator.stake) for i, validator in enumerate(validators))
+        stored = self._store.read(set_proof_key(self._beacon, epoch))
+        return None if stored is None else SetProof.decode(stored).members.members
+
+    def _signers(self, known: tuple[FrozenMember, ...], certificate: Certificate) -> tuple[bool, ...] | None:
+        """Who of a known committee signed; None if others did, too, or too few."""
+        serving = self._members(certificate.instance.epoch)
+        assert serving is not None, "each instance leaves a proof of its committee"
+        signed = {(m.index, m.public_key) for m, is_in in zip(serving, certificate.participation, strict=False) if is_in}
+        signers = tuple((member.index, member.public_key) in signed for member in known)
+        stake = sum(member.stake for member, is_in in zip(known, signers, strict=True) if is_in)
+        is_enough = sum(signers) == len(signed) and 3 * stake > 2 * sum(member.stake for member in known)
+        return signers if is_enough else None

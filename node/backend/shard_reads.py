@@ -1,0 +1,149 @@
+"""What JSON-RPC reads of a shard: heads of the core, the executor's chain, the pool (node/backend/interface.py)."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Coroutine, Mapping, Sequence
+from typing import Any, TypeVar
+
+from msgspec.structs import replace
+
+from consensus.beacon.state import BeaconState
+from node.admission.head_reads import read_at_head
+from node.backend.values import BlockRef, Heads, PoolCounts, PooledTransaction, PoolView
+from node.core.chains.shard_chain import ShardChain
+from node.executors.executor import Executor
+from node.executors.requests.base import Question, Request, Result
+from node.executors.requests.calls import Logs
+from node.executors.requests.reads import Account, Accounts, OutgoingById, OutgoingOf, Receipt, Transaction
+from primitives.types import Address
+from shard.pool import PoolTransaction
+from shard.views import AccountView, BlockSelector, OutgoingReceipt, ReceiptView, TransactionView, small
+
+ACCOUNTS_PER_READ_MAX = 128
+"""Accounts in one request to the executor, so that other clients get their turn in between."""
+Submit = Callable[[int, Sequence[bytes]], Coroutine[Any, Any, list[bytes | Exception]]]
+"""See `node.admission.submission.Admission.submit`."""
+Asked = TypeVar("Asked", bound=Request[Any])
+
+
+class ShardReads:
+    """One hosted shard, as `node.backend.interface.ShardBackend` describes it.
+
+    Its executor may be one block ahead of the core. Clients often fetch a receipt and then read state at `latest`. So a lookup by the
+    hash of a transaction or message returns a result only once its block is at or below `latest`.
+    """
+
+    def __init__(self, chain: ShardChain, link: Executor, submit: Submit) -> None:
+        self._chain, self._link, self._submit = chain, link, submit
+
+    def follow(self, chain: ShardChain) -> None:
+        """Replaces the shard's chain object."""
+        self._chain = chain
+
+    def heads(self) -> Heads:
+        """Heads as of the last turn of the core."""
+        head = self._chain.tree.head
+        assert head.outcome is not None
+        latest = BlockRef(head.info.height, head.info.root)
+        record = self._beacon_state().shards[self._chain.number]
+        # behind the beacon chain, a node names no block that it does not have
+        finalized = BlockRef(record.height, record.hash) if record.height <= latest.number else latest
+        return Heads(latest, latest, finalized, small(head.outcome.result.base_fee), small(head.outcome.result.next_base_fee))
+
+    def _beacon_state(self) -> BeaconState:
+        state = self._chain.beacon.tree.head.outcome
+        assert state is not None
+        return state
+
+    async def ask(self, question: Question[Result]) -> Result:
+        """See `ShardBackend`."""
+        return await self._link.ask(self._without_tags(question))
+
+    def _without_tags(self, question: Asked) -> Asked:
+        """The request with heights for tags. They come from the core's heads, so that every answer agrees with `heads`."""
+        if isinstance(question, Logs):
+            wanted = question.wanted
+            return replace(question, wanted=replace(wanted, first=self._resolve(wanted.first), last=self._resolve(wanted.last)))
+        selector = getattr(question, "selector", None)
+        return replace(question, selector=self._resolve(selector)) if isinstance(selector, str) else question
+
+    def _resolve(self, selector: BlockSelector) -> BlockSelector:
+        match selector:
+            case "latest" | "safe" | "pending":
+                return self.heads().latest.number
+            case "finalized":
+                return self.heads().finalized.number
+            case "earliest":
+                return 0
+        return selector
+
+    async def accounts(self, wanted: Sequence[tuple[BlockSelector, bytes]]) -> Sequence[AccountView | None]:
+        """See `ShardBackend`."""
+        found: list[AccountView | None] = []
+        for start in range(0, len(wanted), ACCOUNTS_PER_READ_MAX):
+            part = wanted[start : start + ACCOUNTS_PER_READ_MAX]
+            found += await self._link.ask(Accounts(tuple((self._resolve(selector), address) for selector, address in part)))
+        return found
+
+    def _is_public(self, number: int) -> bool:
+        """Whether a block is at or below `latest`."""
+        height: int = self._chain.tree.head.info.height
+        return number <= height
+
+    async def transaction(self, hash: bytes) -> TransactionView | None:
+        """See `ShardBackend`."""
+        found = await self._link.ask(Transaction(hash))
+        return found if found is not None and self._is_public(found.block_number) else None
+
+    async def receipt(self, hash: bytes) -> ReceiptView | None:
+        """See `ShardBackend`."""
+        found = await self._link.ask(Receipt(hash))
+        return found if found is not None and self._is_public(found.transaction.block_number) else None
+
+    async def outgoing_receipt(self, id: bytes) -> OutgoingReceipt | None:
+        """See `ShardBackend`."""
+        found = await self._link.ask(OutgoingById(id))
+        return found if found is not None and self._is_public(found.block_number) else None
+
+    async def outgoing_of(self, transaction_hash: bytes) -> tuple[OutgoingReceipt, ...]:
+        """See `ShardBackend`."""
+        found = await self._link.ask(OutgoingOf(transaction_hash))
+        return found if not found or self._is_public(found[0].block_number) else ()
+
+    async def submit(self, raw: bytes) -> bytes:
+        """See `ShardBackend`."""
+        (outcome,) = await self._submit(self._chain.number, (raw,))
+        if isinstance(outcome, Exception):
+            raise outcome
+        return outcome
+
+    async def submit_many(self, raws: Sequence[bytes]) -> list[bytes | Exception]:
+        """See `ShardBackend`."""
+        return await self._submit(self._chain.number, raws)
+
+    async def pending_nonce(self, address: bytes) -> int:
+        """See `ShardBackend`."""
+        _, account = await read_at_head(lambda: self._chain, lambda root: self._link.ask(Account(root, address)))
+        return self._chain.pool.pending_nonce(Address(address), account.nonce)
+
+    async def pooled_transaction(self, hash: bytes) -> PooledTransaction | None:
+        """See `ShardBackend`."""
+        held = self._chain.pool.get(hash)
+        return None if held is None else _pooled(held)
+
+    def pool_counts(self) -> PoolCounts:
+        """See `ShardBackend`."""
+        return PoolCounts(*self._chain.pool.counts())
+
+    def pool_content(self, sender: bytes | None) -> PoolView:
+        """See `ShardBackend`."""
+        content = self._chain.pool.content(None if sender is None else Address(sender))
+        return PoolView(_listed(content.pending), _listed(content.queued))
+
+
+def _pooled(held: PoolTransaction) -> PooledTransaction:
+    return PooledTransaction(held.transaction.raw, held.sender)
+
+
+def _listed(senders: Mapping[Address, tuple[PoolTransaction, ...]]) -> dict[bytes, dict[int, PooledTransaction]]:
+    return {sender: {held.transaction.nonce: _pooled(held) for held in waiting} for sender, waiting in senders.items()}

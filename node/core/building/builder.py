@@ -1,0 +1,74 @@
+"""The blocks that a shard's executor puts together here: which one is open, and what it tells of transactions."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+import msgspec
+
+from node.core.building.budget import Allowance
+from node.core.building.pending_block import Assembly
+from node.core.context import Context
+from primitives.types import Address
+from shard.pool import DropReason, Pool
+from shard.results import BlockResult, BuildContext, Built, Filled
+
+STAYS_POOLED = frozenset({"nonce_too_low", "nonce_too_high", "fee_below_base"})
+"""Why a candidate may be refused on one parent and still be good: it stays in the pool."""
+
+
+class Builder:
+    """One shard's; at most one block is open at a time."""
+
+    def __init__(self, context: Context, shard: int, pool: Pool) -> None:
+        self._context, self._shard, self._pool = context, shard, pool
+        self.assembly: Assembly | None = None
+        self.allowance = Allowance(context.parameters.execution_budget_ms // 2)
+
+    def begin(
+        self, parent: BlockResult, above_head: Sequence[BlockResult], context: BuildContext, only: Address | None = None
+    ) -> Assembly:
+        """Begins a block, in place of the one that was open.
+
+        Args:
+            parent: on which it is built.
+            above_head: the blocks from just above the final head up to the parent: what they hold is in the pool still.
+            context: what it takes from outside. How much work it may hold is added, where others have to execute it.
+            only: whose transactions it takes; None: everybody's.
+        """
+        nonces = {Address(sender): nonce for result in above_head for sender, (nonce, _) in result.senders.items()}
+        draw = self._pool.draw(int.from_bytes(parent.next_base_fee, "big"), nonces, only)
+        if not self._context.decides_alone:
+            context = msgspec.structs.replace(context, work_ms_max=self.allowance.next([result.hash for result in above_head]))
+        self.assembly = Assembly(self._shard, parent.hash, context, draw)
+        return self.assembly
+
+    def expire(self, epoch: int, view: int) -> None:
+        """Ends a block of a view that has passed."""
+        context = None if self.assembly is None else self.assembly.context
+        if context is not None and (context.epoch != epoch or context.view < view):
+            self.end()
+
+    def end(self) -> None:
+        """No block is open."""
+        self.assembly = None
+        self._pool.end_draw()
+
+    def drop(self, transaction_hash: bytes) -> None:
+        """Takes a transaction out of the pool, and out of the block that is open."""
+        if self._pool.discard(transaction_hash, DropReason.DROPPED, self._context.now.monotonic_ms):
+            self.end()
+
+    def drop_refused(self, told: Filled | Built) -> None:
+        """Drops the transactions that the executor found could not be in this block or any other."""
+        now_ms = self._context.now.monotonic_ms
+        for rejected in told.rejected:
+            if rejected.code not in STAYS_POOLED:
+                self._pool.discard(rejected.hash, DropReason.INVALID, now_ms)
+        for transaction_hash in told.too_slow:
+            pooled = self._pool.get(transaction_hash)
+            self._pool.reject_too_slow(transaction_hash, now_ms)
+            self._context.observe(
+                "transaction_dropped", chain=str(self._shard), hash="0x" + transaction_hash.hex(),
+                sender="" if pooled is None else "0x" + pooled.sender.hex(), reason=DropReason.TOO_SLOW.value, limit="build_budget_ms",
+            )  # fmt: skip

@@ -1,0 +1,1 @@
+"""The `node.core.operation_pool` package."""

@@ -1,0 +1,103 @@
+"""Telling the beacon chain which validators hold the state of a shard that they will serve (PROTOCOL 3, Readiness)."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+
+from consensus.beacon.readiness import why_refused
+from consensus.beacon.state import BeaconState, SeatedState
+from node.core.chains.shard_chain import ShardChain
+from node.core.context import Context
+from node.core.effects import Peer, Publish
+from p2p.messages import OperationBatch
+from p2p.topics import Topic, TopicKind
+from primitives.blocks import OPERATIONS_PER_BLOCK_MAX
+from primitives.errors import BlockReason, InvalidEncoding
+from primitives.instructions import Instruction
+from primitives.operations import Ready, decode_operation, encode_operation, ready_signing_root
+from primitives.votes import EMPTY_SIGNATURE
+
+
+class Readiness:
+    """What validators here and elsewhere have said, until a final beacon block records it.
+
+    At most one `Ready` is held for each seat, because others are no news to the beacon chain.
+    """
+
+    def __init__(self, context: Context, state: BeaconState) -> None:
+        """`state` is that of the final beacon head."""
+        self._context, self._state = context, state
+        self._held: dict[tuple[int, int], Ready] = {}
+        """By shard and validator."""
+        self._own: list[Ready] = []
+        """What validators of this node will say once it is true, unsigned."""
+        self.follow(state)
+
+    def follow(self, state: BeaconState) -> None:
+        """The final beacon head has moved. What it has not recorded is said again."""
+        self._state = state
+        self._held = {seat: ready for seat, ready in self._held.items() if not why_refused(state, ready)}
+        self._own = self._missing(state) if isinstance(state, SeatedState) else []
+
+    def _missing(self, state: SeatedState) -> list[Ready]:
+        found: dict[tuple[int, int], Ready] = {}
+        for epoch in (held.epoch for held in state.epoch_sets[-2:]):
+            for shard in range(state.beacon):
+                for validator in self._context.local:
+                    ready = Ready(validator, shard, epoch, EMPTY_SIGNATURE)
+                    if (shard, validator) not in found and not why_refused(state, ready):
+                        found[shard, validator] = ready
+        return list(found.values())
+
+    def speak(self, shards: Mapping[int, ShardChain]) -> bool:
+        """Gossips what has become true of the shards here. Returns whether there was anything."""
+        if not self._own or self._context.unsound:
+            return False
+        told = [ready for ready in self._own if ready.shard in shards and self._has_state(shards[ready.shard])]
+        if not told:
+            return False
+        self._own = [ready for ready in self._own if ready not in told]
+        signed = [self._held.get((ready.shard, ready.validator)) or self._sign(ready) for ready in told]
+        for ready in signed:
+            self._held[ready.shard, ready.validator] = ready
+            self._context.observe("ready_sent", shard=str(ready.shard))
+        for first in range(0, len(signed), OPERATIONS_PER_BLOCK_MAX):
+            batch = OperationBatch(tuple(map(encode_operation, signed[first : first + OPERATIONS_PER_BLOCK_MAX])))
+            self._context.emit(Publish(Topic(TopicKind.OPERATIONS, self._state.beacon), batch))
+        return True
+
+    def _has_state(self, chain: ShardChain) -> bool:
+        return not (chain.halted or chain.is_behind) and chain.tree.head.info.height >= self._state.shards[chain.number].height
+
+    def _sign(self, ready: Ready) -> Ready:
+        parameters, genesis_root = self._context.parameters, self._context.genesis.root
+        message = ready_signing_root(parameters.fork_version, genesis_root, ready.shard, ready.epoch)
+        return Ready(ready.validator, ready.shard, ready.epoch, self._context.scheme.sign(ready.validator, message))
+
+    def take(self, batch: OperationBatch, peer: Peer) -> bool:
+        """Takes in what a peer wrote, up to the first lie. Returns whether there was news."""
+        is_news = False
+        for encoded in batch.operations:
+            try:
+                ready = decode_operation(encoded)
+            except InvalidEncoding as error:
+                self._context.penalize(peer, error.reason)
+                break
+            if isinstance(ready, Instruction):
+                continue
+            if not isinstance(ready, Ready):
+                self._context.penalize(peer, BlockReason.BAD_OPERATION)
+                break
+            if (ready.shard, ready.validator) in self._held or why_refused(self._state, ready):
+                continue  # known, or the peer is at another beacon block
+            if not self._context.verifier.ready(ready, self._state.validators[ready.validator].public_key):
+                self._context.penalize(peer, BlockReason.BAD_OPERATION)
+                break
+            self._held[ready.shard, ready.validator] = ready
+            is_news = True
+        return is_news
+
+    def pending(self, state: BeaconState) -> tuple[Ready, ...]:
+        """What a block on top of `state` should carry."""
+        news = [ready for _, ready in sorted(self._held.items()) if not why_refused(state, ready)]
+        return tuple(news[:OPERATIONS_PER_BLOCK_MAX])

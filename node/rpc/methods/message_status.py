@@ -1,0 +1,178 @@
+"""The life of a message between shards. Each step is read here, or at a peer if this node does not run the shard."""
+
+from __future__ import annotations
+
+import msgspec
+
+from node.backend.interface import ShardBackend
+from node.backend.values import BlockRef
+from node.executors.requests.reads import Header, OutgoingIn, Receipt
+from node.rpc.context import Context
+from node.rpc.errors import RpcError
+from node.rpc.history import begins_late
+from node.rpc.limits import CROSSINGS_PER_TRANSACTION_MAX
+from node.rpc.methods.beacon import ref
+from node.rpc.methods.callbacks import callback_of
+from node.rpc.params.forms import data, moment, quantity
+from node.rpc.remote_shards import ask
+from primitives.errors import InvalidQuery
+from primitives.headers import ShardHeader
+from shard.contracts import OUTBOX
+from shard.engine.interface import Log
+from shard.system import receipt_of_log
+from shard.views import OutgoingReceipt, ReceiptView
+
+Json = dict[str, object]
+RETURNS_MAX = 3
+"""Messages home that one life contains, each sent by the delivery of the one before. Peers could name more without end."""
+
+
+class _Block(msgspec.Struct):
+    hash: str
+
+
+class _Sent(msgspec.Struct):
+    block: _Block
+    timestamp: str | None
+
+
+class _Life(msgspec.Struct):
+    id: str
+    source: str
+    state: str
+    sent: _Sent
+
+
+class _Told(msgspec.Struct):
+    """What a peer's answer says about the place of messages."""
+
+    transaction: str = msgspec.field(name="transactionHash")
+    receipts: list[_Life]
+
+
+async def time_of(shard: ShardBackend, block_hash: bytes) -> str | None:
+    """Time of a block of a shard that runs here."""
+    header = await shard.ask(Header(block_hash))
+    return None if header is None else hex(ShardHeader.decode(header).timestamp)
+
+
+async def life(context: Context, receipt: OutgoingReceipt, sent_at: str | None, returns_max: int = RETURNS_MAX) -> Json:
+    """Each step of a message that was sent in a block of time `sent_at`."""
+    crossing = await context.backend.crossing(receipt)
+    shard_count = context.backend.genesis.parameters.shard_count
+    delivered = await _delivered(context, receipt, crossing.crosslink is not None) if receipt.destination < shard_count else None
+    delivery: Json | None = None
+    outcome, returned = None, None
+    if delivered is not None:
+        delivery = _delivery(context, delivered, receipt.destination)
+        returned = await _returned(context, receipt, delivered, returns_max - 1) if returns_max else None
+        outcome = "success" if delivered.status else "refunded" if returned else "failed"
+    crosslink = None if crossing.crosslink is None or crossing.crosslink_timestamp is None else {
+        "block": ref(crossing.crosslink), "timestamp": hex(crossing.crosslink_timestamp),
+        "final": moment(context.backend.final_at(shard_count, crossing.crosslink.number)),
+    }  # fmt: skip
+    return {
+        "id": data(receipt.id),
+        "state": "delivered" if delivery else "crosslinked" if crosslink else "sent",
+        "outcome": outcome,
+        "source": hex(receipt.source),
+        "destination": hex(receipt.destination),
+        "nonce": hex(receipt.nonce),
+        "kind": hex(receipt.kind),
+        "sender": data(receipt.sender),
+        "to": data(receipt.to),
+        "amount": quantity(receipt.amount),
+        "gasLimit": hex(receipt.gas_limit),
+        "fee": quantity(receipt.fee),
+        "refundTo": data(receipt.refund_to),
+        "data": data(receipt.data),
+        "queued": moment(context.backend.queued_at(receipt.transaction_hash)),
+        "sent": {
+            "final": moment(context.backend.final_at(receipt.source, receipt.block_number)),
+            "block": ref(BlockRef(receipt.block_number, receipt.block_hash)),
+            "timestamp": sent_at,
+            "transactionHash": data(receipt.transaction_hash),
+            "finalized": crosslink is not None,
+        },
+        "crosslink": crosslink,
+        "bundle": moment(crossing.bundle_ms),
+        "delivery": delivery,
+        "returned": returned,
+        "callback": callback_of(receipt, delivery, returned),
+    }
+
+
+async def completed(context: Context, told: msgspec.Raw) -> object:
+    """A peer's answer about the messages of a transaction. The peer may not run their destination, so deliveries are looked up."""
+    try:
+        place = msgspec.json.decode(told, type=_Told)
+        lacking = next((one for one in place.receipts if one.state == "crosslinked"), None)
+        if lacking is None or len(place.receipts) > CROSSINGS_PER_TRANSACTION_MAX:
+            return told
+        source, block_hash = int(lacking.source, 16), bytes.fromhex(lacking.sent.block.hash.removeprefix("0x"))
+    except (msgspec.MsgspecError, ValueError):
+        return told
+    wanted = {one.id for one in place.receipts}
+    sent = [receipt for receipt in await _sent_in(context, source, block_hash) if data(receipt.id) in wanted]
+    if len(sent) != len(wanted):
+        return told
+    return {"transactionHash": place.transaction, "receipts": [await life(context, one, lacking.sent.timestamp) for one in sent]}
+
+
+async def _sent_in(context: Context, shard: int, block_hash: bytes) -> list[OutgoingReceipt]:
+    """Messages that a block sent, according to a peer that runs the shard. Empty if nobody answers."""
+    shard_count = context.backend.genesis.parameters.shard_count
+    if context.elsewhere is None or not 0 <= shard < shard_count:
+        return []
+    try:
+        sent = await ask(context.elsewhere, shard, OutgoingIn(block_hash))
+    except (RpcError, InvalidQuery):
+        return []
+    return [one for one in sent if one.source == shard and 0 <= one.destination <= shard_count and one.block_number >= 0]
+
+
+async def _delivered(context: Context, receipt: OutgoingReceipt, is_crosslinked: bool) -> ReceiptView | None:
+    """What the delivery left on the destination; None if it has not happened, or nobody answers."""
+    here = context.backend.shard(receipt.destination)
+    found = None if here is None else await here.receipt(receipt.id)
+    if found is not None or context.elsewhere is None or not is_crosslinked or (here is not None and not await begins_late(here)):
+        return found
+    try:
+        return await ask(context.elsewhere, receipt.destination, Receipt(receipt.id))
+    except (RpcError, InvalidQuery):
+        return None
+
+
+def _delivery(context: Context, delivered: ReceiptView, shard: int) -> Json:
+    transaction, here = delivered.transaction, context.backend.shard(shard)
+    finalized = context.backend.beacon_head().crosslinks[shard].block if here is None else here.heads().finalized
+    return {
+        "final": moment(context.backend.final_at(shard, transaction.block_number)),
+        "block": ref(BlockRef(transaction.block_number, transaction.block_hash)),
+        "timestamp": hex(transaction.timestamp),
+        "transactionHash": data(transaction.hash),
+        "status": hex(delivered.status),
+        "gasUsed": hex(delivered.gas_used),
+        "finalized": transaction.block_number <= finalized.number,
+    }
+
+
+async def _returned(context: Context, receipt: OutgoingReceipt, delivered: ReceiptView, returns_max: int) -> Json | None:
+    """The life of the credit that a delivered call sent home, which only the network itself sends: its last one of all."""
+    for log in reversed(delivered.logs):
+        try:
+            sent = receipt_of_log(Log(log.address, log.topics, log.data), receipt.destination)
+        except (IndexError, OverflowError):
+            continue  # Outbox writes no such log, but a peer can invent one
+        if sent is not None and sent.sender == OUTBOX and sent.destination == receipt.source:
+            outgoing = await _sent_home(context, receipt.destination, delivered, log.topics[1])
+            return None if outgoing is None else await life(context, outgoing, hex(delivered.transaction.timestamp), returns_max)
+    return None
+
+
+async def _sent_home(context: Context, shard: int, delivered: ReceiptView, identity: bytes) -> OutgoingReceipt | None:
+    here = context.backend.shard(shard)
+    found = None if here is None else await here.outgoing_receipt(identity)
+    if found is not None:
+        return found
+    return next((one for one in await _sent_in(context, shard, delivered.transaction.block_hash) if one.id == identity), None)

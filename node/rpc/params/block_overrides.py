@@ -1,0 +1,57 @@
+"""Block overrides: what the block of a simulated call is taken to be, by geth's names and by those of older clients."""
+
+from __future__ import annotations
+
+from node.rpc.errors import invalid_params
+from node.rpc.params.forms import kind_of, parse_address, parse_data, parse_quantity
+from shard.views import BlockOverride, big
+
+_NAMES = {"coinbase": "feeRecipient", "random": "prevRandao", "baseFee": "baseFeePerGas"}
+"""Former names of geth, which Foundry still sends."""
+_PASSED_OVER = ("withdrawals", "blobBaseFee")
+"""There are none of them here."""
+_FIELDS = ("number", "time", "gasLimit", "feeRecipient", "prevRandao", "baseFeePerGas", "beaconRoot", "difficulty", *_PASSED_OVER)
+"""The difficulty is 0 since Ethereum has proof of stake, and geth does not look at it either."""
+_WORD_BYTES = 32
+
+
+def parse_block_override(value: object, where: str, is_simulation: bool = False) -> BlockOverride:
+    """The fields that are given; null stands for one that is not.
+
+    Args:
+        value: the object, or None.
+        where: what to call it in an error.
+        is_simulation: whether it is of a block that is made, and so has a beacon block.
+    """
+    if value is None:
+        return BlockOverride()
+    if not isinstance(value, dict):
+        raise invalid_params(f"invalid {where}: want an object, this is {kind_of(value)}")
+    given: dict[str, object] = {_NAMES.get(str(name), str(name)): field for name, field in value.items() if field is not None}
+    for name in given.keys() - set(_FIELDS):
+        raise invalid_params(f"invalid {where}: no field {name[:40]}: there are {', '.join(sorted(_FIELDS))}")
+    for name in _PASSED_OVER:
+        if given.get(name):
+            raise invalid_params(f"invalid {where}, field {name}: a shard has none")
+    if "beaconRoot" in given and not is_simulation:
+        raise invalid_params(f"invalid {where}, field beaconRoot: a call is told the block's own: use eth_simulateV1 to replace it")
+
+    def number(name: str) -> int | None:
+        return parse_quantity(given[name], f"{where}, field {name}", 64) if name in given else None
+
+    def word(name: str) -> bytes | None:
+        return _word(given[name], f"{where}, field {name}") if name in given else None
+
+    return BlockOverride(
+        number=number("number"), timestamp=number("time"), gas_limit=number("gasLimit"),
+        coinbase=parse_address(given["feeRecipient"], f"{where}, field feeRecipient") if "feeRecipient" in given else None,
+        base_fee=big(parse_quantity(given["baseFeePerGas"], f"{where}, field baseFeePerGas")) if "baseFeePerGas" in given else None,
+        prev_randao=word("prevRandao"), beacon_root=word("beaconRoot"),
+    )  # fmt: skip
+
+
+def _word(value: object, where: str) -> bytes:
+    """A word, as a quantity or as 32 bytes: the specification says one and its examples the other."""
+    if isinstance(value, str) and len(value) == 2 + 2 * _WORD_BYTES:
+        return parse_data(value, where, _WORD_BYTES)
+    return parse_quantity(value, where).to_bytes(_WORD_BYTES, "big")

@@ -1,0 +1,228 @@
+"""One client's connection: reads requests, has the application answer them one after another, and enforces the time limits.
+
+Each request gets a new h11 parser. Answers are written without h11, because it would need as long for them as for parsing.
+"""
+
+from __future__ import annotations
+
+import logging
+import math
+import re
+from urllib.parse import unquote
+
+import h11
+import trio
+
+from node.backend.interface import RpcObserver
+from node.rpc.limits import (
+    BODY_SECONDS_MAX,
+    BYTES_PER_CALL,
+    CONNECTION_REQUESTS_MAX,
+    HEAD_BYTES_MAX,
+    HEAD_SECONDS_MAX,
+    HTTP_READ_BYTES,
+    IDLE_SECONDS_MAX,
+    PART_COST,
+    WRITE_CHUNK_BYTES,
+    WRITE_SECONDS_MAX,
+)
+from node.rpc.rate_limits import Guest
+from node.rpc.transport.app import Application, GoneError, Header, Request, pay
+from node.rpc.transport.websocket import WebSockets
+
+_LOG = logging.getLogger(__name__)
+_HEAD_END = b"\r\n\r\n"
+_HANDSHAKE = re.compile(rb"\r\nupgrade:[ \t]*websocket[ \t]*\r\n", re.IGNORECASE)
+_VERSIONS = (b"1.0", b"1.1")
+
+
+class ClientConnection:
+    """A client's connection, from its first byte to its last."""
+
+    def __init__(
+        self, stream: trio.SocketStream, default_path: str, guest: Guest | None, app: Application, observe: RpcObserver,
+        stopping: trio.Event,
+    ) -> None:  # fmt: skip
+        """`stopping` is set when the server stops."""
+        self.default_path, self.guest = default_path, guest
+        self.is_working = False
+        """Whether the application is working on a request; False once the answer is being sent."""
+        self._stream, self._app, self._observe, self._stopping = stream, app, observe, stopping
+        self._is_waiting = True
+        """Whether no request is under way: none has come, or its head is not complete."""
+        self._requests = 0
+        self._parser = h11.Connection(h11.SERVER, HEAD_BYTES_MAX)
+        self._body_deadline = math.inf
+        self._is_head = False
+        """Whether the current request is a HEAD request, whose answer has no body."""
+        self._is_last = False
+        """Whether the connection ends after the current request."""
+        self._scope = trio.CancelScope(shield=True)  # shielded, because a stopping server finishes the answers under way
+        self._limit = ""
+        """The limit to count if the connection ends at the scope's deadline."""
+
+    @property
+    def socket(self) -> trio.socket.SocketType:
+        """The socket of the connection."""
+        return self._stream.socket
+
+    async def serve(self, websockets: WebSockets) -> None:
+        """Serves the connection to its end."""
+        with self._scope:
+            try:
+                await self._serve(websockets)
+            except (GoneError, trio.BrokenResourceError, trio.ClosedResourceError):
+                pass  # there is nobody left to answer
+        if self._scope.cancelled_caught and self._limit:
+            self._observe.limit_hit(self._limit)
+
+    def stop_when_idle(self) -> None:
+        """Ends the connection now, or after the request that is under way."""
+        if self._is_waiting:
+            self.abort()
+
+    def abort(self) -> None:
+        """Ends the connection and all that is done for it."""
+        self._limit = ""
+        self._scope.cancel()
+
+    def _end_at(self, deadline: float, limit: str = "") -> None:
+        """Sets the time at which the connection ends, and the limit to count then. Replaces the previous time."""
+        self._scope.deadline, self._limit = deadline, limit
+
+    async def _serve(self, websockets: WebSockets) -> None:
+        received = b""
+        while not self._is_last and not self._stopping.is_set():
+            self._is_waiting = True
+            if not received:
+                received = await self._first_part()
+                if received.startswith(b"GET ") and _HANDSHAKE.search(received, 0, received.find(_HEAD_END) + 2):
+                    self._begin_work()
+                    await websockets.serve(self, received)
+                    return
+            await self._exchange(received)
+            received = self._parser.trailing_data[0]
+
+    async def _first_part(self) -> bytes:
+        """Returns the first bytes of a request, and the whole head of a GET request, which may be a WebSocket handshake."""
+        self._end_at(trio.current_time() + IDLE_SECONDS_MAX)
+        received = await self.receive_some(HTTP_READ_BYTES)
+        if received.startswith(b"GET "):
+            self._end_at(trio.current_time() + HEAD_SECONDS_MAX, "head_seconds_max")
+            while _HEAD_END not in received and len(received) <= HEAD_BYTES_MAX and (more := await self._receive_more()):
+                received += more
+        return received
+
+    async def _exchange(self, received: bytes) -> None:
+        """Answers the request that begins with `received`."""
+        try:
+            head = await self._head(received)
+            if head is None or head.http_version not in _VERSIONS:
+                self._is_last = True
+                return
+            self._begin_work()
+            request = self._request(head)
+            if self._parser.they_are_waiting_for_100_continue:
+                await self.send_all(b"HTTP/1.1 100 \r\n\r\n")
+            if request.method == "GET" and request.headers.get(b"upgrade", b"").lower() == b"websocket":
+                await self._refuse(403)  # a handshake that came together with other requests
+            else:
+                await self._app.serve(request, self)
+        except h11.RemoteProtocolError as error:
+            await self._refuse(error.error_status_hint)
+        except (GoneError, trio.BrokenResourceError, trio.ClosedResourceError):
+            raise
+        except Exception:
+            _LOG.exception("rpc_request_fault")
+            await self._refuse(500)
+
+    async def _head(self, received: bytes) -> h11.Request | None:
+        """Returns the head of the request that begins with `received`, or None if the client has closed the connection.
+
+        Raises:
+            h11.RemoteProtocolError: the head is malformed or takes too long.
+        """
+        self._parser = h11.Connection(h11.SERVER, HEAD_BYTES_MAX)
+        self._parser.receive_data(received)
+        event: object = self._parser.next_event()
+        if event is h11.NEED_DATA:
+            self._end_at(math.inf)
+            with trio.move_on_after(HEAD_SECONDS_MAX) as scope:
+                event = await self._next_event()
+            if scope.cancelled_caught:
+                self._observe.limit_hit("head_seconds_max")
+                raise h11.RemoteProtocolError("the head takes too long")
+        return event if isinstance(event, h11.Request) else None
+
+    def _request(self, head: h11.Request) -> Request:
+        headers = dict(head.headers)
+        options = [option.strip() for option in headers.get(b"connection", b"").lower().split(b",")]
+        self._is_last = head.http_version == b"1.0" or b"close" in options
+        self._requests += 1
+        if self._requests == CONNECTION_REQUESTS_MAX:
+            self._observe.limit_hit("connection_requests_max")
+            self._is_last = True
+        method = head.method.decode().upper()
+        self._is_head = method == "HEAD"
+        return Request(method, unquote(head.target.partition(b"?")[0].decode()), headers)
+
+    def _begin_work(self) -> None:
+        self._is_waiting, self.is_working = False, True
+        self._body_deadline = trio.current_time() + BODY_SECONDS_MAX
+        self._end_at(math.inf)
+
+    async def receive_body(self) -> bytes:
+        """Returns the next part of the request's body, or nothing at its end.
+
+        Raises:
+            h11.RemoteProtocolError: the body is malformed or incomplete.
+        """
+        event: object = self._parser.next_event()
+        if event is h11.NEED_DATA:
+            self._end_at(self._body_deadline, "body_seconds_max")
+            event = await self._next_event()
+            self._end_at(math.inf)
+        return event.data if isinstance(event, h11.Data) else b""
+
+    async def _next_event(self) -> object:
+        """Reads until the parser has another event, and returns it."""
+        event: object = h11.NEED_DATA
+        while event is h11.NEED_DATA:
+            self._parser.receive_data(await self._receive_more())
+            event = self._parser.next_event()
+        return event
+
+    async def _receive_more(self) -> bytes:
+        """Reads more of a request, and charges the client for it."""
+        received = await self.receive_some(HTTP_READ_BYTES)
+        pay(self.guest, self._observe, PART_COST + len(received) / BYTES_PER_CALL)
+        return received
+
+    async def receive_some(self, max_bytes: int) -> bytes:
+        """Returns bytes from the client, or nothing if it sends no more."""
+        return bytes(await self._stream.receive_some(max_bytes))
+
+    async def answer(self, status: int, headers: list[Header], body: bytes, *, is_last: bool) -> None:
+        """Sends the answer; `is_last` ends the connection after it."""
+        self.is_working = False
+        self._is_last |= is_last
+        if self._is_last:
+            headers = [*headers, (b"connection", b"close")]
+        head = b"HTTP/1.1 %d \r\n%b\r\n" % (status, b"".join([b"%b: %b\r\n" % header for header in headers]))
+        await self.send_all(head if self._is_head else head + body)
+        if self._is_last:
+            await self._stream.send_eof()
+
+    async def _refuse(self, status: int) -> None:
+        """Ends the connection, and sends this status unless an answer has begun."""
+        self._is_last = True
+        if self._is_waiting or self.is_working:
+            await self.answer(status, [(b"content-length", b"0")], b"", is_last=True)
+
+    async def send_all(self, data: bytes) -> None:
+        """Sends all data. The connection ends if the client reads too slowly."""
+        view = memoryview(data)
+        for start in range(0, len(view), WRITE_CHUNK_BYTES):
+            self._end_at(trio.current_time() + WRITE_SECONDS_MAX, "write_seconds_max")
+            await self._stream.send_all(view[start : start + WRITE_CHUNK_BYTES])
+        self._end_at(math.inf)

@@ -1,0 +1,180 @@
+"""The server: its ports, and which connections it takes."""
+
+from __future__ import annotations
+
+import errno
+import logging
+import socket
+from collections.abc import Iterable, Sequence
+
+import trio
+from trio_typing import TaskStatus
+
+from node.admission.waiting import SOURCE
+from node.backend.interface import NetworkBackend, RpcObserver
+from node.rpc.limits import ACCEPT_BACKLOG_MAX, CLIENT_CONNECTIONS_MAX, CONNECTIONS_MAX, OWN_CONNECTIONS, SHUTDOWN_SECONDS_MAX
+from node.rpc.rate_limits import Clients, Guest
+from node.rpc.transport.app import Application
+from node.rpc.transport.connection import ClientConnection
+from node.rpc.transport.connection_limits import Shares, client_of
+from node.rpc.transport.disconnects import end_gone
+from node.rpc.transport.websocket import WebSockets
+from primitives.errors import StartupRefused
+
+_LOG = logging.getLogger(__name__)
+
+Listener = tuple[str, int, str]
+"""Host, port (0: any free one) and what `/` means there."""
+
+
+class _Server:
+    def __init__(self, app: Application, observe: RpcObserver) -> None:
+        self._app, self._observe = app, observe
+        self._stopping, self._all_closed = trio.Event(), trio.Event()
+        self._websockets = WebSockets(app, observe, self._stopping.wait)
+        self._open: set[ClientConnection] = set()
+        self._shares, self._clients = Shares(), Clients()
+
+    async def run(self, listeners: Sequence[tuple[trio.SocketListener, str]], task_status: TaskStatus[list[int]]) -> None:
+        async with trio.open_nursery() as connections:
+            try:
+                async with trio.open_nursery() as accepting:
+                    accepting.start_soon(self._app.live.run)
+                    accepting.start_soon(end_gone, self._open, self._observe)
+                    for listener, default_path in listeners:
+                        accepting.start_soon(self._accept, listener, default_path, connections)
+                    task_status.started([listener.socket.getsockname()[1] for listener, _ in listeners])
+            finally:
+                self._stopping.set()
+                for connection in self._open:
+                    connection.stop_when_idle()
+                if self._open:
+                    with trio.CancelScope(shield=True, deadline=trio.current_time() + SHUTDOWN_SECONDS_MAX):
+                        await self._all_closed.wait()
+                for connection in list(self._open):
+                    connection.abort()
+
+    async def _accept(self, listener: trio.SocketListener, default_path: str, connections: trio.Nursery) -> None:
+        async def handle(stream: trio.SocketStream) -> None:
+            client = client_of(stream)
+            with self._shares.hold(client, CLIENT_CONNECTIONS_MAX) as has_room:
+                if not has_room:
+                    self._observe.limit_hit("client_connections_max")
+                    stream.socket.close()
+                elif client is None:
+                    await self._connection(stream, default_path, None)
+                else:
+                    await self._guest_connection(stream, default_path, client)
+
+        await trio.serve_listeners(handle, [listener], handler_nursery=connections)
+
+    async def _guest_connection(self, stream: trio.SocketStream, default_path: str, client: str) -> None:
+        guest = self._clients.enter(client, trio.current_time())
+        try:
+            if guest is None:
+                self._observe.limit_hit("client_refusals_rate")
+                stream.socket.close()
+            else:
+                await self._connection(stream, default_path, guest)
+        finally:
+            if not self._clients.leave(client, trio.current_time()):
+                self._observe.limit_hit("clients_remembered_max")
+
+    async def _connection(self, stream: trio.SocketStream, default_path: str, guest: Guest | None) -> None:
+        # Programs of this machine have one address, so each connection of theirs is a source of its own.
+        SOURCE.set(stream if guest is None else guest.held.name)
+        if len(self._open) >= (CONNECTIONS_MAX if guest is None else CONNECTIONS_MAX - OWN_CONNECTIONS):
+            self._observe.limit_hit("connections_max")
+            stream.socket.close()
+            return
+        connection = ClientConnection(stream, default_path, guest, self._app, self._observe, self._stopping)
+        self._open.add(connection)
+        self._observe.connections(len(self._open))
+        try:
+            await connection.serve(self._websockets)
+        except Exception:
+            # Whatever a client provokes ends its own connection and no other.
+            _LOG.exception("rpc_connection_fault")
+        finally:
+            stream.socket.close()
+            self._open.discard(connection)
+            if self._stopping.is_set() and not self._open:
+                self._all_closed.set()
+            self._observe.connections(len(self._open))
+
+
+def require_free(host: str, port: int, option: str) -> None:
+    """Checks a port before a command does anything that it cannot take back.
+
+    Raises:
+        StartupRefused: the port cannot be opened. The sentence names `option` if it is in use.
+    """
+    _bind(host, port, option).close()
+
+
+def _bind(host: str, port: int, option: str) -> socket.socket:
+    try:
+        family, kind, protocol, _, address = socket.getaddrinfo(host, port, type=socket.SOCK_STREAM, flags=socket.AI_PASSIVE)[0]
+    except OSError as error:
+        raise StartupRefused(f"JSON-RPC cannot listen on {host}:{port}: {error.strerror or error}") from error
+    sock = socket.socket(family, kind, protocol)
+    try:
+        sock.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+        sock.bind(address)
+        sock.listen(ACCEPT_BACKLOG_MAX)
+    except OSError as error:
+        sock.close()
+        if error.errno == errno.EADDRINUSE:
+            raise StartupRefused(
+                f"JSON-RPC cannot listen on {host}:{port}: the port is in use; stop what holds it or choose another with {option}"
+            ) from error
+        raise StartupRefused(f"JSON-RPC cannot listen on {host}:{port}: {error.strerror}") from error
+    sock.setblocking(False)
+    return sock
+
+
+async def serve(
+    backend: NetworkBackend,
+    listeners: Sequence[Listener],
+    *,
+    version: str,
+    allowed_hosts: Iterable[str],
+    observe: RpcObserver,
+    nonce_base: int = 0,
+    port_option: str = "--rpc-port",
+    task_status: TaskStatus[list[int]] = trio.TASK_STATUS_IGNORED,
+) -> None:
+    """Serves one node's JSON-RPC; see `serve_application` and `Application`."""
+    app = Application(backend, version=version, allowed_hosts=allowed_hosts, observe=observe, nonce_base=nonce_base)
+    await serve_application(app, listeners, observe, port_option=port_option, task_status=task_status)
+
+
+async def serve_application(
+    app: Application,
+    listeners: Sequence[Listener],
+    observe: RpcObserver,
+    *,
+    port_option: str = "--rpc-port",
+    task_status: TaskStatus[list[int]] = trio.TASK_STATUS_IGNORED,
+) -> None:
+    """Serves JSON-RPC on every listener until cancelled; answers under way then get `SHUTDOWN_SECONDS_MAX`.
+
+    Args:
+        app: what answers.
+        listeners: where to listen, and the path that `/` stands for there (`/shard/0`, `/beacon`).
+        observe: told of calls, connections and limits.
+        port_option: the option to advise if a port is in use.
+        task_status: started, once every port is open, with the ports in the order of `listeners`.
+
+    Raises:
+        StartupRefused: a port cannot be opened; none is left open.
+    """
+    bound: list[tuple[trio.SocketListener, str]] = []
+    try:
+        for host, port, default_path in listeners:
+            sock = trio.socket.from_stdlib_socket(_bind(host, port, port_option))
+            bound.append((trio.SocketListener(sock), default_path))
+        await _Server(app, observe).run(bound, task_status)
+    finally:
+        for listener, _ in bound:
+            listener.socket.close()

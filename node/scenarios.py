@@ -1,0 +1,28 @@
+"""Alias of `shardnet.apps.scenarios`, for scenario packs that users copied from releases before 0.2.0.
+
+This module is the only exception to the layers. The daemon never imports it.
+"""
+
+from __future__ import annotations
+
+import importlib
+import importlib.abc
+import importlib.machinery
+import sys
+from types import ModuleType
+
+_TARGET = "shardnet.apps.scenarios"
+__path__: list[str] = []
+
+
+class _AliasImporter(importlib.abc.MetaPathFinder, importlib.abc.Loader):
+    """Resolves each submodule to the module object of its new name, so both names share classes and state."""
+
+    def find_spec(self, fullname: str, path: object = None, target: object = None) -> importlib.machinery.ModuleSpec | None:
+        return importlib.machinery.ModuleSpec(fullname, self) if fullname.startswith(f"{__name__}.") else None
+
+    def exec_module(self, module: ModuleType) -> None:
+        sys.modules[module.__name__] = importlib.import_module(_TARGET + module.__name__.removeprefix(__name__))
+
+
+sys.meta_path.insert(0, _AliasImporter())

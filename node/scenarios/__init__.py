@@ -1,1 +1,0 @@
-"""Scenarios: revenue models that are played on a running network, and whose money adds up (docs/scenarios.md)."""

@@ -1,0 +1,30 @@
+"""Measures the nesting depth of JSON without recursion."""
+
+from __future__ import annotations
+
+import itertools
+from collections.abc import Iterator
+
+SLICE_BYTES = 64 * 1024
+"""Looked at between two turns of the event loop."""
+_OTHERS = bytes(set(range(256)) - set(b"[]{}"))
+_STEPS = {ord("["): 1, ord("{"): 1, ord("]"): -1, ord("}"): -1}
+
+
+def is_deeper_at_once(body: bytes, levels_max: int) -> bool:
+    """As `is_deeper`, for a thread."""
+    return any(deepest > levels_max for deepest in slice_depths(body))
+
+
+def slice_depths(body: bytes) -> Iterator[int]:
+    """The deepest level in each slice."""
+    # Outside strings a backslash is where a decoder stops, so what comes of the rest does not matter.
+    unescaped = body.replace(b"\\\\", b"").replace(b'\\"', b"")
+    level, in_string = 0, False
+    for start in range(0, len(unescaped), SLICE_BYTES):
+        parts = unescaped[start : start + SLICE_BYTES].split(b'"')
+        brackets = b"".join(parts[in_string::2]).translate(None, _OTHERS)
+        in_string ^= len(parts) % 2 == 0
+        levels = list(itertools.accumulate(map(_STEPS.__getitem__, brackets), initial=level))
+        yield max(levels)
+        level = levels[-1]

@@ -1,0 +1,194 @@
+"""One EVM chain, whatever node it has."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from contextlib import suppress
+from typing import Any
+
+from primitives.errors import UserError
+from shard.contracts.artefacts import DEPLOYER, artefact, created_address
+from shardnet.client import outbox
+from shardnet.client.format import show_coins
+from shardnet.client.replacement import outbid
+from shardnet.client.rpc import ADVICE, PASSING, CallRefused, Client
+from shardnet.client.tracker import BASE_FEE_MULTIPLE, TIP_WEI, Journey, NotDone, Wanted, await_value
+
+SECONDS_MAX = 120.0
+"""For a transaction."""
+SHORT_SECONDS_MAX = 30.0
+"""The same where another shard can call instead. Only nodes that make the shard's blocks know that a transaction is too slow."""
+GAS_PERCENT = 120
+"""Of the estimate: the state may change until the transaction is in a block."""
+SALT = bytes(32)
+TRANSACTION_GAS = 21_000
+TIMEOUT = -32002
+TOO_SLOW = "execution too slow"
+"""How a node of a shard refuses a transaction that ran for too long."""
+FOR_ANYBODY = frozenset({"update", "change", "prove", "receive", "retry"})
+"""Functions that serve every caller alike. The sender of a call from another shard is an alias."""
+
+
+class Reverted(UserError):
+    """A contract refuses to answer, or has no such function."""
+
+
+class Chain:
+    """A chain as a bridge uses it."""
+
+    def __init__(self, client: Client, path: str | None = None) -> None:
+        """`path` is that of the shard at the node, if the client's own address is not."""
+        self._client, self._path = client, path
+        self.id = int(self.ask("eth_chainId"), 16)
+        try:
+            self.parameters: dict[str, Any] | None = self.ask("beacon_getParameters")
+        except CallRefused as error:
+            if error.code in PASSING:
+                raise  # a busy shard is still one
+            self.parameters = None
+        """Of a shardnet network; None if it is another chain."""
+
+    @property
+    def shard(self) -> int:
+        """The shard's number."""
+        assert self.parameters is not None, "it is a shard"
+        return self.id - int(self.parameters["chainIdBase"], 16)
+
+    @property
+    def name(self) -> str:
+        """The chain in a sentence."""
+        return f"chain {self.id}" if self.parameters is None else f"shard {self.shard} (chain {self.id})"
+
+    def ask(self, method: str, *arguments: object) -> Any:
+        """One call."""
+        return self._client.batch([(method, arguments)], self._path)[0]
+
+    def read(self, contract: str, address: str, method: str, *arguments: object, block: str = "latest") -> Any:
+        """What a function of a contract returns; None if there is no contract.
+
+        Raises:
+            Reverted: the contract refuses.
+        """
+        code = artefact(contract)
+        try:
+            answer = self.ask("eth_call", {"to": address, "data": "0x" + code.call(method, arguments).hex()}, block)
+        except CallRefused as error:
+            if error.code in ADVICE:
+                raise  # the node is busy
+            raise Reverted(f"{address} on {self.name} does not answer {method}: {error.message}") from error
+        return None if answer == "0x" else code.answer(method, len(arguments), bytes.fromhex(answer[2:]))
+
+    def act(self, key: str, contract: str, address: str, method: str, *arguments: object, value: int = 0) -> dict[str, Any]:
+        """Calls a function in a transaction. Returns the receipt.
+
+        Raises:
+            NotDone: the contract refuses it, or it is in no block in time.
+        """
+        return self.send(key, address, artefact(contract).call(method, arguments), value, method)
+
+    def create(self, key: str, contract: str, arguments: tuple[object, ...]) -> str:
+        """Creates a contract unless it is there. Returns its address, which follows from the arguments."""
+        creation = artefact(contract).creation(arguments)
+        address = created_address(SALT, creation)
+        if not self.has_code(address):
+            if not self.has_code(DEPLOYER):
+                raise UserError(f"{self.name} has no contract at {DEPLOYER}, which creates others: send it its public deployment first")
+            self.send(key, DEPLOYER, SALT + creation, 0, f"the creation of {contract}")
+        return address
+
+    def has_code(self, address: str) -> bool:
+        """Whether a contract is there."""
+        return bool(self.ask("eth_getCode", address, "latest") != "0x")
+
+    def logs(self, address: str, topics: Sequence[bytes], first: int, last: int | None = None) -> list[dict[str, Any]]:
+        """Events of a contract."""
+        wanted = {
+            "address": address, "topics": ["0x" + topic.hex() for topic in topics], "fromBlock": hex(first),
+            "toBlock": "latest" if last is None else hex(last),
+        }  # fmt: skip
+        found: list[dict[str, Any]] = self.ask("eth_getLogs", wanted)
+        return found
+
+    def send(self, key: str, to: str, data: bytes, value: int, what: str) -> dict[str, Any]:
+        """A transaction, followed into its block. If it runs too long for a shard, another shard may call instead.
+
+        Raises:
+            NotDone: the contract refuses it, or it is in no block in time.
+            UserError: the account has too few coins.
+        """
+        from eth_account import Account
+
+        account = Account.from_key(key)
+        call = {"from": account.address, "to": to, "value": hex(value), "data": "0x" + data.hex()}
+        balance = int(self.ask("eth_getBalance", account.address, "latest"), 16)
+        if balance <= value:
+            raise UserError(f"account {account.address} has {show_coins(balance)} coins on {self.name}: give it more, or send less")
+        try:
+            gas = int(self.ask("eth_estimateGas", call), 16)
+        except CallRefused as error:
+            if error.code == TIMEOUT and what in FOR_ANYBODY:
+                return self._send_from_another_shard(key, to, data, 0, what)
+            raise NotDone(f"{what} is refused on {self.name}: {error.message}") from error
+        block = self.ask("eth_getBlockByNumber", "latest", False)
+        nonce = int(self.ask("eth_getTransactionCount", account.address, "pending"), 16)
+        fees = BASE_FEE_MULTIPLE * int(block["baseFeePerGas"], 16) + TIP_WEI, TIP_WEI
+        raw = self._sign(key, nonce, to, value, data, gas * GAS_PERCENT // 100, fees)
+        name = self.ask("eth_sendRawTransaction", raw)
+        lack = f"{what} ({name}) is in no block of {self.name}"
+        has_other_way = self._shards > 1 and what in FOR_ANYBODY
+        try:
+            receipt: dict[str, Any] = await_value(
+                lambda: self._outcome(name, raw), lack, SHORT_SECONDS_MAX if has_other_way else SECONDS_MAX
+            )
+        except NotDone:
+            if not has_other_way:
+                raise
+            # an empty transaction takes its place, or the next ones would wait behind it
+            outbidding = outbid(self._client, self._path or "", account.address, nonce, *fees)
+            with suppress(CallRefused):
+                self.ask("eth_sendRawTransaction", self._sign(key, nonce, account.address, 0, b"", TRANSACTION_GAS, outbidding))
+            receipt = {}
+        if not receipt:
+            return self._send_from_another_shard(key, to, data, gas, what)
+        if receipt["status"] != "0x1":
+            raise NotDone(f"{what} failed on {self.name}: {name}")
+        return receipt
+
+    def _sign(self, key: str, nonce: int, to: str, value: int, data: bytes, gas: int, fees: tuple[int, int]) -> str:
+        """`fees` are the most a gas may cost, and the tip in it."""
+        from eth_account import Account
+
+        signed = Account.from_key(key).sign_transaction({
+            "chainId": self.id, "nonce": nonce, "to": bytes.fromhex(to[2:]), "value": value, "data": data, "gas": gas,
+            "maxFeePerGas": fees[0], "maxPriorityFeePerGas": fees[1],
+        })  # fmt: skip
+        return "0x" + str(signed.raw_transaction.hex()).removeprefix("0x")
+
+    @property
+    def _shards(self) -> int:
+        """Of the network; 1 where that is none."""
+        return 1 if self.parameters is None else int(self.parameters["shardCount"], 16)
+
+    def _outcome(self, name: str, raw: str) -> dict[str, Any] | None:
+        """The receipt; None while there is none, and an empty one if the transaction is too slow for a block."""
+        receipt: dict[str, Any] | None = self.ask("eth_getTransactionReceipt", name)
+        if receipt is None and self.ask("eth_getTransactionByHash", name) is None:
+            # it is gone from the pool: asked again, the node tells why
+            try:
+                self.ask("eth_sendRawTransaction", raw)
+            except CallRefused as error:
+                return {} if TOO_SLOW in error.message else None
+        return receipt
+
+    def _send_from_another_shard(self, key: str, to: str, data: bytes, gas: int, what: str) -> dict[str, Any]:
+        """Calls from other shards have to be delivered, however long they run. `gas` is what it needs, as far as that is known."""
+        from eth_account import Account
+
+        gas_max = 0 if self.parameters is None else int(self.parameters["receiptGasMax"], 16)
+        if self._shards == 1 or gas > gas_max or what not in FOR_ANYBODY:
+            raise NotDone(f"{what} takes too long for a transaction on {self.name}, and no other shard can call it")
+        call = outbox.Call(gas_max, Account.from_key(key).address.lower(), data)
+        wanted = Wanted(key, to, 0, (self.shard + 1) % self._shards, self.shard, data, "finalized", call)
+        called = next(step for step in Journey(self._client, wanted, SECONDS_MAX).steps() if step.name == "called")
+        receipt: dict[str, Any] = self.ask("eth_getTransactionReceipt", called.details["hash"])
+        return receipt

@@ -1,0 +1,112 @@
+"""Coins or tokens of a user on their way over a bridge."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import dataclass
+
+from eth_abi.exceptions import DecodingError
+
+from primitives.dev_accounts import COIN
+from primitives.errors import InvalidConfig, UserError
+from shard.contracts.artefacts import artefact
+from shardnet.apps.bridge.chain import Reverted
+from shardnet.apps.bridge.relay import counts, retry_command
+from shardnet.apps.bridge.side import GATEWAY, LOCKBOX, MODEL, Side
+from shardnet.apps.bridge.witness import witness_of
+from shardnet.apps.scenarios.contracts import COINS
+from shardnet.client.format import show_coins
+from shardnet.client.hints import own_command
+from shardnet.client.tracker import NotDone, Step, await_value
+
+
+@dataclass(frozen=True, slots=True)
+class Transfer:
+    """What to send."""
+
+    token: str
+    """On the home chain; `COINS` for its coins."""
+    to: str
+    amount: int
+    """In parts of 1e-18."""
+    is_back: bool
+    """Whether it returns to the home chain."""
+
+
+def cross(source: Side, destination: Side, key: str, transfer: Transfer, seconds_max: float) -> Iterator[Step]:
+    """Each step when it has happened.
+
+    Raises:
+        NotDone: it was refused, or took too long.
+        UserError: there is no such bridge or token.
+    """
+    if source.witness is None or destination.witness is None:
+        raise UserError(f"the bridge is not complete: {own_command('bridge up --to URL')} makes it")
+    # Otherwise they could be locked for ever, or paid out to somebody else.
+    witness_of(source, destination.chain, destination.witness).check()
+    witness_of(destination, source.chain, source.witness)
+    counts(source, destination)
+    counts(destination, source)
+    chain, token = source.chain, transfer.token
+    if transfer.is_back:
+        token = chain.read(LOCKBOX, source.lockbox, "tokenOf", transfer.token)
+    if transfer.is_back and int(token, 16) == 0:
+        raise UserError(f"nothing of it has come to {chain.name} yet: send some there first")
+    amount = transfer.amount if token == COINS else _units(source, token, transfer.amount)
+    if token != COINS:
+        _require_tokens(source, token, key, transfer, amount)
+    if token != COINS and not transfer.is_back:
+        chain.act(key, MODEL, token, "approve", source.lockbox, amount)
+    start = int(destination.chain.ask("eth_blockNumber"), 16)
+    sent = chain.act(key, LOCKBOX, source.lockbox, "send", token, transfer.to, amount, value=amount if token == COINS else 0)
+    topic, name = "0x" + artefact(LOCKBOX).topic("Sent").hex(), sent["transactionHash"]
+    id = next(log["topics"][1] for log in sent["logs"] if (log["address"].lower(), log["topics"][0]) == (source.lockbox, topic))
+    what = "coins" if transfer.token == COINS else "tokens"
+    yield Step("sent", f"sent {show_coins(transfer.amount)} {what} from {chain.name}: {name}", {"hash": name, "id": id})
+    yield _arrival(destination, id, start, transfer, seconds_max)
+
+
+def _require_tokens(side: Side, token: str, key: str, transfer: Transfer, units: int) -> None:
+    """Raises UserError if the sender has fewer than `units`, the least parts of what it wants to send."""
+    from eth_account import Account
+
+    account = Account.from_key(key).address
+    held = side.chain.read(MODEL, token, "balanceOf", account.lower())
+    if held < units:
+        what, has = "coins" if transfer.token == COINS else "tokens", show_coins(held * transfer.amount // units)
+        raise UserError(f"account {account} has {has} of these {what} on {side.chain.name}: send less, or name another --from")
+
+
+def _units(side: Side, token: str, amount: int) -> int:
+    """An amount in the least parts of a token."""
+    if not side.chain.has_code(token):
+        raise InvalidConfig("--token", f"there is no contract at {token} on {side.chain.name}")
+    try:
+        decimals: int = side.chain.read(MODEL, token, "decimals")
+        side.chain.read(MODEL, token, "symbol")
+    except (Reverted, DecodingError, OverflowError) as error:
+        why = f"{token} on {side.chain.name} is no token with decimals and a symbol"
+        raise InvalidConfig("--token", f"{why}: only those can cross the bridge") from error
+    scale: int = 10**decimals
+    units, rest = divmod(amount * scale, COIN)
+    if rest:
+        raise InvalidConfig("--amount", f"the token has {decimals} decimals, and this amount more")
+    if units >> 256:
+        raise InvalidConfig("--amount", f"the token has {decimals} decimals, so this is more than there can be: send less")
+    return units
+
+
+def _arrival(destination: Side, id: str, start: int, transfer: Transfer, seconds_max: float) -> Step:
+    chain = destination.chain
+    topics = [artefact(GATEWAY).topic("Received"), bytes.fromhex(id[2:])]
+    lack = f"the message waits for {own_command('bridge up --to URL')}, and has not arrived on {chain.name}"
+    log = await_value(lambda: chain.logs(destination.gateway, topics, start) or None, lack, seconds_max)[0]
+    number, success = artefact(GATEWAY).event("Received", bytes.fromhex(log["data"][2:]))
+    if not success:
+        raise NotDone(f"the call failed on {chain.name}, and the gateway keeps it: {retry_command(number, transfer.is_back)} repeats it")
+    arrived = "0x" + artefact(LOCKBOX).topic("Arrived").hex()
+    receipt = chain.ask("eth_getTransactionReceipt", log["transactionHash"])
+    if not any((each["address"].lower(), *each["topics"][:2]) == (destination.lockbox, arrived, id) for each in receipt["logs"]):
+        raise NotDone(f"{transfer.to} does not take it on {chain.name}: it returns to its sender")
+    where = {"block": int(log["blockNumber"], 16), "hash": log["transactionHash"]}
+    return Step("arrived", f"arrived on {chain.name} in block {where['block']}: {where['hash']}", where)

@@ -1,0 +1,267 @@
+"""Who vouches on one chain for what the other has stored: a light client of its network, or named accounts."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import Any, Protocol
+
+from eth_abi.exceptions import DecodingError
+from eth_utils import to_checksum_address
+
+from primitives.errors import UserError
+from shard.contracts.artefacts import artefact, created_address
+from shardnet.apps.bridge.chain import SALT, SECONDS_MAX, Chain, Reverted
+from shardnet.apps.bridge.light import MEMBERS_MAX, MEMBERS_ON_SHARDS_MAX, Finality, change_arguments, creation_arguments
+from shardnet.apps.bridge.side import GATEWAY, Side, accumulator_slot
+from shardnet.client.hints import own_command
+from shardnet.client.tracker import await_value
+
+LIGHT, HOLDERS = "kit/beacon_light", "kit/holders"
+FINALITY_SECONDS_MAX = 20.0
+"""To wait for a block that a known committee has signed."""
+
+
+class Witness(Protocol):
+    """A contract that vouches for `source` on the chain `there`."""
+
+    def check(self) -> None:
+        """Raises UserError if it will never vouch again."""
+        ...
+
+    def refresh(self, key: str) -> Iterator[str]:
+        """Does what is due even without messages. Yields what was done."""
+        ...
+
+    def vouch(self, key: str, first: int, count_max: int) -> int:
+        """Has messages from `first` on vouched for. Returns the last such one; `first - 1` if that has to wait."""
+        ...
+
+    def trust(self) -> str:
+        """What its word rests on."""
+        ...
+
+    def warning(self) -> str | None:
+        """What an owner should know."""
+        ...
+
+
+def create_witness(key: str, source: Chain, there: Chain, holders: Sequence[str], needed: int) -> str:
+    """Creates the contract that vouches for a chain. Returns its address.
+
+    Raises:
+        NotDone: a network that has just begun made no block final in time.
+        UserError: the committee is too large.
+    """
+    if source.parameters is None:
+        return there.create(key, HOLDERS, (list(holders), needed))
+    lack = f"the network of {source.name} has no final beacon block"
+    found: dict[str, Any] = await_value(lambda: source.ask("beacon_getFinality", hex(source.shard)), lack, SECONDS_MAX)
+    count, most = len(found["members"]), MEMBERS_MAX if there.parameters is None else MEMBERS_ON_SHARDS_MAX
+    if count > most:
+        raise UserError(f"{source.name} is of a network with {count} validators, and a light client on {there.name} can follow {most}")
+    finality = Finality(found)
+    return there.create(key, LIGHT, creation_arguments(source.parameters, finality.instance, finality.committee))
+
+
+def witness_of(source: Side, there: Chain, address: str) -> Witness:
+    """The witness for one side of a bridge.
+
+    Raises:
+        UserError: the bridge's owner named a contract that could vouch for anything.
+    """
+    witness = Named(source, there, address) if source.chain.parameters is None else Light(source, there, address)
+    try:
+        # both gateways have one address
+        is_for_source = there.read(GATEWAY, source.gateway, "peerChain") == source.chain.id
+        is_genuine = is_for_source and created_address(SALT, witness.creation()) == address.lower()
+    except (Reverted, DecodingError, TypeError):
+        is_genuine = False  # it has not even the functions
+    if not is_genuine:
+        why = f"the owner of this bridge can forge messages from {source.chain.name}: it named another chain or an unknown contract"
+        raise UserError(f"{why}. Make a bridge of your own with {own_command('bridge up --to URL')}")
+    return witness
+
+
+def _vouched(source: Side, there: Chain, contract: str, address: str, first: int, last: int) -> int | None:
+    """The last one of some messages up to which a contract vouches already."""
+    for number in range(last, first - 1, -1):
+        word = there.read(contract, address, "word", source.chain.id, source.gateway, accumulator_slot(number))
+        if word == source.ask("accumulators", number):
+            return number
+    return None
+
+
+class Light:
+    """A light client: it believes the committee of the beacon chain."""
+
+    def __init__(self, source: Side, there: Chain, address: str) -> None:
+        self._source, self._there, self._address = source, there, address
+        assert source.chain.parameters is not None
+        self._parameters: dict[str, Any] = source.chain.parameters
+        self._length = int(self._parameters["epochLength"], 16)
+        economy = self._parameters.get("economy")
+        self._unbonding = None if economy is None else int(economy["unbonding"], 16)
+        self._patience = max(1, (self._unbonding or 0) // 2)
+        """Epochs after which the relayer brings news of the committee."""
+
+    def _ask(self, method: str, *arguments: object) -> Any:
+        return self._there.read(LIGHT, self._address, method, *arguments)
+
+    def _act(self, key: str, method: str, *arguments: object) -> None:
+        self._there.act(key, LIGHT, self._address, method, *arguments)
+
+    def _finality(self, epoch: int | None = None) -> Finality:
+        epoch = self._ask("epoch") if epoch is None else epoch
+        chain = self._source.chain
+        lack = f"{chain.name} does not know the committee of epoch {epoch}, and may be of another network than this bridge,"
+        # for a moment the newest block may be final without a signature of its own
+        return Finality(await_value(lambda: chain.ask("beacon_getFinality", hex(chain.shard), hex(epoch)), lack, FINALITY_SECONDS_MAX))
+
+    def _age(self) -> int:
+        """Epochs since the known committee last proved itself."""
+        head = self._source.chain.ask("beacon_getHead")
+        known: int = max(self._ask("epoch"), self._ask("height") // self._length)
+        return int(head["epoch"], 16) - known
+
+    def creation(self) -> bytes:
+        """Code and arguments of its deployment, with the committee that the beacon chain had then."""
+        first = self._ask("FIRST_EPOCH")
+        return artefact(LIGHT).creation(creation_arguments(self._parameters, first, self._finality(first).committee))
+
+    def check(self) -> None:
+        """See `Witness`."""
+        if self._ask("isFrozen"):
+            why = f"the light client on {self._there.name} has seen two final blocks of one height and stopped for ever"
+            raise UserError(f"{why}: make another bridge with {own_command('bridge up --name NAME')}")
+
+    def refresh(self, key: str) -> Iterator[str]:
+        """Follows the committee long before its members can withdraw their stake."""
+        if self._unbonding is not None and self._age() >= self._patience:
+            height = self._follow(key).height
+            yield f"the light client on {self._there.name} knows beacon block {height} and the committee of epoch {self._ask('epoch')}"
+
+    def _follow(self, key: str) -> Finality:
+        """Brings the light client up to the newest final block, over as many committees as it takes."""
+        while True:
+            finality = self._finality()
+            if self._ask("heights", finality.header.state_root) == 0:
+                self._act(key, "update", finality.committee, finality.final)
+            if finality.successor is not None:
+                self._act(key, "change", *change_arguments(finality.successor))
+            if finality.shard is not None:
+                return finality
+            if finality.successor is None:
+                raise UserError(f"the node of {self._source.chain.name} proves neither its shard nor a new committee: ask another node")
+
+    def vouch(self, key: str, first: int, count_max: int) -> int:
+        """Proves the gateway's storage at the newest block that the beacon chain has recorded."""
+        last = min(self._source.ask("sent"), first + count_max - 1)
+        known = _vouched(self._source, self._there, LIGHT, self._address, first, last)
+        if known is not None:
+            return known
+        finality = self._finality()
+        if finality.shard is not None and self._sent_at(finality) < first:
+            return first - 1
+        finality = self._follow(key)
+        last = min(self._sent_at(finality), first + count_max - 1)
+        assert finality.shard is not None
+        if last < first:
+            return first - 1
+        number, slot = finality.shard["number"], accumulator_slot(last)
+        chain, shard = self._source.chain, self._source.chain.shard
+        header = bytes.fromhex(chain.ask("debug_getRawHeader", number)[2:])
+        proof = chain.ask("eth_getProof", self._source.gateway, ["0x" + slot.hex()], number)
+        nodes = [[bytes.fromhex(node[2:]) for node in part] for part in (proof["accountProof"], proof["storageProof"][0]["proof"])]
+        self._act(key, "prove", shard, header, finality.branch, self._source.gateway, slot, *nodes)
+        return last
+
+    def _sent_at(self, finality: Finality) -> int:
+        assert finality.shard is not None
+        return self._source.ask("sent", block=finality.shard["number"]) or 0
+
+    def trust(self) -> str:
+        """See `Witness`."""
+        return f"the validators of its beacon chain (committee of epoch {self._ask('epoch')}) and the committee of its shard"
+
+    def warning(self) -> str | None:
+        """See `Witness`."""
+        try:
+            self.check()
+        except UserError as error:
+            return str(error)
+        age = self._age()
+        if self._unbonding is None or age <= self._patience:
+            return None
+        return (
+            f"the light client on {self._there.name} last heard from its committee {age} epochs ago. After {self._unbonding}, members "
+            f"can have withdrawn their stake, and forge messages without a loss: run {own_command('bridge up --to URL')}"
+        )
+
+
+class Named:
+    """Accounts that tell what they have read."""
+
+    def __init__(self, source: Side, there: Chain, address: str) -> None:
+        self._source, self._there, self._address = source, there, address
+
+    def creation(self) -> bytes:
+        """Code and arguments of its deployment."""
+        return artefact(HOLDERS).creation((self._holders(), self._there.read(HOLDERS, self._address, "needed")))
+
+    def check(self) -> None:
+        """Named accounts can always vouch."""
+
+    def refresh(self, key: str) -> Iterator[str]:
+        """Nothing is ever due."""
+        return iter(())
+
+    def vouch(self, key: str, first: int, count_max: int) -> int:
+        """Tells it in the name of the key's account, if that is one of the named. The others run relayers of their own."""
+        from eth_account import Account
+
+        last = min(self._source.ask("sent"), first + count_max - 1)
+        known = _vouched(self._source, self._there, HOLDERS, self._address, first, last)
+        if known is not None or last < first:
+            return known or first - 1
+        while self._there.read(HOLDERS, self._address, "word", *(word := self._word(last))) != bytes(32):
+            last -= 1
+            if last < first:
+                why = f"the named accounts have vouched for messages that {self._source.chain.name} undid"
+                raise UserError(f"{why}: the bridge goes on with the next message, so send another one")
+        value = self._source.ask("accumulators", last)
+        if not self._is_due(str(Account.from_key(key).address).lower(), (*word, value)):
+            return first - 1
+        self._there.act(key, HOLDERS, self._address, "attest", *word, value)
+        return _vouched(self._source, self._there, HOLDERS, self._address, first, last) or first - 1
+
+    def _word(self, number: int) -> tuple[int, str, bytes]:
+        return self._source.chain.id, self._source.gateway, accumulator_slot(number)
+
+    def _is_due(self, account: str, told: tuple[object, ...]) -> bool:
+        from eth_abi import encode
+
+        from primitives.hashing import keccak256
+
+        if account not in self._holders():
+            return False
+        bits = self._there.read(HOLDERS, self._address, "told", keccak256(encode(["uint256", "address", "bytes32", "bytes32"], told)))
+        return not bits >> self._holders().index(account) & 1
+
+    def _holders(self) -> list[str]:
+        found = list[str]()
+        # the getter of the whole list is by place
+        while len(found) < 16:
+            try:
+                found.append(self._there.read(HOLDERS, self._address, "holders", len(found)).lower())
+            except Reverted:
+                break
+        return found
+
+    def trust(self) -> str:
+        """See `Witness`."""
+        named = [to_checksum_address(holder) for holder in self._holders()]
+        return f"{self._there.read(HOLDERS, self._address, 'needed')} of {len(named)} named keys ({', '.join(named)})"
+
+    def warning(self) -> str | None:
+        """See `Witness`."""
+        return None

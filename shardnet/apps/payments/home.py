@@ -1,0 +1,181 @@
+"""The contract on the home shard of a payment channel."""
+
+from __future__ import annotations
+
+import hashlib
+from collections.abc import Iterator
+from typing import Any
+
+import msgspec
+
+from primitives.errors import UserError
+from shard.contracts.artefacts import DEPLOYER, artefact, created_address
+from shardnet.apps.payments.terms import Signed, Terms, close_digest, sign, split
+from shardnet.client.outbox import Call, Ordinary
+from shardnet.client.rpc import Client
+from shardnet.client.tracker import Journey, Step, Wanted
+
+CONTRACT = "kit/payments"
+SALT = bytes(32)
+SECONDS_MAX = 120.0
+"""For a transaction, or a message to another shard."""
+DEPOSIT_GAS = 200_000
+"""Of a deposit from another shard."""
+LOG_BLOCKS_MAX = 100_000
+"""That a node searches for events at once."""
+PERIOD_BLOCKS = 20
+"""The least of a period, as the contract has it."""
+
+
+class State(msgspec.Struct, frozen=True):
+    """A payment channel in the contract."""
+
+    deposits: tuple[int, int]
+    versions: tuple[int, int]
+    """Of the newest claims, by payer."""
+    until: int
+    until_block: int
+    is_over: bool
+
+
+class Home:
+    """Payment channels of one shard, seen through a node."""
+
+    def __init__(self, client: Client, shard: int) -> None:
+        """Raises UserError where the network has no such shard."""
+        self.client, self.shard = client, shard
+        shards = client.call("shard_getNetwork")["shards"]
+        if not 0 <= shard < len(shards):
+            raise UserError(f"there is no shard {shard}, this network has shards 0 to {len(shards) - 1}")
+        first = int(shards[0]["chainId"], 16)
+        self.chain_id = first + shard
+        self._creation = artefact(CONTRACT).creation((first,))
+        self.address = bytes.fromhex(created_address(SALT, self._creation)[2:])
+
+    def ask(self, method: str, *arguments: object) -> Any:
+        """One call to the shard."""
+        return self.client.batch([(method, arguments)], f"/shard/{self.shard}")[0]
+
+    def deploy(self, key: str) -> Iterator[Step]:
+        """Creates the contract if the shard does not have it yet."""
+        if self.ask("eth_getCode", self._to, "latest") == "0x":
+            through = Ordinary(bytes.fromhex(DEPLOYER[2:]), 0, SALT + self._creation)
+            for step in self._send(key, DEPLOYER, through):
+                if step.name == "included":
+                    yield Step("deployed", f"the contract of payment channels is on shard {self.shard} now", {"contract": self._to})
+
+    def state(self, id: bytes, tag: str = "latest") -> State:
+        """A payment channel at a block tag."""
+        code = artefact(CONTRACT)
+        answer = self.ask("eth_call", {"to": self._to, "data": "0x" + code.call("channel", (id,)).hex()}, tag)
+        if answer == "0x":  # no contract yet
+            return State((0, 0), (0, 0), 0, 0, False)
+        (one, other), until, until_block, is_over = code.answer("channel", 1, bytes.fromhex(answer[2:]))
+        return State((one[0], other[0]), (one[1], other[1]), until, until_block, is_over)
+
+    def deposit(self, key: str, terms: Terms, party: int, value: int, from_shard: int) -> Iterator[Step]:
+        """Adds coins of an account, from whatever shard it has them on."""
+        data = artefact(CONTRACT).call("deposit", (terms.as_arguments(), party))
+        if from_shard == self.shard:
+            yield from self._send(key, self._to, Ordinary(self.address, value, data))
+            return
+        refund_to = "0x" + terms.parties[party].hex()
+        call = Call(DEPOSIT_GAS, refund_to, data)
+        wanted = Wanted(key, self._to, value, from_shard, self.shard, data, "finalized", call)
+        yield from Journey(self.client, wanted, SECONDS_MAX).steps()
+
+    def close(self, key: str, terms: Terms, party: int, signer: Any) -> Iterator[Step]:
+        """Begins the period."""
+        yield from self._call(key, "close", terms.as_arguments(), party, split(sign(signer, close_digest(terms))))
+
+    def claim(self, key: str, terms: Terms, signed: Signed, taken: bytes) -> Iterator[Step]:
+        """Records what a payee was paid."""
+        voucher = signed.voucher
+        locks = [(lock.amount, lock.hash, lock.expiry) for lock in voucher.locks]
+        numbers = (voucher.payer, voucher.version, voucher.total, locks)
+        yield from self._call(key, "claim", terms.as_arguments(), *numbers, split(signed.signature), split(taken))
+
+    def reveal(self, key: str, secret: bytes) -> Iterator[Step]:
+        """Makes a secret known, so that its locks are paid."""
+        yield from self._call(key, "reveal", secret)
+
+    def finish(self, key: str, terms: Terms, amounts: tuple[int, int], signatures: tuple[bytes, bytes]) -> Iterator[Step]:
+        """Pays both parties at once."""
+        yield from self._call(key, "finish", terms.as_arguments(), *amounts, *map(split, signatures))
+
+    def settle(self, key: str, terms: Terms) -> Iterator[Step]:
+        """Pays both parties after the period."""
+        locks: list[list[tuple[int, bytes, int]]] = [[], []]
+        began, head = self.state(terms.id).until_block - PERIOD_BLOCKS, int(self.ask("eth_blockNumber"), 16)
+        for first in range(max(0, began), head + 1, LOG_BLOCKS_MAX):
+            for log in self._logs("Claimed", terms.id, first, head):
+                payer, _, _, found = artefact(CONTRACT).event("Claimed", bytes.fromhex(log["data"][2:]))
+                locks[payer] = [tuple(lock) for lock in found]
+        yield from self._call(key, "settle", terms.as_arguments(), *locks)
+
+    def owed(self, account: bytes, shard: int) -> int:
+        """Wei of payouts that failed."""
+        return self._number("owed", account, shard)
+
+    def withdraw(self, key: str, account: bytes, shard: int) -> Iterator[Step]:
+        """Repeats payouts that failed."""
+        yield from self._call(key, "withdraw", account, shard)
+
+    def fee(self, gas: int) -> int:
+        """Wei that so much gas costs now."""
+        return gas * int(self.ask("eth_getBlockByNumber", "latest", False)["baseFeePerGas"], 16)
+
+    def is_period_over(self, state: State) -> bool:
+        """Whether a payment channel that closes can be settled."""
+        return not any(self.period_left(state))
+
+    def period_left(self, state: State) -> tuple[int, int]:
+        """Seconds and blocks from the newest block until a payment channel that closes can be settled."""
+        head = self.ask("eth_getBlockByNumber", "latest", False)
+        return max(0, state.until - int(head["timestamp"], 16)), max(0, state.until_block - int(head["number"], 16))
+
+    def is_hidden(self, secret: bytes) -> bool:
+        """Whether nobody has revealed a secret here yet."""
+        return self._number("revealed", hashlib.sha256(secret).digest()) == 0
+
+    def secret(self, hash: bytes) -> bytes | None:
+        """The secret behind a hash, if somebody has revealed it here."""
+        if not self._number("revealed", hash):
+            return None
+        head = int(self.ask("eth_blockNumber"), 16)
+        for first in range(head - LOG_BLOCKS_MAX + 1, -LOG_BLOCKS_MAX, -LOG_BLOCKS_MAX):
+            if logs := self._logs("Revealed", hash, first, head):
+                return bytes.fromhex(logs[0]["data"][2:])
+        return None
+
+    @property
+    def _to(self) -> str:
+        return "0x" + self.address.hex()
+
+    def _number(self, view: str, *arguments: object) -> int:
+        data = artefact(CONTRACT).call(view, arguments)
+        answer = self.ask("eth_call", {"to": self._to, "data": "0x" + data.hex()}, "latest")
+        return int(answer, 16) if answer != "0x" else 0
+
+    def _logs(self, event: str, topic: bytes, first: int, head: int) -> list[dict[str, Any]]:
+        topics = ["0x" + artefact(CONTRACT).topic(event).hex(), "0x" + topic.hex()]
+        blocks = {"fromBlock": hex(max(0, first)), "toBlock": hex(min(head, first + LOG_BLOCKS_MAX - 1))}
+        found: list[dict[str, Any]] = self.ask("eth_getLogs", {"address": self._to, "topics": topics, **blocks})
+        return found
+
+    def _call(self, key: str, method: str, *arguments: object) -> Iterator[Step]:
+        yield from self._send(key, self._to, Ordinary(self.address, 0, artefact(CONTRACT).call(method, arguments)))
+
+    def _send(self, key: str, to: str, through: Ordinary) -> Iterator[Step]:
+        wanted = Wanted(key, to, through.value, self.shard, self.shard, b"", "included", through=through)
+        yield from Journey(self.client, wanted, SECONDS_MAX).steps()
+
+
+def require_contract(home: Home, terms: Terms) -> None:
+    """Refuses terms that name another contract.
+
+    Raises:
+        UserError: what the other party means is not what this one knows.
+    """
+    if (terms.home, terms.chain_id, terms.contract) != (home.shard, home.chain_id, home.address):
+        raise UserError("the other party uses another network or another version of shardnet: give both the same")

@@ -1,0 +1,285 @@
+"""What an account asks of the other parties of its payment channels."""
+
+from __future__ import annotations
+
+import hashlib
+import secrets
+import time
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
+
+import coincurve
+from msgspec.structs import replace
+
+from shardnet.apps.payments.home import Home
+from shardnet.apps.payments.rules import (
+    CLOCK_SECONDS,
+    LOCK_SECONDS_MIN,
+    PERIOD_SECONDS,
+    Channel,
+    Refused,
+    balances_at_end,
+    check_terms,
+    next_voucher,
+    require_covered,
+)
+from shardnet.apps.payments.store import Store
+from shardnet.apps.payments.terms import (
+    Lock,
+    Signed,
+    Terms,
+    Voucher,
+    address_of,
+    close_digest,
+    finish_digest,
+    has_signed,
+    sign,
+    voucher_digest,
+)
+from shardnet.apps.payments.wire import Agreed, Bill, Finish, Held, Hello, Locked, Offer, Pay, Peer, Promise, Secret, Unanswered
+from shardnet.client.format import show_coins
+
+FIRST_LOCK_SECONDS = 90
+"""Of a payment through a hub, towards the hub."""
+BATCH = 50
+"""Payments in one message."""
+ALONE = "pay close --silent ends it without the other party"
+
+
+@contextmanager
+def _counting(done: int, count: int) -> Iterator[None]:
+    """Adds to a refusal how many payments of a series were made before it."""
+    try:
+        yield
+    except Refused as error:
+        if not done:
+            raise
+        raise Refused(f"{done} of {count} payments are made; for the rest, {error}") from error
+
+
+class Payer:
+    """An account that opens payment channels, pays and ends them."""
+
+    def __init__(self, key: coincurve.PrivateKey, shard: int, store: Store, homes: Callable[[int], Home]) -> None:
+        """`shard` is where the account is paid."""
+        self.key, self.shard, self.store, self.homes = key, shard, store, homes
+        self.address = address_of(key.public_key)
+        self._peers: dict[str, Peer] = {}
+
+    def close(self) -> None:
+        """Closes connections and the store."""
+        for peer in self._peers.values():
+            peer.close()
+        self.store.close()
+
+    def open(self, url: str, home: int, period: int | None) -> Channel:
+        """The payment channel with a party that listens somewhere, a new one if there is none.
+
+        `period` is None if any will do. A payment channel with another period is passed over if it has no deposit.
+
+        Raises:
+            Refused: one with another period has a deposit, or the other party does not agree.
+        """
+        other = self._peer(url).ask("hello", Hello(), Hello)
+        place = self.homes(home)
+        known = self._open_with(other.address, home)
+        funded = [each for each in known if any(place.state(each.terms.id).deposits)]
+        for channel in funded or known:
+            if period in (None, channel.terms.period):
+                self._peer(url).ask("offer", Offer(channel.terms), Agreed)  # it may have forgotten an offer without a deposit
+                return self._change(channel.terms.id, url=url)
+        if funded:
+            has = f"payment channel 0x{funded[0].terms.id.hex()} with this party has a period of {funded[0].terms.period} s"
+            raise Refused(f"{has}, which cannot change: leave out --period to add coins, or end it with pay close first")
+        period = PERIOD_SECONDS if period is None else period
+        parties, shards = (self.address, other.address), (self.shard, other.shard)
+        terms = Terms(parties, shards, period, secrets.randbits(63), home, place.chain_id, place.address)
+        check_terms(terms)
+        self._peer(url).ask("offer", Offer(terms), Agreed)
+        return self.store.add(Channel(terms, 0, url))
+
+    def pay(self, id: bytes, amount: int, count: int = 1) -> Iterator[int]:
+        """Pays an amount so many times, each with a voucher of its own. Yields how many have arrived.
+
+        Nothing is paid unless the deposit covers all of them.
+        """
+        self._resume(id)
+        done = 0
+        while done < count:
+            size = min(BATCH, count - done)
+            with self.store.changing():
+                channel, vouchers, now = self.store.channel(id), [], self._now()
+                with _counting(done, count):  # another command may have paid or closed meanwhile
+                    require_covered(channel, amount, count - done, now)
+                for _ in range(size):
+                    vouchers.append(self._sign(channel, next_voucher(channel, amount, now)))
+                    channel = replace(channel, given=vouchers[-1])
+                self.store.put(channel)
+            try:
+                self._deliver(channel, vouchers)
+            except Refused as error:
+                signed = f"{done + size} of {count} payments are signed, and the next command brings them: do not send them again"
+                raise Refused(f"{error}; {signed}") from error
+            done += size
+            yield done
+
+    def send_through(self, id: bytes, amount: int, url: str, count: int = 1) -> None:
+        """Pays a party with whom the hub of this payment channel has one, so many times. The deposit has to cover all of them."""
+        payee = self._peer(url)
+        for done in range(count):
+            with _counting(done, count):
+                self._resume(id)
+                require_covered(self.store.channel(id), amount, count - done, self._now())
+                address = payee.ask("hello", Hello(), Hello).address
+                promise = payee.ask("bill", Bill(amount), Promise)
+                self.pay_locked(id, amount, promise.hash, self._now() + FIRST_LOCK_SECONDS, address)
+
+    def pay_locked(self, id: bytes, amount: int, hash: bytes, expiry: int, onward: bytes | None = None) -> bytes:
+        """Pays for a secret, which the other party or `onward` knows. Returns it. Coins are locked once for each secret.
+
+        Raises:
+            Refused: the secret did not come. The lock holds the amount until it is over.
+        """
+        if len(hash) != 32:
+            raise Refused("the payee names no hash of a secret: see that it uses the same version of shardnet")
+        self._repeat(id)
+        with self.store.changing():
+            before = self.store.locked(hash)
+            if before is None:
+                if expiry < self._now() + LOCK_SECONDS_MIN:
+                    raise Refused("too little time is left to pay the next party: send the payment again")
+                channel, lock = self.store.channel(id), Lock(amount, hash, expiry)
+                signed = self._sign(channel, next_voucher(channel, 0, self._now(), lock=lock))
+                self.store.put(replace(channel, given=signed))
+                self.store.add_locked(hash, id, amount)
+        return self._unlock(id if before is None else before[0], hash, amount, onward)
+
+    def finish(self, id: bytes) -> tuple[Channel, tuple[int, int], tuple[bytes, bytes]]:
+        """Both signatures under what each party gets."""
+        try:
+            self._resume(id)
+            channel = self.refresh(id)
+            amounts = self._balances_at_end(channel)
+            question = Finish(id, amounts, sign(self.key, close_digest(channel.terms)))
+            theirs = self._other(channel).ask("finish", question, Agreed).signature
+        except Refused as error:
+            raise Refused(f"{error}; {ALONE}") from error
+        digest = finish_digest(channel.terms, *amounts)
+        if not has_signed(channel.terms.parties[1 - channel.me], digest, theirs):
+            raise Refused(f"the other party has not signed what each gets: {ALONE}")
+        with self.store.changing():
+            if self.store.channel(id).balances() != amounts:
+                raise Refused(f"a payment came meanwhile: use pay close again; {ALONE}")
+            channel = self._change(id, is_closing=True)
+        mine = sign(self.key, digest)
+        return channel, amounts, (mine, theirs) if channel.me == 0 else (theirs, mine)
+
+    def refresh(self, id: bytes) -> Channel:
+        """Learns the deposits in final blocks, and whether the payment channel closes."""
+        terms = self.store.channel(id).terms
+        home = self.homes(terms.home)
+        final, latest = home.state(id, "finalized"), home.state(id)
+        with self.store.changing():
+            known = self.store.channel(id)
+            if known.terms != terms:  # the id does not depend on the home shard
+                raise Refused("an offer with another home shard has replaced this payment channel: open another one")
+            deposits = max(known.deposits[0], final.deposits[0]), max(known.deposits[1], final.deposits[1])  # 0 once it is over
+            is_closing = known.is_closing or latest.until > 0
+            return self._change(id, deposits=deposits, is_closing=is_closing, is_over=known.is_over or final.is_over)
+
+    def mark_closing(self, id: bytes) -> Channel:
+        """Takes and gives no more vouchers, so that what is claimed stays the newest."""
+        return self._change(id, is_closing=True)
+
+    # Parts
+
+    def _open_with(self, party: bytes, home: int) -> list[Channel]:
+        """The payment channels with a party on a home shard that are still open there."""
+        known = [each for each in self.store.channels() if each.terms.parties[1 - each.me] == party and each.terms.home == home]
+        fresh = [self.refresh(each.terms.id) for each in known if not (each.is_closing or each.is_over)]
+        return [each for each in fresh if not each.is_closing]
+
+    def _change(self, id: bytes, **changes: object) -> Channel:
+        with self.store.changing():
+            channel = replace(self.store.channel(id), **changes)
+            self.store.put(channel)
+        return channel
+
+    def _unlock(self, id: bytes, hash: bytes, amount: int, onward: bytes | None) -> bytes:
+        """Asks for the secret of a lock that is signed, and pays for it."""
+        channel = self.store.channel(id)
+        lock = next((lock for lock in channel.newest(channel.me).locks if lock.hash == hash and lock.amount == amount), None)
+        if lock is None or channel.given is None:
+            raise Refused("coins were locked for this secret before: ask the payee for a new one")
+        question = Locked(id, channel.given, hash, onward)
+        try:
+            try:
+                secret = self._other(channel).ask("lock", question, Secret).secret
+            except Unanswered:
+                secret = self._other(channel).ask("lock", question, Secret).secret  # its own partner may have been slow
+            if len(secret) != 32 or hashlib.sha256(secret).digest() != hash:
+                raise Refused("the other party told a wrong secret")
+        except Refused as error:
+            left = max(0, lock.expiry - self._now())
+            stays = f"{show_coins(amount)} coins stay locked for {left} s, and may still be paid: see pay list then"
+            raise Refused(f"{error}; {stays}") from error
+        self.store.add_secret(secret, amount)
+        with suppress(Refused):  # the payee claims on the chain what it does not get here
+            with self.store.changing():
+                channel = self.store.channel(id)
+                if lock not in channel.newest(channel.me).locks:
+                    return secret  # another command has paid for it
+                if lock.expiry + CLOCK_SECONDS <= self._now():
+                    return secret  # nothing is owed any more, and a hub may be too late to claim its own lock
+                paid = self._sign(channel, next_voucher(channel, amount, self._now(), paid=hash))
+                self.store.put(replace(channel, given=paid))
+            self._deliver(channel, [paid])
+        return secret
+
+    def _balances_at_end(self, channel: Channel) -> tuple[int, int]:
+        amounts, home = balances_at_end(channel, self._now()), self.homes(channel.terms.home)
+        for lock in channel.newest(1 - channel.me).locks:
+            known = self.store.secret(lock.hash)
+            if known is not None and not home.is_hidden(known[0]):
+                raise Refused(f"{show_coins(lock.amount)} coins are claimed on the chain")
+        return amounts
+
+    def _resume(self, id: bytes) -> None:
+        """Ends what a command before this one began: vouchers without an answer, and locks without a secret."""
+        self._repeat(id)
+        channel = self.store.channel(id)
+        with suppress(Refused):
+            for lock in channel.newest(channel.me).locks:
+                if lock.expiry > self._now():
+                    self._unlock(id, lock.hash, lock.amount, None)
+
+    def _repeat(self, id: bytes) -> None:
+        """Brings the newest voucher again if its answer was lost. Without an address nothing is signed."""
+        channel = self.store.channel(id)
+        self._other(channel)
+        if channel.given is not None and channel.given.voucher.version > channel.acknowledged:
+            self._deliver(channel, [channel.given])
+
+    def _deliver(self, channel: Channel, vouchers: list[Signed]) -> None:
+        id, newest = channel.terms.id, vouchers[-1].voucher.version
+        held = self._other(channel).ask("pay", Pay(id, vouchers), Held).version
+        with self.store.changing():
+            known = self.store.channel(id)
+            if held > known.newest(known.me).version:
+                raise Refused(f"the other party holds voucher {held}, which this folder does not know, so it is an old copy: {ALONE}")
+            self._change(id, acknowledged=max(known.acknowledged, min(held, newest)))
+
+    def _sign(self, channel: Channel, voucher: Voucher) -> Signed:
+        return Signed(voucher, sign(self.key, voucher_digest(channel.terms, channel.terms.id, voucher)))
+
+    def _other(self, channel: Channel) -> Peer:
+        if not channel.url:
+            raise Refused("nobody knows where the other party listens: let it run pay serve, and use pay open with its address")
+        return self._peer(channel.url)
+
+    def _peer(self, url: str) -> Peer:
+        return self._peers.setdefault(url, Peer(url))
+
+    @staticmethod
+    def _now() -> int:
+        return int(time.time())

@@ -1,0 +1,207 @@
+"""What a party must not forget. It is on disk before anything is sent or acknowledged."""
+
+from __future__ import annotations
+
+import hashlib
+import sqlite3
+import threading
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
+from typing import Any
+
+import msgspec
+
+from primitives.errors import StorageFailed
+from shardnet.apps.payments.rules import Channel, Refused
+from shardnet.apps.payments.terms import Signed, Terms
+
+BUSY_SECONDS_MAX = 10.0
+"""Wait for another process of the same party, such as `pay send` beside `pay serve`."""
+SECRETS_MAX = 100_000
+"""Secrets that are kept. The oldest are forgotten first, unless a lock that is open needs them."""
+CHANNELS_MAX = 1000
+"""Payment channels that are not over, and as many that are."""
+OFFERS_MAX = 100
+"""Payment channels that others offered, and in which nobody deposited. The oldest is forgotten first."""
+KEPT_MAX = 1000
+"""Payment channels that a watchtower looks after."""
+_TABLES = """
+create table if not exists channels (id blob primary key, body blob not null);
+create table if not exists secrets (hash blob primary key, secret blob, amount text not null);
+create table if not exists locked (hash blob primary key, id blob not null, amount text not null);
+create table if not exists kept (id blob, payer integer, body blob not null, primary key (id, payer));
+"""
+
+
+class Kept(msgspec.Struct, frozen=True):
+    """A claim that a watchtower makes for a payee."""
+
+    terms: Terms
+    signed: Signed
+    taken: bytes
+    """The payee's signature."""
+    secrets: tuple[bytes, ...] = ()
+
+
+_CHANNEL, _KEPT = msgspec.json.Decoder(Channel), msgspec.json.Decoder(Kept)
+
+
+class Store:
+    """One file. Several threads and processes may use it at the same time."""
+
+    def __init__(self, path: Path) -> None:
+        self._path, self._lock = path, threading.RLock()
+        with self._told():
+            path.parent.mkdir(parents=True, exist_ok=True, mode=0o700)
+            self._base = sqlite3.connect(path, timeout=BUSY_SECONDS_MAX, isolation_level=None, check_same_thread=False)
+            self._base.execute("pragma journal_mode=wal")
+            self._base.execute("pragma synchronous=full")
+            self._base.executescript(_TABLES)
+
+    def close(self) -> None:
+        """Closes the file."""
+        with self._lock:
+            self._base.close()
+
+    @contextmanager
+    def _told(self) -> Iterator[None]:
+        """Errors of the disk or the file in words."""
+        try:
+            yield
+        except (sqlite3.Error, OSError) as error:
+            advice = "see that the disk has room and that no other command holds the file, then try again"
+            raise StorageFailed(f"payments in {self._path} cannot be read or written ({error}): {advice}") from error
+
+    @contextmanager
+    def changing(self) -> Iterator[None]:
+        """What is written inside is on disk at the end, all of it or nothing."""
+        with self._lock:
+            if self._base.in_transaction:
+                yield
+                return
+            with self._told():
+                self._base.execute("begin immediate")
+            try:
+                yield
+                with self._told():
+                    self._base.execute("commit")
+            except BaseException:
+                if self._base.in_transaction:
+                    self._base.execute("rollback")
+                raise
+
+    def _rows(self, question: str, *values: object) -> list[Any]:
+        with self._lock, self._told():
+            return self._base.execute(question, values).fetchall()
+
+    def channel(self, id: bytes) -> Channel:
+        """A payment channel.
+
+        Raises:
+            Refused: this party has none with the id.
+        """
+        rows = self._rows("select body from channels where id = ?", id)
+        if not rows:
+            raise Refused(f"there is no payment channel 0x{id[:32].hex()} here: see pay list, or let its payer use pay open again")
+        return _CHANNEL.decode(rows[0][0])
+
+    def has_channel(self, id: bytes) -> bool:
+        """Whether a payment channel is stored."""
+        return bool(self._rows("select 1 from channels where id = ?", id))
+
+    def channels(self) -> list[Channel]:
+        """All of them."""
+        return [_CHANNEL.decode(body) for (body,) in self._rows("select body from channels order by rowid")]
+
+    def put(self, channel: Channel) -> None:
+        """Stores a payment channel."""
+        body = msgspec.json.encode(channel)
+        with self.changing():
+            self._rows("insert into channels values (?, ?) on conflict (id) do update set body = excluded.body", channel.terms.id, body)
+
+    def add(self, channel: Channel) -> Channel:
+        """Stores a payment channel that may be new. Returns it as this party knows it.
+
+        Raises:
+            Refused: there are too many, or one with another home shard has its id.
+        """
+        with self.changing():
+            found = self.channels()
+            if known := [each for each in found if each.terms.id == channel.terms.id]:
+                if known[0].terms != channel.terms:
+                    raise Refused("a payment channel with this id has another home shard: open another one")
+                return known[0]
+            over = [each for each in found if each.is_over]
+            offers = [each for each in found if not (each.is_over or each.url or each.given or any(each.deposits))]
+            if len(found) - len(over) - len(offers) >= CHANNELS_MAX:
+                raise Refused(f"this party has {CHANNELS_MAX} payment channels: ask its operator to close some")
+            for each in over[:-CHANNELS_MAX] + offers[: 1 - OFFERS_MAX]:
+                self._rows("delete from channels where id = ?", each.terms.id)
+            self.put(channel)
+        return channel
+
+    def add_secret(self, secret: bytes, amount: int = 0) -> bytes:
+        """Remembers a secret, and what it was promised for. Returns its hash."""
+        hash = hashlib.sha256(secret).digest()
+        with self.changing():
+            self._rows("insert or ignore into secrets values (?, ?, ?)", hash, secret, str(amount))
+            ((first, last),) = self._rows("select min(rowid), max(rowid) from secrets")
+            if last - first >= SECRETS_MAX + SECRETS_MAX // 10:
+                self._forget_secrets(last - SECRETS_MAX)
+        return hash
+
+    def _forget_secrets(self, last: int) -> None:
+        """Forgets old secrets, but keeps those of locks at the end of the table."""
+        needed = [lock.hash for each in self.channels() if not each.is_over for payer in (0, 1) for lock in each.newest(payer).locks]
+        kept = [row for hash in needed for row in self._rows("select hash, secret, amount from secrets where hash = ?", hash)]
+        self._rows("delete from secrets where rowid <= ?", last)
+        for row in kept:
+            self._rows("insert or ignore into secrets values (?, ?, ?)", *row)
+
+    def secret(self, hash: bytes) -> tuple[bytes, int] | None:
+        """A secret and the amount of its invoice."""
+        rows = self._rows("select secret, amount from secrets where hash = ?", hash)
+        return (rows[0][0], int(rows[0][1])) if rows else None
+
+    def locked(self, hash: bytes) -> tuple[bytes, int] | None:
+        """The payment channel in which this party locked coins for a secret, and how many."""
+        rows = self._rows("select id, amount from locked where hash = ?", hash)
+        return (rows[0][0], int(rows[0][1])) if rows else None
+
+    def add_locked(self, hash: bytes, id: bytes, amount: int) -> None:
+        """Notes that coins are locked for a secret, so that this happens once."""
+        with self.changing():
+            self._rows("insert into locked values (?, ?, ?)", hash, id, str(amount))
+            self._rows("delete from locked where rowid <= (select max(rowid) from locked) - ?", SECRETS_MAX)
+
+    def keep(self, kept: Kept) -> None:
+        """Remembers a claim, unless it has nothing new.
+
+        Raises:
+            Refused: there are too many.
+        """
+        id, payer = kept.terms.id, kept.signed.voucher.payer
+        with self.changing():
+            if not self.has_kept(id) and self._rows("select count(distinct id) from kept")[0][0] >= KEPT_MAX:
+                raise Refused(f"this watchtower looks after {KEPT_MAX} payment channels: use another one")
+            rows = self._rows("select body from kept where id = ? and payer = ?", id, payer)
+            if not rows or _worth(_KEPT.decode(rows[0][0])) < _worth(kept):
+                self._rows("insert or replace into kept values (?, ?, ?)", id, payer, msgspec.json.encode(kept))
+
+    def has_kept(self, id: bytes) -> bool:
+        """Whether a claim in a payment channel is kept."""
+        return bool(self._rows("select 1 from kept where id = ?", id))
+
+    def kept(self) -> list[Kept]:
+        """All claims that are kept for others."""
+        return [_KEPT.decode(body) for (body,) in self._rows("select body from kept")]
+
+    def drop(self, kept: Kept) -> None:
+        """Forgets a claim whose payment channel is over."""
+        with self.changing():
+            self._rows("delete from kept where id = ?", kept.terms.id)
+
+
+def _worth(kept: Kept) -> tuple[int, int]:
+    return kept.signed.voucher.version, len(kept.secrets)

@@ -1,0 +1,290 @@
+"""Messages between parties: JSON in the body of an HTTP POST, whose path names the kind. Each can be repeated safely."""
+
+from __future__ import annotations
+
+import http.client
+import socket
+import threading
+import time
+from collections.abc import Callable, Mapping
+from contextlib import suppress
+from http import HTTPStatus
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from typing import Any, TypeVar
+from urllib.parse import urlsplit
+
+import msgspec
+from eth_abi.exceptions import EncodingError
+
+from primitives.errors import InvalidConfig, StartupRefused, UserError
+from primitives.json_depth import is_deeper_at_once
+from shardnet.apps.payments.rules import Refused
+from shardnet.apps.payments.terms import Signed, Terms
+
+BODY_BYTES_MAX = 256 * 1024
+LEVELS_MAX = 64
+"""Nesting of a message or an answer."""
+CONNECTIONS_MAX = 64
+"""One more is closed at once."""
+REQUEST_SECONDS_MAX = 60.0
+"""From one answer of a connection to the end of the next request."""
+ANSWER_SECONDS_MAX = 30.0
+"""Until an answer has come, all of it."""
+WAITING_MAX = 8
+"""Questions to one party that wait for their turn."""
+REASON_CHARACTERS_MAX = 300
+"""Of what another party says when it refuses."""
+VOUCHERS_MAX = 256
+"""In one message."""
+
+
+class Hello(msgspec.Struct, frozen=True):
+    """Who answers here."""
+
+    address: bytes = b""
+    shard: int = 0
+
+
+class Offer(msgspec.Struct, frozen=True):
+    """Terms of a new payment channel."""
+
+    terms: Terms
+
+
+class Pay(msgspec.Struct, frozen=True):
+    """Vouchers in the order of their versions."""
+
+    channel: bytes
+    vouchers: list[Signed]
+
+
+class Held(msgspec.Struct, frozen=True):
+    """The newest version that the payee holds."""
+
+    version: int
+
+
+class Bill(msgspec.Struct, frozen=True):
+    """An amount that is to come through others."""
+
+    amount: int
+
+
+class Promise(msgspec.Struct, frozen=True):
+    """The hash of a secret that is told for the amount."""
+
+    hash: bytes
+
+
+class Locked(msgspec.Struct, frozen=True):
+    """A voucher with a lock that is paid for its secret."""
+
+    channel: bytes
+    signed: Signed
+    hash: bytes
+    """Of the lock."""
+    onward: bytes | None = None
+    """The account that knows the secret, if it is not the receiver."""
+
+
+class Secret(msgspec.Struct, frozen=True):
+    """What opens a lock."""
+
+    secret: bytes
+
+
+class Finish(msgspec.Struct, frozen=True):
+    """What each party is to get."""
+
+    channel: bytes
+    amounts: tuple[int, int]
+    signature: bytes
+    """The one that would begin the period, so that no stranger can end a payment channel."""
+
+
+class Agreed(msgspec.Struct, frozen=True):
+    """A signature under what was asked for; empty where none is needed."""
+
+    signature: bytes = b""
+
+
+Answer = TypeVar("Answer", bound=msgspec.Struct)
+Handlers = Mapping[str, tuple[type[msgspec.Struct], Callable[[Any], msgspec.Struct]]]
+"""By name: the kind of question, and what answers it."""
+
+
+class Unanswered(Refused):
+    """The other party did not answer, so nobody knows what it did."""
+
+
+class Peer:
+    """Another party, over one connection."""
+
+    def __init__(self, url: str) -> None:
+        """Raises InvalidConfig where it is no address."""
+        try:
+            parts = urlsplit(url)
+            host, port = parts.hostname, parts.port or 80
+        except ValueError:
+            host = None
+        if not host or parts.scheme != "http":
+            raise InvalidConfig("", f"{url} is not an address of a party: write http://HOST:PORT")
+        self.url = url
+        self._turn, self._room = threading.Lock(), threading.BoundedSemaphore(WAITING_MAX)
+        self._connection = http.client.HTTPConnection(host, port, timeout=ANSWER_SECONDS_MAX)
+
+    def ask(self, name: str, question: msgspec.Struct, kind: type[Answer]) -> Answer:
+        """The other party's answer.
+
+        Raises:
+            Refused: it does not agree.
+            Unanswered: it does not answer.
+        """
+        if not self._room.acquire(blocking=False):
+            raise Refused(f"{self.url} has {WAITING_MAX} questions to answer: try again in a minute")
+        try:
+            with self._turn:
+                status, content = self._exchange(name, msgspec.json.encode(question))
+        finally:
+            self._room.release()
+        if status == HTTPStatus.NOT_FOUND:
+            lack, command = ("is no watchtower", "pay watch") if name == "keep" else ("takes no payments", "pay serve or pay hub")
+            raise Refused(f"{self.url} {lack}: use the URL that {command} prints")
+        if status != HTTPStatus.OK:
+            reason = "".join(each if each.isprintable() else " " for each in content.decode(errors="replace").strip())
+            raise Refused(f"{self.url} refuses: {reason[:REASON_CHARACTERS_MAX]}")
+        try:
+            return _decode(content, kind)
+        except msgspec.MsgspecError as error:
+            raise Refused(f"{self.url} answers, but not as a party of payment channels does: see that it is one") from error
+
+    def _exchange(self, name: str, body: bytes) -> tuple[int, bytes]:
+        is_last = self._connection.sock is None
+        while True:
+            try:
+                return self._once(name, body)
+            except (OSError, http.client.HTTPException, UnicodeError) as error:
+                self._connection.close()
+                if is_last or isinstance(error, TimeoutError):
+                    why = getattr(error, "strerror", None) or error or type(error).__name__
+                    raise Unanswered(f"{self.url} does not answer ({why}): see that its command runs") from error
+                is_last = True  # a connection that was kept may have been closed meanwhile
+
+    def _once(self, name: str, body: bytes) -> tuple[int, bytes]:
+        self._connection.request("POST", f"/{name}", body, {"Content-Type": "application/json"})
+        # the timeout of a socket begins again with each byte
+        late = threading.Timer(ANSWER_SECONDS_MAX, _cut, (self._connection.sock,))
+        late.start()
+        try:
+            answer = self._connection.getresponse()
+            content = answer.read(BODY_BYTES_MAX)
+            if answer.length and len(content) < BODY_BYTES_MAX:
+                raise http.client.IncompleteRead(content, answer.length)
+            return answer.status, content
+        finally:
+            late.cancel()
+
+    def close(self) -> None:
+        """Closes the connection."""
+        self._connection.close()
+
+
+def _cut(connection: socket.socket) -> None:
+    """Ends whatever waits for the other side."""
+    with suppress(OSError):
+        connection.shutdown(socket.SHUT_RDWR)
+
+
+class Server(ThreadingHTTPServer):
+    """Answers other parties until it is shut down."""
+
+    daemon_threads = True
+
+    def __init__(self, host: str, port: int, handlers: Handlers) -> None:
+        """Raises StartupRefused where the port cannot be opened."""
+        self.handlers = handlers
+        self._room = threading.BoundedSemaphore(CONNECTIONS_MAX)
+        self.awaited: dict[socket.socket, float] = {}
+        """Connections whose next request has not come, and when that is too late."""
+        try:
+            super().__init__((host, port), _Connection)
+        except OSError as error:
+            raise StartupRefused(f"{host}:{port} cannot be opened ({error.strerror}): choose another --port") from error
+        self.url = f"http://{host}:{self.server_address[1]}"
+
+    def service_actions(self) -> None:
+        """Ends connections that take too long to ask."""
+        now = time.monotonic()
+        for connection, latest in list(self.awaited.items()):
+            if latest < now:
+                _cut(connection)
+
+    def process_request(self, request: Any, client_address: Any) -> None:
+        """Gives a connection its thread, if there is room."""
+        if self._room.acquire(blocking=False):
+            super().process_request(request, client_address)
+        else:
+            self.shutdown_request(request)
+
+    def process_request_thread(self, request: Any, client_address: Any) -> None:
+        """Serves a connection to its end."""
+        try:
+            super().process_request_thread(request, client_address)
+        finally:
+            self._room.release()
+
+    def handle_error(self, request: Any, client_address: Any) -> None:
+        """A connection that broke off needs no answer."""
+
+
+class _Connection(BaseHTTPRequestHandler):
+    protocol_version = "HTTP/1.1"
+    timeout = REQUEST_SECONDS_MAX
+    disable_nagle_algorithm = True
+    wbufsize = -1  # head and body leave together
+    server: Server
+
+    def handle_one_request(self) -> None:
+        """Answers one request, if it comes in time."""
+        self.server.awaited[self.connection] = time.monotonic() + REQUEST_SECONDS_MAX
+        try:
+            super().handle_one_request()
+        finally:
+            self.server.awaited.pop(self.connection, None)
+
+    def do_POST(self) -> None:
+        status, content = self._answer()
+        self.send_response_only(status)
+        self.send_header("Content-Type", "application/json" if status == HTTPStatus.OK else "text/plain; charset=utf-8")
+        self.send_header("Content-Length", str(len(content)))
+        self.end_headers()
+        self.wfile.write(content)
+
+    def _answer(self) -> tuple[HTTPStatus, bytes]:
+        length = self.headers.get("Content-Length", "")
+        if not length.isdecimal() or len(length) > 9 or int(length) > BODY_BYTES_MAX:
+            self.close_connection = True
+            return HTTPStatus.REQUEST_ENTITY_TOO_LARGE, b"a message has a length, of at most 256 KiB\n"
+        body = self.rfile.read(int(length))
+        self.server.awaited.pop(self.connection, None)
+        known = self.server.handlers.get(self.path.removeprefix("/"))
+        if known is None:
+            return HTTPStatus.NOT_FOUND, f"no such request: use one of {', '.join(self.server.handlers)}\n".encode()
+        kind, answer = known
+        try:
+            return HTTPStatus.OK, msgspec.json.encode(answer(_decode(body, kind)))
+        except msgspec.MsgspecError as error:
+            return HTTPStatus.BAD_REQUEST, f"{error}\n".encode()
+        except (EncodingError, OverflowError):
+            return HTTPStatus.BAD_REQUEST, b"a number or an address is out of range\n"
+        except UserError as error:
+            return HTTPStatus.CONFLICT, f"{error}\n".encode()
+
+    def log_message(self, format: str, *args: Any) -> None:
+        """Says nothing: parties tell what they do."""
+
+
+def _decode(body: bytes, kind: type[Answer]) -> Answer:
+    if is_deeper_at_once(body, LEVELS_MAX):
+        raise msgspec.DecodeError("the message is nested too deeply")
+    return msgspec.json.decode(body, type=kind)

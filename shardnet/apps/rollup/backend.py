@@ -1,0 +1,191 @@
+"""What JSON-RPC asks of a sequencer (node/backend/interface.py). There is no core: the rollup is one shard of a network without others."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Any, NoReturn, cast
+
+from node.backend.controls_interface import ControlsBackend
+from node.backend.shard_reads import ShardReads
+from node.backend.values import BeaconHead, BlockRef, Crossing, CrosslinkView, FeedEvent, FeedListener, Heads, SupplyTerms
+from node.executors.executor import Executor
+from node.executors.requests.reads import Account
+from primitives.blocks import Evidence
+from primitives.errors import Busy, ControlReason, InvalidControl, InvalidQuery, QueryReason
+from primitives.genesis import Genesis
+from primitives.instructions import Instruction
+from primitives.types import ZERO_ROOT, Address
+from shard.rollup.rules import ROLLUP
+from shard.views import BlockSelector, OutgoingReceipt
+from shardnet.apps.rollup.chain import Chain
+
+_NONE = "a rollup has no beacon chain: ask a node of the network that it settles on"
+
+
+class RollupFeed:
+    """Tells of new blocks and of transactions that wait."""
+
+    def __init__(self) -> None:
+        self._listeners: list[FeedListener] = []
+
+    def listen(self, listener: FeedListener) -> None:
+        """See `node.backend.interface.Feed`."""
+        self._listeners.append(listener)
+
+    def tell(self, event: FeedEvent) -> None:
+        """Passes an event on."""
+        for listener in self._listeners:
+            listener(event)
+
+
+class RollupReads(ShardReads):
+    """The rollup's blocks and pool. Its tags are those of `Chain.heads`."""
+
+    def __init__(self, chain: Chain, executor: Executor) -> None:
+        self._rollup = chain
+
+        async def submit(_: int, raws: Sequence[bytes]) -> list[bytes | Exception]:
+            outcomes: list[bytes | Exception] = []
+            for raw in raws:
+                try:
+                    outcomes.append(await chain.submit(raw))
+                except Exception as error:
+                    outcomes.append(error)
+            return outcomes
+
+        # Of the chain, it uses nothing else than the pool.
+        super().__init__(cast(Any, _Pooled(chain)), executor, submit)
+
+    def heads(self) -> Heads:
+        """See `ShardBackend`."""
+        return self._rollup.heads
+
+    def _resolve(self, selector: BlockSelector) -> BlockSelector:
+        return self.heads().safe.number if selector == "safe" else super()._resolve(selector)
+
+    def _is_public(self, number: int) -> bool:
+        return number <= self.heads().latest.number
+
+    async def pending_nonce(self, address: bytes) -> int:
+        """See `ShardBackend`."""
+        while True:
+            head = self.heads().latest
+            account = await self._link.ask(Account(head.hash, address))
+            if account is None:
+                raise Busy("head_reads_max")
+            if self.heads().latest == head:
+                return self._rollup.pool.pending_nonce(Address(address), account.nonce)
+
+
+class _Pooled:
+    number = ROLLUP
+
+    def __init__(self, chain: Chain) -> None:
+        self.pool = chain.pool
+
+
+class RollupBackend:
+    """One sequencer, as `node.backend.interface.NetworkBackend` describes a node."""
+
+    def __init__(self, genesis: Genesis, chain: Chain, executor: Executor, feed: RollupFeed) -> None:
+        self.genesis, self.feed = genesis, feed
+        self._reads = RollupReads(chain, executor)
+
+    def shard(self, shard: int) -> RollupReads | None:
+        """See `NetworkBackend`."""
+        return self._reads if shard == ROLLUP else None
+
+    def beacon_head(self) -> BeaconHead:
+        """The place of the beacon chain is taken by the newest block whose window is over."""
+        heads = self._reads.heads()
+        crosslinks = (CrosslinkView(BlockRef(0, ZERO_ROOT), 0), CrosslinkView(heads.finalized, heads.base_fee))
+        return BeaconHead(heads.finalized, 0, 0, 0, 0, ZERO_ROOT, ZERO_ROOT, crosslinks)
+
+    @property
+    def beacon(self) -> NoReturn:
+        """There is none."""
+        raise InvalidQuery(QueryReason.NOT_TRACEABLE, _NONE)
+
+    channels = beacon
+
+    @property
+    def controls(self) -> ControlsBackend:
+        """There are none."""
+        raise InvalidControl(ControlReason.NOT_GRANTED, "a rollup follows its rules: use a development chain to change time or balances")
+
+    def instruct(self, instruction: Instruction) -> None:
+        """There are no validators."""
+        raise InvalidQuery(QueryReason.NOT_TRACEABLE, _NONE)
+
+    def accuse(self, evidence: Evidence) -> None:
+        """There are no validators."""
+        raise InvalidQuery(QueryReason.NOT_TRACEABLE, _NONE)
+
+    def answers_for(self, shard: int) -> bool:
+        """See `NetworkBackend`."""
+        return shard == ROLLUP
+
+    def keeps(self, shard: int) -> bool:
+        """See `NetworkBackend`."""
+        return shard == ROLLUP
+
+    def committee(self, chain: int) -> tuple[int, ...]:
+        """Nobody votes."""
+        return ()
+
+    def joining(self, shard: int) -> None:
+        """See `NetworkBackend`."""
+        return
+
+    def peers(self) -> int:
+        """See `NetworkBackend`."""
+        return 0
+
+    def supply(self) -> SupplyTerms:
+        """The contract holds the coins: `shardnet rollup status` tells of them."""
+        raise InvalidQuery(QueryReason.NOT_TRACEABLE, _NONE)
+
+    def final_at(self, chain: int, height: int) -> None:
+        """See `NetworkBackend`."""
+        return
+
+    def arrived_at(self, source: int, destination: int, nonce: int) -> None:
+        """See `NetworkBackend`."""
+        return
+
+    def queued_at(self, transaction: bytes) -> None:
+        """See `NetworkBackend`."""
+        return
+
+    async def finality(self, shard: int, epoch: int | None) -> None:
+        """There are no committees."""
+        return
+
+    async def receipt_proof(self, receipt: OutgoingReceipt) -> None:
+        """There is none: the contract pays withdrawals by itself."""
+        return
+
+    async def crossing(self, receipt: OutgoingReceipt) -> Crossing:
+        """See `NetworkBackend`."""
+        return Crossing(None, None, None)
+
+    def is_ready(self) -> bool:
+        """See `NetworkBackend`."""
+        return True
+
+    def health(self) -> list[str]:
+        """See `NetworkBackend`."""
+        return []
+
+
+class Quiet:
+    """Takes what the server reports, for a command without metrics."""
+
+    def request(self, method: str, outcome: str) -> None:
+        """See `RpcObserver`."""
+
+    def limit_hit(self, limit: str) -> None:
+        """See `RpcObserver`."""
+
+    def connections(self, open_now: int) -> None:
+        """See `RpcObserver`."""

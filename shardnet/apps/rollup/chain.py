@@ -1,0 +1,197 @@
+"""The chain of a sequencer: an executor as shards have it, a pool, and the ledger, in which every block stands before anybody sees it."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable, Sequence
+from functools import partial
+
+import trio
+
+from node.backend.values import BlockRef, FeedEvent, HeadMoved, Heads, PooledTransaction, TransactionPooled
+from node.executors.executor import Executor
+from node.executors.requests.reads import Account
+from node.executors.requests.work import Build, Execute, Finalize, ResultOf, SetFinalized, Truncate
+from primitives.blocks import ShardBlock
+from primitives.errors import Busy
+from primitives.headers import ShardHeader
+from primitives.receipts import ChannelTotals, CrossShardReceipt, Summary
+from primitives.types import Address
+from shard.pool import DropReason, Pool, PoolLimits
+from shard.results import BlockResult, BuildContext
+from shard.rollup.rules import BLOCK_BYTES_MAX, CONTRACT, ROLLUP, PostedBlock, reference_of
+from shard.transactions import Transaction, check_against_account, check_stateless, decode_transaction, recover_sender
+from shard.views import small
+from shardnet.apps.rollup.ledger import Entry, Ledger
+
+UNPOSTED_MAX = 256
+"""Blocks that were promised and not posted, with which the sequencer takes no more transactions, not even from its pool."""
+CANDIDATES_MAX = 64
+"""Transactions that are tried for one block, which has room for 19 transfers."""
+DEPOSITS_MAX = 8
+"""Taken in by one block."""
+CROWDED_BLOCK_BYTES_MAX = 6_000
+"""Of a block while more deposits wait."""
+BUILD_MS = 1000.0
+HEAD_READS_MAX = 16
+
+
+class Chain:
+    """Makes blocks of what waits in the pool, and of deposits."""
+
+    def __init__(self, ledger: Ledger, executor: Executor, coinbase: bytes, tell: Callable[[FeedEvent], None]) -> None:
+        """`coinbase` gets the tips."""
+        self._ledger, self._executor, self._coinbase, self._tell = ledger, executor, coinbase, tell
+        self.pool = Pool(PoolLimits())
+        parameters = ledger.genesis.parameters
+        self._check_stateless = partial(
+            check_stateless, chain_id=parameters.chain_id(ROLLUP), chain_id_base=parameters.chain_id_base, shard_count=2,
+            block_gas_limit=parameters.gas_limit,
+        )  # fmt: skip
+        self._beacon = parameters.beacon
+        self._latest: BlockResult
+        self.safe = self.finalized = BlockRef(0, b"")
+        self.deposits: Sequence[CrossShardReceipt] = ()
+        """Of the contract, from one that is not taken in yet, or an earlier one."""
+        self.posted = 0
+        """Newest block that is posted."""
+        self.is_due = False
+        """Whether the next block may be empty."""
+
+    async def open(self, latest: BlockResult) -> None:
+        """Brings the executor, whose newest block is `latest`, to where the ledger is."""
+        while latest.number > self._ledger.head or latest.header != self._ledger.entry(latest.number).header:
+            parent = await self._executor.ask(ResultOf(latest.parent))
+            assert parent is not None, "both begin with the same genesis"
+            await self._executor.ask(Truncate(parent.hash))
+            latest = parent
+        self._latest = latest
+        self.safe = self.finalized = await self._ref(0)
+        for number in range(latest.number + 1, self._ledger.head + 1):
+            await self._adopt(self._ledger.entry(number))
+
+    @property
+    def taken(self) -> int:
+        """Deposits taken in so far."""
+        return Summary.decode(self._latest.summary).incoming[CONTRACT].count
+
+    @property
+    def is_full(self) -> bool:
+        """Whether too many blocks wait to be posted."""
+        return self._latest.number - self.posted >= UNPOSTED_MAX
+
+    @property
+    def heads(self) -> Heads:
+        """`latest` is promised, `safe` is posted, and the window of `finalized` is over."""
+        latest = self._latest
+        return Heads(BlockRef(latest.number, latest.hash), self.safe, self.finalized, small(latest.base_fee), small(latest.next_base_fee))
+
+    async def settle(self, safe: int, finalized: int) -> None:
+        """Moves the tags."""
+        before = self.safe, self.finalized
+        self.safe, self.finalized = await self._ref(safe), await self._ref(finalized)
+        if (self.safe, self.finalized) != before:
+            await self._executor.ask(SetFinalized(finalized))
+            self._tell(HeadMoved(self._beacon, finalized, self.finalized.hash, b""))
+
+    async def _ref(self, number: int) -> BlockRef:
+        return BlockRef(number, ShardHeader.decode(self._ledger.entry(number).header).hash())
+
+    async def submit(self, raw: bytes) -> bytes:
+        """Takes a signed transaction into the pool; its hash.
+
+        Raises:
+            InvalidTransaction: refused.
+            Busy: too many blocks wait to be posted.
+        """
+        if self.is_full:
+            raise Busy("unposted_max", "busy: the sequencer cannot post its blocks to the shard, try again later")
+        transaction, sender = await trio.to_thread.run_sync(self._examine, raw)
+        for _ in range(HEAD_READS_MAX):
+            head = self._latest
+            account = await self._executor.ask(Account(head.hash, sender))
+            if account is not None and self._latest is head:
+                break
+        else:
+            raise Busy("head_reads_max", "busy: blocks come too fast, try again")
+        balance, base_fee = small(account.balance), small(head.next_base_fee)
+        check_against_account(
+            transaction, nonce=account.nonce, balance=balance, sender_has_code=account.has_contract_code, base_fee=base_fee,
+            allow_nonce_gap=True, allow_fee_below_base=True,
+        )  # fmt: skip
+        self.pool.add(transaction, sender, account.nonce, balance, _now_ms(), is_delegated=account.is_delegated)
+        self._tell(TransactionPooled(ROLLUP, transaction.hash, PooledTransaction(transaction.raw, sender)))
+        return transaction.hash
+
+    def _examine(self, raw: bytes) -> tuple[Transaction, Address]:
+        transaction = decode_transaction(raw)
+        self._check_stateless(transaction)
+        return transaction, recover_sender(transaction)
+
+    async def make_block(self) -> bool:
+        """Makes the next block if there is anything for it. Returns whether it did."""
+        taken = Summary.decode(self._latest.summary).incoming[CONTRACT]
+        waiting = [deposit for deposit in self.deposits if deposit.nonce >= taken.count]
+        deposits = tuple(waiting[:DEPOSITS_MAX])
+        # A batch takes in at least 16 of those that have waited for long, and must have room for as many blocks.
+        size_max = BLOCK_BYTES_MAX if deposits == tuple(waiting) else CROWDED_BLOCK_BYTES_MAX
+        base_fee = small(self._latest.next_base_fee)
+        # The pool may hold thousands of blocks. A deposit behind them could not be posted in time.
+        has_room = not self.is_full
+        if not deposits and not self.is_due and not (has_room and self.pool.has_executable(base_fee)):
+            return False
+        drawn = self.pool.draw(base_fee).take(CANDIDATES_MAX if has_room else 0)
+        self.pool.end_draw()
+        candidates = [(pooled.transaction.raw, bytes(pooled.sender)) for pooled in drawn]
+        while True:
+            data = await self._build(taken, deposits, candidates)
+            if data is None:
+                return False
+            entry = await trio.to_thread.run_sync(self._ledger.add_posted, data) if len(data) <= size_max else None
+            if entry is not None:
+                self.is_due = False
+                await self._adopt(entry)
+                return True
+            # A shard could not judge it, because it is or reads too much.
+            if deposits and candidates:
+                candidates = []
+            elif deposits:
+                assert len(deposits) > 1, "one always fits"
+                deposits = deposits[: len(deposits) // 2]
+            else:
+                if len(candidates) == 1:
+                    self.pool.discard(drawn[0].hash, DropReason.INVALID, _now_ms())
+                candidates = candidates[: len(candidates) // 2]
+
+    async def _build(
+        self, taken: ChannelTotals, deposits: tuple[CrossShardReceipt, ...], candidates: Sequence[tuple[bytes, bytes]]
+    ) -> bytes | None:
+        """Puts a block together, as it is posted; None if nothing can be in it now."""
+        queue = taken.add(deposits, self._ledger.genesis.parameters.receipt_form)
+        reference = reference_of(self._latest.hash, queue)
+        context = BuildContext.of(reference, self._coinbase, 0, 0, 0, int(time.time()), {CONTRACT: deposits})
+        built = await self._executor.ask(Build(self._latest.hash, context, tuple(candidates), BUILD_MS))
+        for rejected in built.rejected:
+            self.pool.discard(rejected.hash, DropReason.INVALID, _now_ms())
+        for slow in built.too_slow:
+            self.pool.reject_too_slow(slow, _now_ms())
+        block = ShardBlock.decode(built.block)
+        if not block.inbound and not block.transactions and not self.is_due:
+            return None
+        return PostedBlock(built.result.timestamp, self._coinbase, block.inbound, block.transactions).encode()
+
+    async def _adopt(self, entry: Entry) -> None:
+        """Makes a block of the ledger the newest one."""
+        posted, parent = PostedBlock.decode(entry.data), self._latest.hash
+        block = ShardBlock(entry.header, posted.receipts, posted.transactions).encode()
+        result = await self._executor.ask(Execute(block, reference_of(parent).encode(), posted.coinbase, None, None))
+        finalized = await self._executor.ask(Finalize(result.hash))
+        self._latest = result
+        for made in finalized:
+            accounts = {Address(sender): (nonce, small(balance)) for sender, (nonce, balance) in made.senders.items()}
+            self.pool.on_block(accounts, _now_ms())
+        self._tell(HeadMoved(ROLLUP, result.number, result.hash, result.header))
+
+
+def _now_ms() -> int:
+    return time.monotonic_ns() // 1_000_000

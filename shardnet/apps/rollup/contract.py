@@ -1,0 +1,242 @@
+"""The contract of a rollup, seen through a node of its shard."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable, Iterator, Sequence
+from functools import cached_property
+from typing import Any, NamedTuple
+
+from primitives.callbacks import CALLBACK_GAS_BYTES
+from primitives.errors import UserError
+from primitives.receipts import CrossShardReceipt, ReceiptKind
+from shard.contracts import REPLAY
+from shard.contracts.artefacts import DEPLOYER, artefact, created_address
+from shard.rollup.rules import CONTRACT, ROLLUP
+from shard.system import REPLAY_GAS_SLOT
+from shardnet.apps.rollup.posted import Batch, read_post
+from shardnet.apps.rollup.urgent import send_urgently
+from shardnet.client.outbox import Ordinary
+from shardnet.client.rpc import CallRefused, Client
+from shardnet.client.tracker import Journey, Step, Wanted
+
+NAME = "kit/rollup"
+SALT = bytes(32)
+SECONDS_MAX = 120.0
+"""For a transaction."""
+LOG_BLOCKS = 5_000
+"""Blocks of the shard that one question about logs covers."""
+
+
+class Terms(NamedTuple):
+    """What a rollup is made with; arguments of the contract's constructor."""
+
+    chain_id: int
+    sequencer: bytes
+    genesis: bytes
+    """Output of block 0."""
+    window_seconds: int
+    window_blocks: int
+    bond: int
+
+
+class State(NamedTuple):
+    """Of the contract, at one block."""
+
+    batches: int
+    """That stand."""
+    settled: int
+    head: bytes
+    deposits: int
+    paid: int
+
+
+class Settlement:
+    """One rollup's contract."""
+
+    def __init__(self, client: Client, shard: int, address: str) -> None:
+        """`address` is that of the contract."""
+        self.client, self.shard, self.address = client, shard, address
+        self._deposits: list[CrossShardReceipt] = []
+        self._deposits_from = self._batches_from = 0
+        self._posted: dict[int, str] = {}
+        self._count = 0
+        """Batches that stood after the newest `Posted` event."""
+        self._read_last: tuple[str, Batch] | None = None
+
+    @classmethod
+    def deploy(cls, client: Client, shard: int, key: str, terms: Terms) -> Iterator[Step]:
+        """Creates the contract if it is not there."""
+        made = cls(client, shard, address_of(terms))
+        if made.ask("eth_getCode", made.address, "latest") == "0x":
+            creation = artefact(NAME).creation(tuple(terms))
+            yield from made.send(key, DEPLOYER, 0, SALT + creation)
+
+    def ask(self, method: str, *arguments: object) -> Any:
+        """One call to the shard."""
+        return self.client.batch([(method, arguments)], f"/shard/{self.shard}")[0]
+
+    def _read(self, *names: str) -> list[Any]:
+        calls = [{"to": self.address, "data": "0x" + artefact(NAME).call(name, ()).hex()} for name in names]
+        answers = self.client.batch([("eth_call", (call, "latest")) for call in calls], f"/shard/{self.shard}")
+        if "0x" in answers:
+            raise UserError(f"there is no rollup at {self.address} on shard {self.shard}: copy its address from rollup start")
+        return [artefact(NAME).answer(name, 0, bytes.fromhex(answer[2:])) for name, answer in zip(names, answers, strict=True)]
+
+    def read(self, name: str, *arguments: object) -> str:
+        """What a view of the contract returns, as hexadecimal text."""
+        data = artefact(NAME).call(name, arguments)
+        return str(self.ask("eth_call", {"to": self.address, "data": "0x" + data.hex()}, "latest"))
+
+    @cached_property
+    def terms(self) -> Terms:
+        """What it was made with, but for the output of block 0, which is left out."""
+        chain_id, sequencer, seconds, blocks, bond = self._read("CHAIN_ID", "SEQUENCER", "WINDOW_SECONDS", "WINDOW_BLOCKS", "BOND")
+        return Terms(chain_id, bytes.fromhex(sequencer[2:]), b"", seconds, blocks, bond)
+
+    @cached_property
+    def gas_limit(self) -> int:
+        """Of the rollup's blocks."""
+        return gas_limit_on(self.client, self.shard)
+
+    def require(self, genesis: bytes) -> None:
+        """Refuses a contract that is not ours, or begins with another state than the rollup's.
+
+        Raises:
+            UserError: its address does not follow from the terms.
+        """
+        if address_of(self.terms._replace(genesis=genesis)) != self.address.lower():
+            raise UserError(f"{self.address} is not a rollup of this version of shardnet: copy the address from rollup start")
+
+    def state(self) -> State:
+        """How far it is."""
+        return State(*self._read("count", "settled", "head", "deposits", "paid"))
+
+    def is_over(self, batch: int) -> bool:
+        """Whether the window of a batch is over."""
+        (_, until, until_block) = artefact(NAME).answer("window", 1, bytes.fromhex(self.read("window", batch)[2:]))
+        head = self.ask("eth_getBlockByNumber", "latest", False)
+        return bool(int(head["timestamp"], 16) >= until and int(head["number"], 16) >= until_block)
+
+    def _logs(self, event: str, first: int, last: int) -> Iterator[dict[str, Any]]:
+        topic = "0x" + artefact(NAME).topic(event).hex()
+        size = LOG_BLOCKS
+        while first <= last:
+            end = min(last, first + size - 1)
+            wanted = {"address": self.address, "topics": [topic], "fromBlock": hex(first), "toBlock": hex(end)}
+            try:
+                found = self.ask("eth_getLogs", wanted)
+            except CallRefused:
+                # There are too many for one answer, unless all are in one block.
+                if end == first:
+                    raise
+                size = (end - first + 1) // 2
+                continue
+            yield from found
+            first, size = end + 1, min(2 * size, LOG_BLOCKS)
+
+    def deposits(self, first: int = 0) -> Sequence[CrossShardReceipt]:
+        """Deposits and calls from a place on, in order. Earlier ones are forgotten."""
+        last = int(self.ask("eth_blockNumber"), 16)
+        for log in self._logs("Deposited", self._deposits_from, last):
+            nonce = int(log["topics"][1], 16)
+            self._deposits_from = int(log["blockNumber"], 16)
+            if nonce < first or (self._deposits and nonce <= self._deposits[-1].nonce):
+                continue
+            kind, sender, to, amount, gas, fee, refund_to, data = artefact(NAME).event("Deposited", bytes.fromhex(log["data"][2:]))
+            sender, to, refund_to = (bytes.fromhex(address[2:]) for address in (sender, to, refund_to))
+            self._deposits.append(CrossShardReceipt(CONTRACT, ROLLUP, nonce, kind, sender, to, amount, gas, fee, refund_to, data))
+        self._deposits_from = last + 1
+        self._deposits = [deposit for deposit in self._deposits if deposit.nonce >= first]
+        return self._deposits
+
+    def waits_since(self, deposit: int) -> float | None:
+        """For how many seconds a deposit has waited; None if there is none in this place."""
+        posted = int(self.read("times", deposit), 16)
+        return self._now() - posted if posted else None
+
+    def silence(self) -> float:
+        """Seconds since the newest batch."""
+        return self._now() - int(self.read("postedAt"), 16)
+
+    def _now(self) -> float:
+        """An idle shard has an old block, and one for development may be ahead."""
+        return max(time.time(), int(self.ask("eth_getBlockByNumber", "latest", False)["timestamp"], 16))
+
+    def posted(self) -> tuple[dict[int, str], State]:
+        """By index, the transactions that posted the batches which stand. A batch that has fallen gives its index to the next one."""
+        # In this order, so that no batch of the state is missing.
+        state, last = self.state(), int(self.ask("eth_blockNumber"), 16)
+        for log in self._logs("Posted", self._batches_from, last):
+            index = int(log["topics"][1], 16)
+            self._posted[index], self._count = log["transactionHash"], index + 1
+        self._batches_from = last + 1
+        # A batch may have been replaced since the state was read. Those after it are void then.
+        state = state._replace(batches=min(state.batches, self._count))
+        return {index: transaction for index, transaction in self._posted.items() if index < state.batches}, state
+
+    def batch(self, index: int) -> Batch:
+        """One of the batches that `posted` has found."""
+        transaction = self._posted[index]
+        if self._read_last is None or self._read_last[0] != transaction:
+            self._read_last = transaction, self._batch(index, transaction)
+        return self._read_last[1]
+
+    def newest(self) -> Batch | None:
+        """The newest batch, without a look at all others."""
+        wanted, last = self.state().batches - 1, int(self.ask("eth_blockNumber"), 16)
+        while wanted >= 0 and last >= 0:
+            for log in reversed(list(self._logs("Posted", max(0, last - LOG_BLOCKS + 1), last))):
+                if int(log["topics"][1], 16) == wanted:
+                    return self._batch(wanted, log["transactionHash"])
+            last -= LOG_BLOCKS
+        return None
+
+    def _batch(self, index: int, transaction: str) -> Batch:
+        call = self.ask("eth_getTransactionByHash", transaction)
+        data = bytes.fromhex(call["input"][2:])
+        if call.get("kind") == hex(ReceiptKind.CALL_WITH_CALLBACK):
+            data = data[CALLBACK_GAS_BYTES:]  # the contract does not see the callback's gas
+        return read_post(index, call["from"], data)
+
+    def forget(self, end: int) -> None:
+        """Drops the batches before a place."""
+        self._posted = {index: transaction for index, transaction in self._posted.items() if index >= end}
+
+    def send(
+        self, key: str, to: str, value: int, data: bytes, gas: int | None = None, seconds_max: float = SECONDS_MAX
+    ) -> Iterator[Step]:
+        """A transaction to the shard, followed into a block."""
+        through = Ordinary(bytes.fromhex(to[2:]), value, data)
+        wanted = Wanted(key, to, value, self.shard, self.shard, b"", "included", through=through, gas=gas)
+        yield from Journey(self.client, wanted, seconds_max).steps()
+
+    def call(
+        self, key: str, method: str, *arguments: object, value: int = 0, gas: int | None = None, seconds_max: float = SECONDS_MAX
+    ) -> Iterator[Step]:
+        """A call of the contract."""
+        yield from self.send(key, self.address, value, artefact(NAME).call(method, arguments), gas, seconds_max)
+
+    def call_urgently(
+        self, key: str, method: str, *arguments: object, gas: int, cost_max: int, is_due: Callable[[], bool]
+    ) -> bool:
+        """A call for which a higher and higher tip is paid. Whether it succeeded. See `send_urgently`."""
+        receipt = send_urgently(self.ask, key, self.address, artefact(NAME).call(method, arguments), gas, cost_max, is_due)
+        return receipt is not None and int(receipt["status"], 16) == 1
+
+
+def address_of(terms: Terms) -> str:
+    """Where the contract with these terms is, on every shard."""
+    return created_address(SALT, artefact(NAME).creation(tuple(terms)))
+
+
+def gas_limit_on(client: Client, shard: int) -> int:
+    """Gas limit of the blocks that a shard can judge.
+
+    Raises:
+        UserError: it judges none.
+    """
+    word = client.batch([("eth_getStorageAt", ("0x" + REPLAY.hex(), hex(REPLAY_GAS_SLOT), "latest"))], f"/shard/{shard}")[0]
+    if not int(word, 16):
+        raise UserError("this network follows version 1 of the rules, which has no rollups: make a new network")
+    return int(word, 16)

@@ -1,0 +1,180 @@
+"""Holds what is posted of a rollup against the ledger: challenges what is false, and settles what is true."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from typing import Any, NamedTuple
+
+from shardnet.apps.rollup.contract import Settlement, State
+from shardnet.apps.rollup.ledger import Ledger
+from shardnet.apps.rollup.posted import Batch
+from shardnet.client.format import counted, show_coins
+from shardnet.client.tracker import NotDone, carry_out
+
+CHALLENGE_GAS = 9_000_000
+"""Of the largest witness: data, memory and Replay."""
+COST_PART = 4
+"""A challenge may cost this part of the bond, of which the challenger gets half."""
+PAYMENTS_MAX = 32
+"""Withdrawals in one transaction, as in rollup.vy."""
+SETTLE_SECONDS = 20.0
+"""For one payment. Meanwhile nobody looks for lies."""
+BATCHES_MAX = 64
+"""Executed in one look."""
+
+
+class Displaced(Exception):
+    """Somebody else has posted another block than the one that is here."""
+
+    def __init__(self, number: int) -> None:
+        self.number = number
+
+
+class Checked(NamedTuple):
+    """What is kept of a batch that is true."""
+
+    transaction: str
+    last: int
+    """Number of its last block."""
+    argument: tuple[Any, ...]
+    """As the contract takes it."""
+
+
+class Follower:
+    """Acts for one account on one rollup."""
+
+    def __init__(self, settlement: Settlement, ledger: Ledger, key: str) -> None:
+        """`key` pays for transactions, and gets the reward of challenges."""
+        self._settlement, self._ledger, self._key = settlement, ledger, key
+        self._next: int | None = None
+        """The first batch that is not both checked and settled."""
+        self._checked: dict[int, Checked] = {}
+        """Batches from there on that are true, by index."""
+        self._false = ""
+        """Transaction of one whose window was open when it was found, or that nobody challenged in time."""
+        self.safe = self.finalized = 0
+        """Newest block that is posted with a true output, and newest one whose window is over."""
+        self.is_behind = True
+        """Whether more is posted than the last look has checked."""
+        self.is_paying = False
+        """Whether the last look paid something, so that more may be due."""
+
+    def look(self, *, challenges: bool = True) -> Iterator[str]:
+        """Checks up to `BATCHES_MAX` batches, pays some withdrawals that are due, and yields what was done.
+
+        Raises:
+            Displaced: the ledger has another block of this number.
+        """
+        self.is_paying = False
+        posted, state = self._settlement.posted()
+        if self._next is None:
+            self._next = self._first_unknown(state.settled)
+        self._checked = {index: batch for index, batch in self._checked.items() if posted.get(index) == batch.transaction}
+        first = next(index for index in range(self._next, state.batches + 1) if index not in self._checked)
+        self._checked = {index: batch for index, batch in self._checked.items() if index < first}
+        end = min(state.batches, first + BATCHES_MAX)
+        self.is_behind = end < state.batches
+        for index in range(first, end):
+            batch = self._settlement.batch(index)
+            place = self._first_false(batch)
+            if place is not None:
+                if posted[index] != self._false:
+                    self._false = posted[index]
+                    yield f"the output of block {batch.first + place} is false (batch {index})"
+                self.is_behind = False
+                if challenges:
+                    yield from self._challenge(batch, place)
+                break
+            self._checked[index] = Checked(posted[index], batch.last.number, batch.as_argument())
+        self._conclude(state)
+        yield from self._settle(state)
+
+    def _first_unknown(self, settled: int) -> int:
+        """The first settled batch that the ledger lacks. What a restarted verifier has checked, it need not read again."""
+        low, high = 0, settled if self._ledger.head else 0
+        while low < high:
+            middle = (low + high) // 2
+            last = self._settlement.batch(middle).last
+            if last.number <= self._ledger.head and self._ledger.entry(last.number).id == last.id:
+                low, self.finalized = middle + 1, last.number
+            else:
+                high = middle
+        return low
+
+    def _conclude(self, state: State) -> None:
+        """Moves on behind the batches that are checked and settled."""
+        assert self._next is not None, "a look has begun"
+        while self._next < state.settled and self._next in self._checked:
+            self.finalized = self._checked.pop(self._next).last
+            self._next += 1
+        self.safe = max((batch.last for batch in self._checked.values()), default=self.finalized)
+        # The newest settled one may be what the next one follows.
+        self._settlement.forget(min(self._next, state.batches - 1))
+
+    def _first_false(self, batch: Batch) -> int | None:
+        """Place of the first block with a false output."""
+        for place, (data, output) in enumerate(zip(batch.blocks, batch.outputs, strict=True)):
+            number = batch.first + place
+            if number <= self._ledger.head:
+                entry = self._ledger.entry(number)
+                if entry.data != data:
+                    raise Displaced(number)
+            else:
+                added = self._ledger.add_posted(data)
+                if added is None:
+                    return place
+                entry = added
+            if entry.id != output:
+                return place
+        return None
+
+    def _challenge(self, batch: Batch, place: int) -> Iterator[str]:
+        settlement, index = self._settlement, batch.place
+        if settlement.is_over(index):
+            return
+        number, data = batch.first + place, batch.blocks[place]
+        witness, bond = self._ledger.witness(number, data), settlement.terms.bond
+        arguments = (index, batch.as_argument(), batch.hashes, batch.outputs, place, data, witness)
+        if settlement.call_urgently(
+            self._key, "challenge", *arguments, gas=CHALLENGE_GAS, cost_max=bond // COST_PART,
+            is_due=lambda: settlement.state().batches > index and not settlement.is_over(index),
+        ):  # fmt: skip
+            yield f"batch {index} has fallen: {batch.poster} loses its bond, and the challenger gets {show_coins(bond // 2)} coins"
+        elif settlement.state().batches <= index:
+            yield f"batch {index} has fallen: somebody else was faster"
+        elif settlement.is_over(index):
+            yield f"the challenge of batch {index} came too late: the window was over"
+        else:
+            raise NotDone(f"the challenge of batch {index} failed: it is sent again")
+
+    def _settle(self, state: State) -> Iterator[str]:
+        """Pays withdrawals of the oldest batch if its window is over."""
+        batch = self._checked.get(state.settled)
+        if batch is None or not self._settlement.is_over(state.settled):
+            return
+        receipts = self._ledger.withdrawals(state.paid, self._ledger.entry(batch.last).sent)
+        now, later = receipts[:PAYMENTS_MAX], receipts[PAYMENTS_MAX:]
+        form = self._ledger.genesis.parameters.receipt_form
+        paid = [(r.kind, r.sender, r.to, r.amount, r.gas_limit, r.fee, r.refund_to, r.data) for r in now]
+        following = [receipt.identity(form) for receipt in later]
+        try:
+            carry_out(self._settlement.call(self._key, "settle", batch.argument, paid, following, seconds_max=SETTLE_SECONDS))
+        except NotDone:
+            if self._settlement.state()[1:] == state[1:]:
+                raise
+            return  # somebody else was faster
+        self.is_paying = True
+        if now:
+            yield f"paid {counted(len(now), 'withdrawals')} of batch {state.settled}"
+        self._conclude(self._settlement.state())
+
+
+def follow(follower: Follower, ledger: Ledger, tell: Callable[[str], None], *, challenges: bool = True) -> None:
+    """Looks once. Blocks here that others have replaced are forgotten."""
+    while True:
+        try:
+            for sentence in follower.look(challenges=challenges):
+                tell(sentence)
+            return
+        except Displaced as displaced:
+            ledger.truncate(displaced.number - 1)

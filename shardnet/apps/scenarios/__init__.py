@@ -1,0 +1,1 @@
+"""Scenarios: revenue models that are played on a running network, and whose money adds up (docs/apps/scenarios.md)."""

@@ -1,0 +1,115 @@
+"""The accounts of a play: what the contracts' events say was paid, against what everybody has."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import dataclass, field, replace
+from typing import Any
+
+from primitives.hashing import keccak256
+from shardnet.apps.scenarios.account import Account, Accounts
+from shardnet.apps.scenarios.chain import Chain
+from shardnet.apps.scenarios.contracts import COINS, MOVED, PAID, Payment, payments
+from shardnet.apps.scenarios.report import Cell, Table
+from shardnet.apps.scenarios.stage import Contract, Party, Stage
+
+TRANSFER = keccak256(b"Transfer(address,address,uint256)")
+NOBODY = "0x" + "00" * 20
+"""Where tokens come from when they are created."""
+
+
+@dataclass(slots=True)
+class Books:
+    """Opened when all actors have their coins, and no contract is there."""
+
+    stage: Stage
+    opening: dict[str, int] = field(init=False)
+    heights: dict[int, int] = field(init=False)
+    """The block from which on events count, by chain number."""
+
+    def __post_init__(self) -> None:
+        self.heights = {chain.shard: int(chain.ask("eth_blockNumber"), 16) for chain in self.stage.chains}
+        self.opening = self._balances(self.stage.actors)
+
+    def _balances(self, parties: Iterable[Party]) -> dict[str, int]:
+        """In wei, on all shards together."""
+        addresses = [party.address for party in parties]
+        by_chain = [chain.balances(addresses) for chain in self.stage.chains]
+        return {address: sum(balances) for address, *balances in zip(addresses, *by_chain, strict=True)}
+
+    def close(self) -> dict[str, Accounts]:
+        """All accounts by kind of money: `coins`, and the symbol of each token."""
+        found: dict[str, Accounts] = {"coins": self._close(COINS, self._balances(self.stage.parties))}
+        for token in (contract for contract in self.stage.contracts if contract.name == "token"):
+            held = {party.address: self._held(token, party) for party in self.stage.parties}
+            found[token.ask("symbol")] = self._close(token.address, held)
+        return found
+
+    def _held(self, token: Contract, party: Party) -> int:
+        """Tokens on all shards together."""
+        shards = {self.stage.number(shard): shard for shard in range(len(self.stage.chains))}
+        return sum(token.ask("balanceOf", party, shard=shard) for shard in shards.values())
+
+    def _close(self, money: str, held: Mapping[str, int]) -> Accounts:
+        parties = self.stage.parties
+        accounts, outside = {party.address: Account() for party in parties}, Account()
+        for address, amount in held.items():
+            accounts[address].change = amount - (self.opening.get(address, 0) if money == COINS else 0)
+        for actor in self.stage.actors if money == COINS else ():
+            accounts[actor.address].costs = actor.costs
+            accounts[actor.address].earned, accounts[actor.address].spent = max(actor.income, 0), max(-actor.income, 0)
+        for payment in self._payments(money):
+            payer, payee = accounts.get(payment.payer, outside), accounts.get(payment.payee, outside)
+            if payment.is_income:
+                payer.spent += payment.amount
+                payee.earned += payment.amount
+            else:
+                payer.moved -= payment.amount
+                payee.moved += payment.amount
+        found: dict[str, Account] = {}
+        for party in parties:
+            # parties of the same name are one
+            found[party.name] = found.get(party.name, Account()) + accounts[party.address]
+        return found
+
+    def _payments(self, money: str) -> Iterator[Payment]:
+        """Of one kind of money: all that contracts of the kit log, and tokens that actors gave to one another without them."""
+        for chain in self.stage.chains if self.stage.contracts else ():
+            addresses = [contract.address for contract in self.stage.contracts]
+            logs = self._logs(chain, addresses, [PAID, MOVED])
+            yield from (payment for payment in payments(logs) if payment.token == money)
+            for log in self._logs(chain, [money], [TRANSFER]) if money != COINS else ():
+                payer, payee = ("0x" + topic[-40:] for topic in log["topics"][1:3])
+                if payer not in addresses and payee not in addresses:
+                    yield Payment(False, "gift", payer, payee, money, int(log["data"], 16))
+
+    def _logs(self, chain: Chain, addresses: list[str], topics: list[bytes]) -> list[dict[str, Any]]:
+        wanted = {"address": addresses, "topics": [["0x" + topic.hex() for topic in topics]], "fromBlock": hex(self.heights[chain.shard])}
+        found: list[dict[str, Any]] = chain.ask("eth_getLogs", wanted)
+        return found
+
+
+def with_network(actors: Accounts, others: Accounts) -> Accounts:
+    """The accounts of a scenario about the network itself: what actors pay for gas is spent, because others earn it."""
+    paid = {name: replace(account, spent=account.spent + account.costs, costs=0) for name, account in actors.items()}
+    return paid | dict(others)
+
+
+def is_sound(accounts: Accounts) -> bool:
+    """Whether everybody has what the events say, and all money that was spent was earned."""
+    whole = sum(accounts.values(), Account())
+    return not any(account.error for account in accounts.values()) and whole.earned == whole.spent
+
+
+def summary(accounts: Accounts, money: str) -> Table:
+    """The last table of every scenario."""
+    rows: list[tuple[Cell, ...]] = [
+        (name, account.earned, account.spent, account.moved, account.costs, account.change)
+        for name, account in accounts.items() if account != Account()
+    ]  # fmt: skip
+    whole = sum(accounts.values(), Account())
+    rows.append(("all", whole.earned, whole.spent, whole.moved, whole.costs, whole.change))
+    columns = (money, "earned", "spent", "moved", "gas", "change")
+    # columns without a figure are left out
+    kept = [i for i in range(len(columns)) if i in (0, 1, 2, 5) or any(row[i] for row in rows)]
+    return Table(tuple(columns[i] for i in kept), [tuple(row[i] for i in kept) for row in rows])

@@ -1,0 +1,80 @@
+"""Delegators of a scenario: what they send to the contract Staking, and what came back."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Iterable, Iterator
+from typing import Any
+
+from shard.contracts import STAKING_CONTRACT
+from shardnet.apps.scenarios.epochs import STAKING_ADDRESS
+from shardnet.apps.scenarios.stage import Actor, Order, Stage
+
+GAS = 400_000
+"""Limit of a call, so that several fit into a small block."""
+
+
+class Delegators:
+    """Each has delegated to one validator, on its own shard."""
+
+    def __init__(self, stage: Stage, choices: dict[Actor, int]) -> None:
+        self._stage, self._choices = stage, choices
+        self._heights = {chain.shard: int(chain.ask("eth_blockNumber"), 16) for chain in stage.chains}
+
+    def delegate(self, value: int) -> None:
+        """All delegate so much, and wait until they have shares."""
+        self._call((actor, "delegate", (validator,), value) for actor, validator in self._choices.items())
+        self.settle(self._choices)
+
+    def leave(self, actors: Iterable[Actor]) -> None:
+        """These take back all shares. The coins are released later."""
+        shares = [(actor, int(self._position(actor)["shares"], 16)) for actor in actors]
+        self._call((actor, "undelegate", (self._choices[actor], owned), 0) for actor, owned in shares)
+
+    def settle(self, actors: Iterable[Actor]) -> None:
+        """Waits until the beacon chain has answered what these sent last, and turns the answers into shares or coins.
+
+        Raises:
+            NotPlayed: it makes no epochs.
+        """
+        waiting, epoch, deadline = list(actors), -1, 0.0
+        while waiting:
+            head = self._stage.chains[0].ask("beacon_getHead")
+            if int(head["epoch"], 16) > epoch:
+                epoch, deadline = int(head["epoch"], 16), time.monotonic() + self._stage.seconds_max
+            tickets = {actor: self._position(actor)["tickets"] for actor in waiting}
+            ready = [(actor, ticket) for actor in waiting for ticket in tickets[actor] if ticket["ready"]]
+            self._call(
+                (actor, "settle", (int(ticket["order"], 16), self._choices[actor], actor.address), 0) for actor, ticket in ready
+            )
+            waiting = [actor for actor in waiting if any(not ticket["ready"] for ticket in tickets[actor])]
+            if waiting:
+                self._stage.chains[0].pause(deadline, "waits for the beacon chain")
+
+    def flows(self) -> dict[Actor, tuple[int, int]]:
+        """Wei that each has delegated, and that came back, as the contract's events say."""
+        found = {}
+        for actor in self._choices:
+            account = "0x" + bytes.fromhex(actor.address[2:]).rjust(32, b"\0").hex()
+            found[actor] = (self._sum("Delegated", account, actor), self._sum("Settled", account, actor))
+        return found
+
+    def _sum(self, event: str, account: str, actor: Actor) -> int:
+        chain = self._stage.chain(actor.home)
+        topics = ["0x" + STAKING_CONTRACT.topics[event].hex(), account]
+        logs = chain.ask("eth_getLogs", {"address": STAKING_ADDRESS, "topics": topics, "fromBlock": hex(self._heights[chain.shard])})
+        # the amount is the last word of both
+        return sum(int(log["data"][-64:], 16) for log in logs)
+
+    def _position(self, actor: Actor) -> dict[str, Any]:
+        places = self._stage.chains[0].ask("beacon_getDelegations", actor.address)
+        mine = (place for place in places if int(place["validator"], 16) == self._choices[actor])
+        return next(mine, {"shares": "0x0", "tickets": []})
+
+    def _call(self, calls: Iterable[tuple[Actor, str, tuple[object, ...], int]]) -> None:
+        self._stage.together(self._orders(calls))
+
+    def _orders(self, calls: Iterable[tuple[Actor, str, tuple[object, ...], int]]) -> Iterator[Order]:
+        for actor, method, arguments, value in calls:
+            data = STAKING_CONTRACT.encode_call(method, *arguments)
+            yield Order(actor, actor.home, STAKING_ADDRESS, value, data, f"{method} by {actor.name}", GAS)

@@ -1,0 +1,200 @@
+"""What the beacon chain and the shards book while a scenario is played: who paid fees, and who got them and the new coins."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass
+from typing import Any
+
+from primitives.economy import STAKING
+from primitives.receipts import alias_of
+from shard.contracts import STAKING_CONTRACT
+from shardnet.apps.scenarios.account import Account, Accounts
+from shardnet.apps.scenarios.chain import Chain
+from shardnet.apps.scenarios.stage import Stage
+
+STAKING_ADDRESS = "0x" + STAKING.hex()
+CROSSLINKS_MAX = 32
+"""Beacon blocks that one call covers."""
+BLOCKS_AT_ONCE = 16
+"""In one request, as blocks full of transactions make long answers."""
+STAKERS = ("stakes", "delegated", "queued", "unbonding", "unclaimed")
+OWNERS = {"treasury": "treasury"} | dict.fromkeys(STAKERS, "stakers")
+"""Who owns a term of the supply; the others belong to accounts of shards, or to nobody yet."""
+SHARE, NEW, LOST = "fees", "issued", "slashed"
+"""How names of flows begin that are income of their targets, or losses of their sources."""
+
+
+@dataclass(frozen=True, slots=True)
+class Fee:
+    """What a transaction paid."""
+
+    hash: str
+    payer: str
+    shard: int
+    """The network's number of it."""
+    block: int
+    gas: int
+    price: int
+    """Wei a gas, with the tip."""
+    base: int
+    """Wei a gas that the block asked for."""
+    proposer: str
+    """Address that gets the tip."""
+
+    @property
+    def cost(self) -> int:
+        """Wei in all."""
+        return self.gas * self.price
+
+    @property
+    def tip(self) -> int:
+        """Wei for the proposer."""
+        return self.gas * (self.price - self.base)
+
+
+@dataclass(frozen=True, slots=True)
+class Period:
+    """Epochs that are over."""
+
+    epochs: list[dict[str, Any]]
+    """As `beacon_getEconomyHistory` has them."""
+    closing: Mapping[str, int]
+    """What each term of the supply held when the next epoch began."""
+    fees: list[Fee]
+    """Of all transactions whose fees are in these epochs."""
+    staked: int
+    """Wei that accounts of shards have given to the beacon chain through the contract Staking, less what came back."""
+
+    def flow(self, *names: str, epochs: slice = slice(None)) -> int:
+        """Wei of some flows, in all epochs or in some."""
+        return sum(int(flow["value"], 16) for epoch in self.epochs[epochs] for flow in epoch["flows"] if flow["name"] in names)
+
+    def accounts(self, stage: Stage) -> Accounts:
+        """Of everybody but the actors: other users, burning, the treasury, stakers and proposers of blocks."""
+        known = {actor.address for actor in stage.actors}
+        opening = {name: int(value, 16) for name, value in self.epochs[0]["opening"].items()}
+        rest = sum(fee.cost for fee in self.fees if fee.payer not in known) + self.flow("callFees", "burnedOnShards")
+        tips = sum(fee.tip for fee in self.fees)
+        found = {name: Account() for name in ("everybody else", "new coins", "burned", "treasury", "stakers")}
+        # the actors' part of it is what they lost
+        moved = -self.staked - sum(actor.income for actor in stage.actors)
+        found["everybody else"] = Account(spent=rest, moved=moved, change=moved - rest)
+        found["proposers' tips"] = Account(earned=tips, change=tips)
+        for flow in (flow for epoch in self.epochs for flow in epoch["flows"]):
+            _book(found, flow)
+        for term, owner in OWNERS.items():
+            found[owner].change += self.closing[term] - opening[term]
+        found["new coins"].change = -found["new coins"].spent
+        found["burned"].change = sum(opening.values()) - sum(self.closing.values()) + found["new coins"].spent
+        return {name: account for name, account in found.items() if account != Account()}
+
+
+def _book(accounts: dict[str, Account], flow: dict[str, Any]) -> None:
+    """Adds a flow to those who give and get it."""
+    name, wei = flow["name"], int(flow["value"], 16)
+    source = "new coins" if flow["from"] is None else OWNERS.get(flow["from"])
+    target = "burned" if flow["to"] is None else OWNERS.get(flow["to"])
+    if source == target:
+        return
+    is_income = name.startswith((SHARE, NEW, LOST)) or target == "burned"
+    if target is not None:
+        accounts[target].earned += wei * is_income
+        accounts[target].moved += wei * (not is_income)
+    if source is not None:
+        accounts[source].spent += wei * is_income
+        accounts[source].moved -= wei * (not is_income)
+
+
+def _staked(chain: Chain, first: int, last: int) -> int:
+    """Wei that accounts delegated in a shard's blocks after `first`, up to `last`, less what they got back."""
+    sums = []
+    for event in ("Delegated", "Settled"):
+        wanted = {"address": STAKING_ADDRESS, "topics": ["0x" + STAKING_CONTRACT.topics[event].hex()]}
+        logs = chain.ask("eth_getLogs", wanted | {"fromBlock": hex(first + 1), "toBlock": hex(last)}) if last > first else []
+        # the amount is the last word of both
+        sums.append(sum(int(log["data"][-64:], 16) for log in logs))
+    return sums[0] - sums[1]
+
+
+class Epochs:
+    """Opened before anybody pays."""
+
+    def __init__(self, stage: Stage) -> None:
+        self._stage, self._beacon = stage, stage.chains[0]
+        rules = self._beacon.ask("beacon_getParameters")
+        self._length = int(rules["epochLength"], 16)
+        self._free = "0x" + alias_of(int(rules["shardCount"], 16), bytes(20)).hex()
+        """Brings the beacon chain's answers to delegators, which pay no fee."""
+        self.first = self._settled()
+        """The first epoch whose fees count."""
+        self._opening = {chain.shard: self._place(chain, self.first) for chain in stage.network}
+
+    @property
+    def now(self) -> int:
+        """The epoch of the newest final beacon block."""
+        return int(self._beacon.ask("beacon_getHead")["epoch"], 16)
+
+    def close(self) -> Period:
+        """Waits until all payments are in the accounts of epochs that are over, and reads these."""
+        end = self._settled()
+        epochs = self._beacon.ask("beacon_getEconomyHistory", hex(self.first), hex(end - self.first))
+        closing = self._beacon.ask("beacon_getEconomy", hex(end))["opening"]
+        fees: list[Fee] = []
+        staked = 0
+        for chain in self._stage.network:
+            (first, before), (last, after) = self._opening[chain.shard], self._place(chain, end)
+            fees += self._fees(chain, first, last)
+            staked += _staked(chain, first, last) - (after - before)
+        return Period(epochs, {name: int(value, 16) for name, value in closing.items()}, fees, staked)
+
+    def wait_for(self, epoch: int) -> None:
+        """Until it has begun."""
+        deadline = time.monotonic() + self._stage.seconds_max
+        known = self.now
+        while (now := self.now) < epoch:
+            if now > known:
+                known, deadline = now, time.monotonic() + self._stage.seconds_max
+            self._beacon.pause(deadline, "sees no new epoch")
+
+    def _settled(self) -> int:
+        """Waits until the fees of all blocks so far are in epochs that are over. Returns the epoch after them."""
+        heights = [int(chain.ask("eth_blockNumber"), 16) for chain in self._stage.network]
+        deadline = time.monotonic() + self._stage.seconds_max
+        while True:
+            head = self._beacon.ask("beacon_getHead")
+            if all(int(link["number"], 16) >= height for link, height in zip(head["crosslinks"], heights, strict=True)):
+                break
+            self._beacon.pause(deadline, "waits for the beacon chain")
+        epoch = int(head["epoch"], 16) + 1
+        self.wait_for(epoch)
+        return epoch
+
+    def _place(self, chain: Chain, epoch: int) -> tuple[int, int]:
+        """A shard's last block that was recorded before an epoch, and what the contract Staking held then."""
+        number = self._recorded(chain, epoch * self._length)
+        return number, int(chain.ask("eth_getBalance", STAKING_ADDRESS, hex(number)), 16)
+
+    def _fees(self, chain: Chain, first: int, last: int) -> Iterator[Fee]:
+        """Of a shard's blocks after `first`, up to `last`."""
+        for start in range(first + 1, last + 1, BLOCKS_AT_ONCE):
+            numbers = [hex(number) for number in range(start, min(start + BLOCKS_AT_ONCE, last + 1))]
+            blocks = chain.ask_many([("eth_getBlockByNumber", (number, False)) for number in numbers])
+            full = [block for block in blocks if block["transactions"]]
+            receipts = chain.ask_many([("eth_getBlockReceipts", (block["number"],)) for block in full]) if full else []
+            for block, found in zip(full, receipts, strict=True):
+                base, number = int(block["baseFeePerGas"], 16), int(block["number"], 16)
+                for receipt in (receipt for receipt in found if receipt["from"] != self._free):
+                    gas, price = int(receipt["gasUsed"], 16), int(receipt["effectiveGasPrice"], 16)
+                    yield Fee(receipt["transactionHash"], receipt["from"], chain.shard, number, gas, price, base, block["miner"])
+
+    def _recorded(self, chain: Chain, height: int) -> int:
+        """A shard's newest block that beacon blocks up to `height` recorded."""
+        while height > 0:
+            start = max(1, height - CROSSLINKS_MAX + 1)
+            links = self._beacon.ask("beacon_getCrosslinks", hex(chain.shard), hex(start), hex(height - start + 1))
+            if links:
+                return int(links[-1]["number"], 16)
+            height = start - 1
+        return 0

@@ -1,0 +1,60 @@
+"""Two artists sell a picture, and earn a royalty each time a market sells it again, on whichever shard it is."""
+
+from __future__ import annotations
+
+from shardnet.apps.scenarios.contracts import COINS
+from shardnet.apps.scenarios.report import COIN, Cell, Story, Table
+from shardnet.apps.scenarios.stage import Actor, Party, Stage
+
+SHARDS = 2
+HOME, AWAY = 0, 1
+SHARES = (70, 30)
+"""Of the artists Ida and Jon."""
+ROYALTY_BP, MARKET_FEE_BP = 500, 250
+"""In hundredths of a percent."""
+FIRST_PRICE, SECOND_PRICE = 10 * COIN, 40 * COIN
+
+
+def cast(stage: Stage) -> dict[str, Actor]:
+    """Who takes part."""
+    return {
+        "ida": stage.actor("artist Ida", HOME), "jon": stage.actor("artist Jon", HOME), "collector": stage.actor("collector", HOME),
+        "buyer": stage.actor("buyer", AWAY), "friend": stage.actor("friend", AWAY), "owner": stage.actor("market", HOME),
+    }  # fmt: skip
+
+
+def play(stage: Stage, cast: dict[str, Actor]) -> Story:
+    """A first sale, a second one on another shard, and a gift."""
+    ida, jon, collector, buyer = cast["ida"], cast["jon"], cast["collector"], cast["buyer"]
+
+    stage.tell("The artists agree on shares of 70 and 30 %, and a market opens on both shards.")
+    artists = stage.deploy(ida, "kit/split", [ida, jon], SHARES, stage.number(HOME), stage.first_chain)
+    pictures = stage.deploy(ida, "kit/nft", "Pictures", "PIC", ida, stage.number(HOME), stage.first_chain, artists, ROYALTY_BP)
+    market = stage.deploy(cast["owner"], "kit/market", cast["owner"], MARKET_FEE_BP, False)
+
+    stage.tell("Ida creates a picture and offers it for 10 coins. A collector buys it.")
+    ida.calls(pictures, "mint", ida, "ipfs://picture")
+    picture = pictures.ask("created")
+    ida.calls(pictures, "approve", market, picture)
+    ida.calls(market, "offer", pictures, picture, COINS, FIRST_PRICE, artists)
+    first = collector.calls(market, "buy", pictures, picture, COINS, FIRST_PRICE, collector, value=FIRST_PRICE)
+
+    stage.tell("The collector takes the picture to the other shard. It costs 40 coins now, and 5 % of them are for the artists.")
+    stage.cross([(collector, pictures, picture)], HOME, AWAY)
+    collector.calls(pictures, "approve", market, picture, shard=AWAY)
+    collector.calls(market, "offer", pictures, picture, COINS, SECOND_PRICE, collector, shard=AWAY)
+    second = buyer.calls(market, "buy", pictures, picture, COINS, SECOND_PRICE, buyer, value=SECOND_PRICE)
+
+    stage.tell("The buyer gives the picture to a friend, without a market. Nobody earns anything.")
+    buyer.calls(pictures, "transferFrom", buyer, cast["friend"], picture)
+
+    payees: dict[str, Party] = {"collector": collector, "market": cast["owner"], "artists": artists}
+    rows: list[tuple[Cell, ...]] = [
+        (name, str(stage.number(shard)), sale.paid, *(sale.paid_to(payee) for payee in payees.values()))
+        for name, shard, sale in (("1st", HOME, first), ("2nd", AWAY, second))
+    ]
+    rows.append(("gift", str(stage.number(AWAY)), None, None, None, None))
+    return Story(
+        [Table(("sale", "shard", "price", *payees), rows)],
+        "A royalty follows a picture to other shards. But only markets pay it, and the token cannot make them.",
+    )

@@ -1,0 +1,59 @@
+"""People give readings to a data pool. Buyers pay for answers, and the money goes to those whose consent is in force."""
+
+from __future__ import annotations
+
+from shardnet.apps.scenarios.contracts import COINS
+from shardnet.apps.scenarios.report import COIN, Cell, Story, Table
+from shardnet.apps.scenarios.stage import Actor, Contract, Order, Stage
+from shardnet.apps.scenarios.trees import Tree
+from shardnet.apps.scenarios.vouchers import sign
+
+SHARDS = 1
+HOME = 0
+PEOPLE = 12
+PRICE = COIN // 10
+"""Of one answer."""
+ANSWERS = 20
+"""For each buyer, before and after somebody leaves."""
+PERSON_SHARE, POOL_SHARE = 4, 1
+"""The people together get 80 %, and the pool 20 %."""
+
+
+def cast(stage: Stage) -> dict[str, Actor]:
+    """Who takes part."""
+    found = {"pool": stage.actor("data pool", HOME), "city": stage.actor("city", HOME), "shop": stage.actor("shop", HOME)}
+    names = {0: "Noor, who leaves"}
+    return found | {f"person {i}": stage.actor(names.get(i, "others"), HOME) for i in range(PEOPLE)}
+
+
+def play(stage: Stage, cast: dict[str, Actor]) -> Story:
+    """Two months of sales; one person withdraws its consent between them."""
+    pool, buyers = cast["pool"], [cast["city"], cast["shop"]]
+    people = [actor for name, actor in cast.items() if name.startswith("person")]
+    readings = {person.address: stage.lot.randint(0, 40) for person in people}
+    meter = stage.deploy(pool, "kit/meter", 1)
+
+    rows: list[tuple[Cell, ...]] = []
+    for month, consenting in enumerate([people, people[1:]], 1):
+        stage.tell(f"Month {month}: {len(consenting)} people consent. The pool publishes the root of their consents, and only sums.")
+        tree = Tree([f"consent of {person.address} in month {month}".encode() for person in consenting])
+        stage.together([Order(pool, HOME, pool.address, 0, tree.root, "publication of consents")])
+        shares = [PERSON_SHARE] * len(consenting) + [POOL_SHARE * len(consenting)]
+        till = stage.deploy(pool, "kit/split", [*consenting, pool], shares, stage.number(HOME), stage.first_chain)
+        total = sum(readings[person.address] for person in consenting)
+        paid = sum(_buy(buyer, pool, meter, till) for buyer in buyers)
+        each = paid * PERSON_SHARE // sum(shares)
+        rows.append((f"{month}", str(len(consenting)), f"{total / len(consenting):.1f}", str(ANSWERS * len(buyers)), paid, each))
+    return Story(
+        [Table(("month", "people", "mean reading", "answers", "paid", "for each person"), rows)],
+        "Consent is a condition of payment: who withdraws it is no longer sold, and no longer paid.",
+        ["The chain does not make data anonymous. It shows who consented, who bought, and who was paid."],
+    )
+
+
+def _buy(buyer: Actor, pool: Actor, meter: Contract, till: Contract) -> int:
+    """Pays for a month's answers by one voucher, whose money goes to the till."""
+    price = ANSWERS * PRICE
+    buyer.calls(meter, "deposit", buyer, till, COINS, price, value=price)
+    settled = pool.calls(meter, "redeem", buyer, till, COINS, price, sign(buyer, meter, till, price))
+    return settled.paid_to(till)

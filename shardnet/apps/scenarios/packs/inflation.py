@@ -1,0 +1,123 @@
+"""Validators vote that stakers get no more fees. Epochs before that are compared with epochs after it, and then years of both."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from consensus.economy.years import Scenario, simulate
+from primitives.economy import EconomyRules, Policy
+from shardnet.apps.scenarios.crowd import Crowd, raise_fees, require_small_blocks
+from shardnet.apps.scenarios.epochs import Epochs, Period
+from shardnet.apps.scenarios.packs.fees import BUSY
+from shardnet.apps.scenarios.report import Cell, Story, Table
+from shardnet.apps.scenarios.stage import Actor, Stage
+from shardnet.apps.scenarios.validators import instruct, key_of, stakes
+
+SHARDS = 1
+PAYERS = 30
+EPOCHS = 20
+"""With each policy."""
+MORE, LESS = 9000, 5000
+"""Basis points of the fees that are burned. With the treasury's tenth, the higher share leaves nothing for stakers."""
+YEARS = 10
+COINS, FEES, STAKED = 100_000_000, 5_000, 30.0
+"""Of the network whose years are simulated: all coins, those that an epoch's fees are, and the percentage that is staked."""
+
+
+def cast(stage: Stage) -> dict[str, Actor]:
+    """Who takes part, on a network whose blocks they can fill, and whose validators they can ask.
+
+    Raises:
+        WrongNetwork: they cannot.
+    """
+    require_small_blocks(stage)
+    key_of(stage, 0)
+    return {f"payer {i}": stage.actor("payers", BUSY) for i in range(PAYERS)}
+
+
+def play(stage: Stage, cast: dict[str, Actor]) -> Story:
+    """A vote, and the epochs before and after it."""
+    epochs, payers, places = _epochs_without_proposal(stage), Crowd(stage), dict.fromkeys(cast.values(), BUSY)
+    old = int(stakes(stage)["policy"]["burn_bp"], 16)
+    new = LESS if old == MORE else MORE
+    stage.tell(f"Validator 0 proposes to burn {new // 100} % of the fees, not {old // 100} %, and the others agree.")
+    change = _vote(stage, new)
+    raise_fees(stage)
+    stage.tell(f"{PAYERS} accounts pay. The vote closes after 8 epochs, and takes effect 10 epochs later.")
+    payers.pay("before", places, lambda: epochs.now >= change)
+    stage.tell("The new policy is in force, and they go on.")
+    payers.pay("after", places, lambda: epochs.now >= change + EPOCHS)
+    period = epochs.close()
+    for actor in cast.values():
+        actor.costs += sum(fee.cost for fee in period.fees if fee.payer == actor.address)
+    before = slice(max(0, change - EPOCHS - epochs.first), change - epochs.first)
+    after = slice(change - epochs.first, change - epochs.first + EPOCHS)
+    columns = ("per epoch", f"burning {old // 100} %", f"burning {new // 100} %")
+    year = int(stakes(stage)["year"], 16)
+    stage.tell(f"{YEARS} years of both policies are simulated, for a network that begins with {COINS:,} coins.")
+    return Story(
+        [
+            Table(columns, _compared(_figures(period, before, year), _figures(period, after, year))),
+            Table((f"after {YEARS} years", *columns[1:]), _compared(_years(old), _years(new))),
+        ],
+        "Whoever holds coins pays stakers by new coins, and users pay both by fees. A vote only moves the shares.",
+        others=period.accounts(stage),
+    )
+
+
+def _proposal(stage: Stage) -> dict[str, Any] | None:
+    """The proposal of validator 0 that is open or has yet to take effect."""
+    return next((each for each in stage.chains[0].ask("beacon_getProposals") if int(each["validator"], 16) == 0), None)
+
+
+def _epochs_without_proposal(stage: Stage) -> Epochs:
+    """Opens the accounts once validator 0 can propose. A run that was stopped leaves its proposal, which may still change the policy."""
+    epochs = Epochs(stage)
+    earlier = _proposal(stage)
+    if earlier is None:
+        return epochs
+    last = int(earlier["takesEffect"], 16) + 1
+    stage.tell(f"Validator 0 has an earlier proposal. Waiting until it is over, in epoch {last} at the latest; this is epoch {epochs.now}.")
+    while _proposal(stage) is not None:
+        epochs.wait_for(epochs.now + 1)
+    return Epochs(stage)
+
+
+def _vote(stage: Stage, burned: int) -> int:
+    """All validators agree on the share that is burned. Returns the first epoch in which it is in force."""
+    instruct(stage, 0, "PROPOSE", target=tuple(Policy.model_fields).index("burn_bp"), value=burned)
+    proposal = _proposal(stage)
+    assert proposal is not None
+    for index, validator in enumerate(stakes(stage)["validators"]):
+        if index and not validator["leaving"] and not validator["slashed"]:
+            instruct(stage, index, "VOTE", target=int(proposal["number"], 16), value=1)
+    return int(proposal["takesEffect"], 16) + 1
+
+
+def _figures(period: Period, epochs: slice, year: int) -> dict[str, Cell]:
+    """What an epoch moved on average."""
+    count = len(period.epochs[epochs])
+    fees, issued, burned = (period.flow(*names, epochs=epochs) // count for names in (
+        ("fees", "callFees"), ("issuedToOwners", "issuedToDelegators"), ("feesBurned", "burnedOnShards"),
+    ))  # fmt: skip
+    shared = period.flow("feesToOwners", "feesToDelegators", epochs=epochs) // count
+    staked = sum(int(epoch["opening"][term], 16) for epoch in period.epochs[epochs] for term in ("stakes", "delegated")) // count
+    return {
+        "users pay as fees": fees, "new coins": issued, "burned coins": burned, "supply grows by": issued - burned,
+        "stakers earn from fees": shared, "stakers earn in all": shared + issued,
+        "which is a yearly yield of": f"{100 * year * (shared + issued) / staked:.1f} %",
+    }  # fmt: skip
+
+
+def _years(burned: int) -> dict[str, Cell]:
+    """What the rules lead to on a large network."""
+    *_, last = simulate(Scenario(EconomyRules(policy=Policy(burn_bp=burned)), COINS, FEES, STAKED), YEARS)
+    return {
+        "all coins": last.supply, "stakers have": f"{100 * (last.owners + last.delegators) / last.supply:.1f} %",
+        "the treasury has": f"{100 * last.treasury / last.supply:.1f} %", "others have": f"{100 * last.others / last.supply:.1f} %",
+        "yearly yield of delegations": f"{last.yield_percent:.1f} %",
+    }  # fmt: skip
+
+
+def _compared(one: dict[str, Cell], other: dict[str, Cell]) -> list[tuple[Cell, ...]]:
+    return [(name, value, other[name]) for name, value in one.items()]

@@ -1,0 +1,76 @@
+"""One lends tokens, one borrows them for coins, and the price falls by half: who earns, who loses, and who pays the liquidator."""
+
+from __future__ import annotations
+
+from shardnet.apps.scenarios.contracts import COINS
+from shardnet.apps.scenarios.report import COIN, Cell, Story, Table
+from shardnet.apps.scenarios.stage import Actor, Contract, Stage
+
+SHARDS = 1
+HOME = 0
+RATE_BP = 100_000
+"""Interest of a year, in hundredths of a percent: high, so that a minute shows some."""
+SUPPLY, LENT, HELD = 100_000 * COIN, 5_000 * COIN, 10_000 * COIN
+COINS_FILLED, TOKENS_FILLED = 50 * COIN, 5_000 * COIN
+PLEDGED, BORROWED = 20 * COIN, 900 * COIN
+SOLD = 21 * COIN
+"""Coins that a seller brings to the pool, whose price falls by half then."""
+
+
+def cast(stage: Stage) -> dict[str, Actor]:
+    """Who takes part."""
+    return {name: stage.actor(name, HOME) for name in ("maker", "lender", "borrower", "liquidator", "filler", "seller")}
+
+
+def play(stage: Stage, cast: dict[str, Actor]) -> Story:
+    """Loan, fall and liquidation."""
+    maker, lender, borrower = cast["maker"], cast["lender"], cast["borrower"]
+    liquidator, filler, seller = cast["liquidator"], cast["filler"], cast["seller"]
+
+    stage.tell("A pool says that a coin is worth 100 dollars, and a vault lends dollars against coins.")
+    dollar = stage.create_token(maker, "Dollar", "USD", SUPPLY, HOME)
+    pool = stage.deploy(maker, "kit/pool", COINS, dollar, maker, 25, 5)
+    vault = stage.deploy(maker, "kit/vault", dollar, COINS, maker, RATE_BP, 1)
+    parts = {lender: LENT, filler: TOKENS_FILLED, liquidator: HELD, borrower: HELD}
+    stage.together(maker.plans(dollar, "transfer", to, amount) for to, amount in parts.items())
+    stage.together(each.plans(dollar, "approve", place, SUPPLY) for each in parts for place in (pool, vault))
+    filler.calls(pool, "add", COINS_FILLED, TOKENS_FILLED, 0, filler, value=COINS_FILLED)
+    maker.calls(vault, "setPrice", _coin_price(pool))
+
+    stage.tell("The borrower leaves 20 coins in the vault and takes 900 dollars.")
+    lender.calls(vault, "deposit", LENT, lender)
+    borrower.calls(vault, "pledge", PLEDGED, value=PLEDGED)
+    borrower.calls(vault, "borrow", BORROWED, borrower)
+
+    stage.tell("Somebody sells many coins. The price falls by half, and the loan is no longer covered.")
+    before = _coin_price(pool)
+    seller.calls(pool, "buy", SOLD, 0, seller, value=SOLD)
+    after = _coin_price(pool)
+    maker.calls(vault, "setPrice", after)
+    debt = vault.ask("debtOf", borrower)
+    liquidator.calls(vault, "liquidate", borrower, SUPPLY, liquidator)
+    paid = HELD - dollar.ask("balanceOf", liquidator)
+    taken = PLEDGED - vault.ask("pledged", borrower)
+
+    stage.tell("Everybody takes back what is left.")
+    if left := vault.ask("pledged", borrower):
+        borrower.calls(vault, "release", left, borrower)
+    lender.calls(vault, "redeem", vault.ask("balanceOf", lender), lender, lender)
+    removed = filler.calls(pool, "remove", pool.ask("balanceOf", filler), 0, 0, filler)
+    filled = removed.moved_to(filler, dollar.address) + removed.moved_to(filler, COINS) * after // COIN
+    rows: list[tuple[Cell, ...]] = [
+        ("lender", "interest", dollar.ask("balanceOf", lender) - LENT),
+        ("liquidator", "collateral above what it paid", taken * after // COIN - paid),
+        ("borrower", "debt that is gone, less collateral", debt - taken * after // COIN),
+        ("filler", "compared with simply holding both", filled - TOKENS_FILLED - COINS_FILLED * after // COIN),
+    ]
+    return Story(
+        [Table(("who", "what", "dollars"), rows)],
+        "Yield is the price of risk. The borrower pays the liquidator, and the lender loses only what the collateral does not cover.",
+        [f"A coin was worth {before / COIN:.2f} dollars, and then {after / COIN:.2f}."],
+    )
+
+
+def _coin_price(pool: Contract) -> int:
+    """Dollars for a coin, as the pool stands."""
+    return int(pool.ask("reserves", 1)) * COIN // int(pool.ask("reserves", 0))

@@ -1,0 +1,124 @@
+"""Ten users delegate to two validators. One of these raises its commission, and is slashed later. Only who left at once loses nothing."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Sequence
+from dataclasses import replace
+
+from consensus.evidence import make_evidence
+from primitives.bls import SecretKey
+from primitives.types import Root
+from primitives.votes import EMPTY_SIGNATURE, Instance, Vote, VoteKind, vote_signing_root
+from shardnet.apps.scenarios.account import Accounts
+from shardnet.apps.scenarios.chain import WrongNetwork
+from shardnet.apps.scenarios.crowd import START, require_small_blocks
+from shardnet.apps.scenarios.delegating import Delegators
+from shardnet.apps.scenarios.epochs import Epochs, Period
+from shardnet.apps.scenarios.report import COIN, Cell, Story, Table
+from shardnet.apps.scenarios.stage import Actor, Stage
+from shardnet.apps.scenarios.validators import instruct, key_of, stakes
+
+SHARDS = 2
+ADA, BO = 0, 1
+"""Validators."""
+GROUPS = {"with Ada": (ADA, 4), "left Bo at once": (BO, 2), "left Bo later": (BO, 2), "stayed with Bo": (BO, 2)}
+"""Delegators: validator and number."""
+DELEGATED = 80 * COIN
+LOW, HIGH = 200, 700
+"""Bo's commission in basis points, before and after."""
+QUIET_EPOCHS, LAST_EPOCHS = 8, 3
+"""Before Bo announces a higher commission, and between that and its offence."""
+VALIDATORS_MIN = 4
+
+
+def cast(stage: Stage) -> dict[str, Actor]:
+    """Who takes part, on a network that can lose a validator.
+
+    Raises:
+        WrongNetwork: it cannot, or the user does not want that.
+    """
+    require_small_blocks(stage)
+    working = [each for each in stakes(stage)["validators"] if not each["slashed"] and not each["leaving"]]
+    if len(working) < VALIDATORS_MIN or not {ADA, BO} <= {int(each["index"], 16) for each in working}:
+        words = f"this scenario needs {VALIDATORS_MIN} validators, none of them slashed"
+        raise WrongNetwork(f"{words}: start a fresh network with {START} --fresh")
+    key_of(stage, BO)
+    if not stage.agrees(f"Validator {BO} will be slashed, and stays so. Go on?"):
+        raise WrongNetwork("nobody was slashed, and so the scenario was not played: allow it with --yes")
+    return {f"{group} {i}": stage.actor(group, i % SHARDS) for group, (_, count) in GROUPS.items() for i in range(count)}
+
+
+def play(stage: Stage, cast: dict[str, Actor]) -> Story:
+    """From the first delegation to the last release."""
+    groups = {group: [actor for actor in cast.values() if actor.name == group] for group in GROUPS}
+    epochs, delegators = Epochs(stage), Delegators(stage, {actor: GROUPS[actor.name][0] for actor in cast.values()})
+    stage.tell(f"Bo lowers its commission to {LOW // 100} %. Six users delegate {DELEGATED // COIN} coins each to Bo, and four to Ada.")
+    instruct(stage, BO, "COMMISSION", value=LOW)
+    delegators.delegate(DELEGATED)
+    epochs.wait_for(epochs.now + QUIET_EPOCHS)
+
+    stage.tell(f"Bo announces {HIGH // 100} %. Two delegators leave at once, and have their coins before it applies.")
+    instruct(stage, BO, "COMMISSION", value=HIGH)
+    delegators.leave(groups["left Bo at once"])
+    raised = int(stakes(stage)["validators"][BO]["nextCommissionEpoch"], 16)
+    epochs.wait_for(raised)
+    delegators.settle(groups["left Bo at once"])
+
+    stage.tell("The higher commission applies, and two more leave.")
+    delegators.leave(groups["left Bo later"])
+    epochs.wait_for(epochs.now + LAST_EPOCHS)
+    stage.tell("Bo signs two votes that contradict each other, and is slashed. Everybody leaves.")
+    _slash(stage)
+    others = groups["with Ada"] + groups["stayed with Bo"]
+    delegators.leave(others)
+    delegators.settle(others + groups["left Bo later"])
+    period = epochs.close()
+
+    flows = delegators.flows()
+    for actor, (given, back) in flows.items():
+        actor.income = back - given
+    rows: list[tuple[Cell, ...]] = []
+    for group, actors in groups.items():
+        gain = sum(actor.income for actor in actors)
+        rows.append((group, sum(flows[actor][0] for actor in actors), gain, f"{100 * gain / (DELEGATED * len(actors)):+.2f} %"))
+    return Story(
+        [_providers(stage, period), Table(("delegators", "delegated", "gain", "of what they gave"), rows)],
+        "A low rate is not a safe rate. Stake that is leaving can still be slashed.",
+        others=_passed_on(period.accounts(stage), [actor.income for actor in cast.values()]),
+    )
+
+
+def _slash(stage: Stage) -> None:
+    """Has Bo sign votes for two blocks in one view, and shows them to the network. Returns when it is slashed."""
+    beacon, key = stage.chains[0], SecretKey(key_of(stage, BO))
+    rules = beacon.ask("beacon_getParameters")
+    fork, genesis = int(rules["forkVersion"], 16), Root(bytes.fromhex(rules["genesisRoot"][2:]))
+    instance, votes = Instance(int(rules["shardCount"], 16), 0), []
+    for root in (Root(b"\x01" * 32), Root(b"\x02" * 32)):
+        message = vote_signing_root(fork, genesis, instance, 1, VoteKind.NOTARIZE, root)
+        votes.append(replace(Vote(instance, 1, VoteKind.NOTARIZE, root, BO, EMPTY_SIGNATURE), signature=key.sign(message)))
+    beacon.ask("beacon_sendEvidence", "0x" + make_evidence(*votes).encode().hex())
+    deadline = time.monotonic() + stage.seconds_max
+    while not stakes(stage)["validators"][BO]["slashed"]:
+        beacon.pause(deadline, "waits for the beacon chain")
+
+
+def _providers(stage: Stage, period: Period) -> Table:
+    """What the two validators earned by their service."""
+    span = period.epochs[0]["epoch"], hex(len(period.epochs))
+    ada = int(stakes(stage)["validators"][ADA]["commission"], 16)
+    rows: list[tuple[Cell, ...]] = []
+    for name, validator, rate in (("Ada", ADA, f"{ada / 100:g} %"), ("Bo", BO, f"{LOW // 100} % → {HIGH // 100} %")):
+        rewards = stage.chains[0].ask("beacon_getValidatorRewards", hex(validator), *span)
+        commission = sum(int(epoch["commission"], 16) for epoch in rewards)
+        delegated = DELEGATED * sum(count for chosen, count in GROUPS.values() if chosen == validator)
+        rows.append((name, delegated, rate, commission, period.flow("slashedOwners") if validator == BO else None))
+    return Table(("provider", "stake delegated", "commission", "earned by service", "slashed"), rows)
+
+
+def _passed_on(accounts: Accounts, gains: Sequence[int]) -> Accounts:
+    """The accounts with the delegators' gains and losses no longer among those of all stakers, but paid on to them."""
+    stakers, won, lost = accounts["stakers"], sum(gain for gain in gains if gain > 0), -sum(gain for gain in gains if gain < 0)
+    moved = stakers.moved + won - lost
+    return {**accounts, "stakers": replace(stakers, earned=stakers.earned + lost, spent=stakers.spent + won, moved=moved)}

@@ -1,0 +1,106 @@
+"""A node sells calls of its JSON-RPC methods. Developers pay by signed vouchers, and one transaction settles them all."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from shardnet.apps.scenarios.contracts import COINS
+from shardnet.apps.scenarios.report import COIN, Cell, Story, Table
+from shardnet.apps.scenarios.stage import Actor, Contract, Stage
+from shardnet.apps.scenarios.vouchers import is_signed, sign
+
+SHARDS = 1
+HOME = 0
+PRICE = COIN // 1000
+"""Of one call."""
+FLAT_PRICE = COIN // 20
+"""Of a subscription."""
+CALLS, HOURS = 50, 2
+"""Of each developer in an hour, and how long they work."""
+NOTICE_SECONDS = 1
+
+
+@dataclass
+class Customer:
+    """What the gateway knows of a developer."""
+
+    actor: Actor
+    is_subscribed: bool
+    paid: int = 0
+    """Total of the newest voucher."""
+    calls: int = 0
+    refused: int = 0
+    settled: int = 0
+    """What was redeemed of it."""
+    voucher: bytes = b""
+
+
+@dataclass
+class Gateway:
+    """Stands before the node: it answers calls that are paid for, and needs no transaction to know."""
+
+    stage: Stage
+    owner: Actor
+    meter: Contract
+
+    def call(self, customer: Customer, voucher: bytes, total: int) -> str | None:
+        """The number of the newest block; None where the voucher is not enough."""
+        due = FLAT_PRICE if customer.is_subscribed else (customer.calls + 1) * PRICE
+        is_covered = total <= self.meter.ask("limit", customer.actor, self.owner, COINS)
+        if total < due or not is_covered or not is_signed(voucher, customer.actor, self.meter, self.owner, total):
+            customer.refused += 1
+            return None
+        customer.voucher, customer.paid, customer.calls = voucher, total, customer.calls + 1
+        return str(self.stage.chain(HOME).ask("eth_blockNumber"))
+
+    def settle(self, customers: list[Customer]) -> int:
+        """Redeems the newest vouchers. Returns how many transactions that took."""
+        owing = [customer for customer in customers if customer.paid > customer.settled]
+        self.stage.together(
+            self.owner.plans(self.meter, "redeem", one.actor, self.owner, COINS, one.paid, one.voucher) for one in owing
+        )
+        for customer in owing:
+            customer.settled = customer.paid
+        return len(owing)
+
+
+def cast(stage: Stage) -> dict[str, Actor]:
+    """Who takes part."""
+    names = {"owner": "node", "ada": "Ada, subscribed", "ben": "Ben, prepaid", "cleo": "Cleo, stops paying"}
+    return {name: stage.actor(words, HOME) for name, words in names.items()}
+
+
+def play(stage: Stage, cast: dict[str, Actor]) -> Story:
+    """Three developers call, and the owner of the node is paid once in an hour."""
+    owner = cast["owner"]
+    stage.tell("Three developers deposit coins with the node's owner.")
+    meter = stage.deploy(owner, "kit/meter", NOTICE_SECONDS)
+    deposits = {"ada": FLAT_PRICE, "ben": 2 * HOURS * CALLS * PRICE, "cleo": CALLS * PRICE}
+    stage.together(cast[name].plans(meter, "deposit", cast[name], owner, COINS, wei, value=wei) for name, wei in deposits.items())
+
+    stage.tell(f"Each makes {CALLS} calls in an hour, and signs a voucher for the whole amount with each of them.")
+    gateway = Gateway(stage, owner, meter)
+    customers = [Customer(cast[name], is_subscribed=name == "ada") for name in deposits]
+    settlements, before = 0, owner.costs
+    for hour in range(HOURS):
+        for customer in customers:
+            for number in range(hour * CALLS + 1, (hour + 1) * CALLS + 1):
+                total = FLAT_PRICE if customer.is_subscribed else number * PRICE
+                gateway.call(customer, sign(customer.actor, meter, owner, total), total)
+        stage.tell("The owner settles: one transaction for each developer who owes more, whatever the number of calls.")
+        settlements += gateway.settle(customers)
+    gas = owner.costs - before
+    stage.tell("Ben gives notice and takes back what he has not used.")
+    cast["ben"].calls(meter, "close", owner, COINS)
+    stage.wait(NOTICE_SECONDS)
+    cast["ben"].calls(meter, "takeBack", owner, COINS, cast["ben"])
+
+    rows: list[tuple[Cell, ...]] = [
+        (one.actor.name, str(one.calls), str(one.refused), one.paid, one.paid // one.calls) for one in customers
+    ]
+    calls = sum(one.calls for one in customers)
+    return Story(
+        [Table(("developer", "calls", "refused", "paid", "per call"), rows)],
+        "One signature stands for any number of small payments. Their price can be far below the gas of a transaction.",
+        [f"Settling {calls} calls took {settlements} transactions and {gas / COIN:.6f} coins of gas."],
+    )

@@ -1,0 +1,154 @@
+"""Playing a scenario from its beginning to the check of its accounts, once or many times side by side."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass
+from random import Random
+
+from eth_account import Account as Keys
+
+from primitives.hashing import keccak256
+from shard.contracts.artefacts import DEPLOYER
+from shardnet.apps.scenarios.account import Account, Accounts
+from shardnet.apps.scenarios.books import Books, is_sound, summary, with_network
+from shardnet.apps.scenarios.chain import GAS, Asking, Chain, NotPlayed, WrongNetwork
+from shardnet.apps.scenarios.packs import OF_CONTRACTS, OF_NETWORK, load
+from shardnet.apps.scenarios.paying import pay_out
+from shardnet.apps.scenarios.report import COIN, Story
+from shardnet.apps.scenarios.stage import Actor, Stage, fund, no_key
+
+ACTOR_COINS = 100 * COIN
+"""That each actor gets on each shard."""
+START = "shardnet up --data-dir .shardnet-usual"
+"""Begins a network for scenarios with contracts beside one with small blocks."""
+LOAD_MAX = 16
+"""Plays that begin on each shard."""
+THREADS_MAX = 32
+"""Plays at the same time; the others wait."""
+
+
+@dataclass(frozen=True, slots=True)
+class Wanted:
+    """What to play."""
+
+    name: str
+    key: str
+    """Secret key of the account that pays the actors."""
+    seed: int = 1
+    load: int = 0
+    """Plays that begin on each shard; 0: one on the first shard."""
+    seconds_max: float = 120.0
+    """For one transaction or message."""
+    validator_key: Callable[[int], bytes] = no_key
+    """The secret key of a validator, for scenarios about the network."""
+    agrees: Callable[[str], bool] = lambda question: False
+    """Answers questions about what cannot be undone."""
+
+
+@dataclass(frozen=True, slots=True)
+class Outcome:
+    """What came of it."""
+
+    name: str
+    story: Story
+    """Of the first play."""
+    accounts: dict[str, Accounts]
+    """Of all plays, by kind of money."""
+    plays: int
+    transactions: int
+    """That actors sent."""
+    adds_up: bool
+
+    def lines(self) -> list[str]:
+        """As text; the last line is the verdict."""
+        found = [line for table in self.story.tables for line in (*table.lines(), "")]
+        found += [*self.story.notes, self.story.lesson, ""]
+        for money, accounts in self.accounts.items():
+            found += [*summary(accounts, money).lines(), ""]
+        wrong = [
+            _complaint(name, account.error, money)
+            for money, accounts in self.accounts.items() for name, account in accounts.items() if account.error
+        ]  # fmt: skip
+        return [*found, *wrong, f"adds up: {'yes' if self.adds_up else 'no'}"]
+
+    def as_json(self) -> dict[str, object]:
+        """For programs."""
+        return {
+            "scenario": self.name, "ok": self.adds_up, "plays": self.plays, "transactions": self.transactions,
+            "lesson": self.story.lesson, "notes": list(self.story.notes),
+            "tables": [table.as_json() for table in self.story.tables],
+            "accounts": {money: summary(accounts, money).as_json() for money, accounts in self.accounts.items()},
+        }  # fmt: skip
+
+
+def perform(client: Callable[[], Asking], wanted: Wanted, tell: Callable[[str], None]) -> Outcome:
+    """Plays a scenario. `client` opens a connection of its own for each play; `tell` takes the sentences of the first.
+
+    Raises:
+        NotPlayed: the network cannot play it, or stopped in the middle.
+    """
+    if wanted.load and wanted.name in OF_NETWORK:
+        raise WrongNetwork(f"{wanted.name} looks at the whole network, so only one play at a time makes sense: leave out --load")
+    asking, pack = client(), load(wanted.name)
+    network = asking.batch([("shard_getNetwork", ())])[0]
+    count = int(network["shardCount"], 16)
+    payer = Keys.from_key(wanted.key)
+    first = Chain(asking, 0, wanted.seconds_max)
+    if first.ask("eth_getCode", DEPLOYER, "latest") == "0x":
+        raise NotPlayed("this network cannot create contracts at one address of every shard: start a new one with shardnet up")
+    if wanted.name in OF_CONTRACTS and int(first.ask("beacon_getParameters")["gasLimit"], 16) < GAS:
+        raise WrongNetwork(f"this scenario creates contracts, for which blocks need {GAS:,} gas: start another network with {START}")
+    # What the payer has sent is different each time, so a scenario can be played again, also after it was stopped half-way.
+    take = int(first.ask("eth_getTransactionCount", payer.address, "pending"), 16)
+    salt = keccak256(f"shardnet.scenario {wanted.name} {wanted.seed} {take}".encode())
+    stages: list[Stage] = []
+    for number in range(max(1, wanted.load * count)):
+        connection = asking if number == 0 else client()
+        place = (count, pack.SHARDS, keccak256(salt + b"%d" % number), wanted.seconds_max, number % count)
+        lot = Random(f"{wanted.name} {wanted.seed}")
+        stages.append(Stage(connection, *place, lot, tell if number == 0 else lambda sentence: None))
+        stages[-1].validator_key, stages[-1].agrees = wanted.validator_key, wanted.agrees
+    casts = [pack.cast(stage) for stage in stages]
+    tell(f"{sum(len(stage.actors) for stage in stages)} actors get {ACTOR_COINS // COIN} coins on each shard that they use.")
+    fund(stages, payer, ACTOR_COINS)
+
+    def play(number: int) -> tuple[Story, dict[str, Accounts]]:
+        return _play(pack.play, stages[number], casts[number])
+
+    if len(stages) == 1:
+        plays = [play(0)]
+    else:
+        with ThreadPoolExecutor(THREADS_MAX) as threads:
+            plays = list(threads.map(play, range(len(stages))))
+    return _outcome(wanted.name, plays, sum(sum(actor.nonces.values()) for stage in stages for actor in stage.actors))
+
+
+def _play(
+    play: Callable[[Stage, dict[str, Actor]], Story], stage: Stage, cast: dict[str, Actor]
+) -> tuple[Story, dict[str, Accounts]]:
+    books = Books(stage)
+    story = play(stage, cast)
+    stage.tell("Everybody withdraws what they earned.")
+    pay_out(stage, stage.actors[0])
+    accounts = books.close()
+    return story, accounts | {"coins": with_network(accounts["coins"], story.others)} if story.others else accounts
+
+
+def _outcome(name: str, plays: Sequence[tuple[Story, dict[str, Accounts]]], transactions: int) -> Outcome:
+    together: dict[str, dict[str, Account]] = {}
+    for _, by_money in plays:
+        for money, accounts in by_money.items():
+            sums = together.setdefault(money, {})
+            for who, account in accounts.items():
+                sums[who] = sums.get(who, Account()) + account
+    is_right = all(is_sound(accounts) for _, by_money in plays for accounts in by_money.values())
+    if plays[0][0].others:
+        # all coins that there are belong to somebody in this table
+        is_right = is_right and not sum(account.change for account in together["coins"].values())
+    return Outcome(name, plays[0][0], dict(together), len(plays), transactions, is_right)
+
+
+def _complaint(name: str, error: int, money: str) -> str:
+    return f"{name} has {abs(error):,} wei {'more' if error > 0 else 'less'} of {money} than the payments say"

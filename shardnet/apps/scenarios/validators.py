@@ -1,0 +1,44 @@
+"""What scenarios about the network have its validators sign: votes on the economy, and commissions."""
+
+from __future__ import annotations
+
+import time
+from typing import Any
+
+from primitives.errors import InvalidConfig
+from shardnet.apps.scenarios.chain import NotPlayed, WrongNetwork
+from shardnet.apps.scenarios.stage import Stage
+from shardnet.client.instructions import sign_instruction
+
+
+def key_of(stage: Stage, validator: int) -> bytes:
+    """A validator's secret key.
+
+    Raises:
+        WrongNetwork: it is not in the network's folder.
+    """
+    try:
+        return stage.validator_key(validator)
+    except InvalidConfig as error:
+        raise WrongNetwork("this scenario signs for validators: name the folder that has their keys with --data-dir") from error
+
+
+def stakes(stage: Stage) -> dict[str, Any]:
+    """Validators and the policy in force, as `beacon_getStakes` tells."""
+    found: dict[str, Any] = stage.chains[0].ask("beacon_getStakes")
+    return found
+
+
+def instruct(stage: Stage, validator: int, kind: str, **values: Any) -> None:
+    """Has a validator sign an instruction, and waits until the beacon chain has carried it out.
+
+    Raises:
+        NotPlayed: it did not.
+    """
+    beacon, known = stage.chains[0], stakes(stage)["validators"][validator]
+    signed = sign_instruction(key_of(stage, validator), beacon.ask("beacon_getParameters"), known, kind, **values)
+    name, deadline = beacon.ask("beacon_sendOperation", signed), time.monotonic() + stage.seconds_max
+    while (answer := beacon.ask("beacon_getStakingOperation", name)) is None:
+        beacon.pause(deadline, "waits for the beacon chain")
+    if not answer["done"]:
+        raise NotPlayed(f"the beacon chain refused what validator {validator} signed ({answer['outcome']}): run the scenario again later")

@@ -1,0 +1,62 @@
+"""The accounts of epochs, as `shardnet economy` shows them."""
+
+from __future__ import annotations
+
+import itertools
+from typing import Any
+
+import click
+
+from primitives.errors import UserError
+from shardnet.cli.options import print_json
+from shardnet.client.format import show_coins
+from shardnet.client.rpc import Client
+
+
+def show_accounts(client: Client, epochs: int, as_json: bool) -> int:
+    """Prints the newest epochs that are over. Returns the exit code."""
+    found = client.call("beacon_getEconomyHistory", None, hex(epochs))
+    if not found:
+        raise UserError("no epoch is over yet: try again in a minute")
+    wrong = {int(accounts["epoch"], 16): _wrong_terms(accounts) for accounts in found}
+    # each epoch begins with what the one before has ended with
+    for before, after in itertools.pairwise(found):
+        wrong[int(after["epoch"], 16)] += [name for name, value in after["opening"].items() if value != before["closing"][name]]
+    is_sound = not any(wrong.values())
+    if as_json:
+        print_json({"epochs": found, "ok": is_sound})
+        return 0 if is_sound else 1
+    for accounts in found:
+        _print(accounts, wrong[int(accounts["epoch"], 16)])
+    return 0 if is_sound else 1
+
+
+def _wrong_terms(accounts: dict[str, Any]) -> list[str]:
+    """Terms whose flows do not lead from the opening to the closing value, added up here again."""
+    terms = {name: int(value, 16) for name, value in accounts["opening"].items()}
+    for flow in accounts["flows"]:
+        for name, sign in ((flow["from"], -1), (flow["to"], 1)):
+            if name is not None:
+                terms[name] += sign * int(flow["value"], 16)
+    return [name for name, value in accounts["closing"].items() if int(value, 16) != terms[name]]
+
+
+def _print(accounts: dict[str, Any], wrong: list[str]) -> None:
+    click.echo(f"epoch {int(accounts['epoch'], 16)}")
+    for flow in accounts["flows"]:
+        if value := int(flow["value"], 16):
+            way = f"{_words(flow['from'] or 'issued')} to {_words(flow['to'] or 'burned')}"
+            click.echo(f"  {way:26} {show_coins(value):>28}  {_words(flow['name'])}")
+    for name, value in accounts["parts"].items():
+        if int(value, 16):
+            click.echo(f"  {'of that':26} {show_coins(int(value, 16)):>28}  {_words(name)}")
+    for name, opening in accounts["opening"].items():
+        closing = accounts["closing"][name]
+        if int(opening, 16) or int(closing, 16):
+            click.echo(f"  {_words(name):12} {show_coins(int(opening, 16)):>32} -> {show_coins(int(closing, 16))}")
+    click.echo("  everything adds up" if not wrong else f"  DOES NOT ADD UP: {', '.join(map(_words, wrong))}", err=bool(wrong))
+
+
+def _words(name: str) -> str:
+    """A name of JSON as words."""
+    return "".join(f" {letter.lower()}" if letter.isupper() else letter for letter in name)

@@ -1,0 +1,218 @@
+"""`shardnet placement apply`: requests a move, brings it on, and follows it to its end."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Iterator, Sequence
+from typing import Any
+
+from primitives.errors import UserError
+from shardnet.client.outbox import Ordinary
+from shardnet.client.rpc import PASSING, CallRefused, Client, Unreachable
+from shardnet.client.tracker import POLL_SECONDS, Journey, NotDone, Step, Wanted
+
+TRY_AGAIN_SECONDS = 1.0
+"""After a transaction was refused, because tokens or storage have not come yet."""
+TOKEN_SETTINGS_BYTES = 224
+"""The immutables of token.vy, which follow its code."""
+SENTENCES = {
+    "requested": "requested on shard {shard} in block {block}", "closed": "closed on shard {shard} in block {block}",
+    "left": "left shard {shard} in block {block}", "arrived": "arrived on shard {shard} in block {block}",
+    "opened": "open on shard {shard} in block {block}", "cancelled": "cancelled on shard {shard} in block {block}",
+}  # fmt: skip
+REFUSALS = {
+    "AlreadyMoving": "it is moving already, with other contracts or to another shard: wait until that move has ended",
+    "Resting": "it has moved a short while ago, and stays for 10 epochs",
+    "NotPermitted": "only the owner can move it, so sign with the owner's key. A contract without owner() and mayMove() cannot move",
+    "OwnerStays": "its owner is a contract, which has to move along: name both with --move",
+    "OwnsStake": "it owns stake, which cannot move: let it undelegate first",
+    "NoContract": "it is no contract there: check the address",
+    "NotInvited": "its creator has not invited it to the new shard",
+    "AddressTaken": "another contract has its address there, or it left that shard for another one: return the way it came",
+    "NoToken": "a token that it takes along is not on the new shard",
+    "DepositShort": "the deposit is too small: the node may be of another version",
+}
+"""Why Mover refuses a request or a group, by the name of its error."""
+
+
+class Application:
+    """One move that a user wants."""
+
+    def __init__(self, client: Client, key: str, seconds_max: float) -> None:
+        from eth_account import Account
+
+        self._client, self._key, self._deadline, self._seconds_max = client, key, time.monotonic() + seconds_max, seconds_max
+        self._address = str(Account.from_key(key).address).lower()
+
+    def steps(self, group: Sequence[str], target: int, assets: Sequence[str], *, finds_tokens: bool = True) -> Iterator[Step]:
+        """Each step when it has happened. A move that an earlier command has requested continues.
+
+        With `finds_tokens`, the standard tokens that the contracts use move along, besides `assets`.
+
+        Raises:
+            UserError: another account has to sign, or the user has to decide about a token.
+            NotDone: the move was refused or cancelled, or takes longer than the command waits.
+        """
+        moves = " ".join(f"--move {contract}={target}" for contract in group)
+        again = self._client.place.command(f"placement apply {moves} --from KEY")
+        requested = self._requested(group, target)
+        if requested is not None:
+            yield from self.follow(requested, again)
+            return
+        found = self._tokens_of(group, target, assets) if finds_tokens else []
+        built = self._client.call("shard_buildMove", list(group), [*assets, *found], hex(target))
+        for invitation in built["invitations"]:
+            self._check_creator(invitation)
+        for invitation in built["invitations"]:
+            self._send(invitation["transaction"])
+            told = f"{invitation['contract']} is invited to shard {target}"
+            yield Step("invited", told, {"contract": invitation["contract"], "shard": target})
+        receipt = self._send(built["request"])
+        yield from self.follow(next(log["topics"][1] for log in receipt["logs"] if log["address"] == built["request"]["to"]), again)
+
+    def _requested(self, group: Sequence[str], target: int) -> str | None:
+        """The id of a move of these contracts to this shard that has not ended."""
+        from shard.contracts import MOVER, MOVER_CONTRACT
+
+        topics = ["0x" + MOVER_CONTRACT.topics["Requested"].hex(), None, f"0x{target:064x}"]
+        wanted = {"address": "0x" + MOVER.hex(), "topics": topics, "fromBlock": "earliest", "toBlock": "latest"}
+        for shard in range(int(self._client.call("shard_getNetwork")["shardCount"], 16)):
+            try:
+                logs = self._client.batch([("eth_getLogs", (wanted,))], f"/shard/{shard}")[0]
+            except CallRefused:
+                continue  # the node does not know this shard's logs
+            newest = next((log["topics"][1] for log in reversed(logs) if group[0][2:] in log["data"]), None)
+            move = None if newest is None else self._client.call("shard_getMove", newest)
+            if move is not None and move["state"] not in ("opened", "cancelled") and set(group) <= set(move["group"]):
+                return str(newest)
+        return None
+
+    def _tokens_of(self, group: Sequence[str], target: int, given: Sequence[str]) -> list[str]:
+        """Tokens that the contracts have, use, and can take along."""
+        from shard.contracts.artefacts import artefact
+
+        interface, found = artefact("token"), dict[str, None]()
+        for contract in group:
+            for pair in self._client.call("shard_getAffinity", contract):
+                ends = {end["address"]: int(end["shard"], 16) for end in pair["contracts"] if end["address"]}
+                for token, shard in ends.items():
+                    if token in (*group, *given, *found) or contract not in ends or ends[contract] != shard:
+                        continue
+                    # NFTs have no `allowance`
+                    functions = {"balanceOf": (contract,), "quoteTo": (target,), "allowance": (contract, contract)}
+                    calls = [interface.call(name, arguments) for name, arguments in functions.items()]
+                    asked = [("eth_call", ({"to": token, "data": "0x" + call.hex()}, "latest")) for call in calls]
+                    try:
+                        balance, quote, _ = self._client.batch(asked, f"/shard/{shard}")
+                    except CallRefused:
+                        continue  # it is no token, or lives on one shard only
+                    if len(balance) == len(quote) == 66 and int(balance, 16):
+                        self._check_standard(token, shard, target)
+                        found[token] = None
+        return list(found)
+
+    def _check_standard(self, token: str, source: int, target: int) -> None:
+        """Anybody can make a contract a neighbour of the group. A listed token sets its own fee, and can keep the group closed."""
+        from shard.contracts.artefacts import artefact
+
+        asked, path = ("eth_getCode", (token, "latest")), f"/shard/{source}"
+        here, chain_id = self._client.batch([asked, ("eth_chainId", ())], path)
+        (there,) = self._client.batch([asked], f"/shard/{target}")
+        creation = artefact("token").creation(("", "", 0, self._address, 0, int(chain_id, 16)))
+        (standard,) = self._client.batch([("eth_call", ({"data": "0x" + creation.hex()}, "latest"))], path)
+        if here != there or here[: -2 * TOKEN_SETTINGS_BYTES] != standard[: -2 * TOKEN_SETTINGS_BYTES]:
+            raise UserError(
+                f"{token} answers like a token of these contracts, but is not the standard token on both shards: if you trust it, add "
+                f"--asset {token}. Otherwise add --only-assets, and name each token to take along with --asset"
+            )
+
+    def _check_creator(self, invitation: Any) -> None:
+        contract, unsigned = invitation["contract"], invitation["transaction"]
+        if unsigned is None:
+            raise UserError(f"nobody knows who created {contract}: its creator must call Mover.invite on the new shard (docs/guide/placement.md)")
+        if unsigned["from"] != self._address:
+            raise UserError(f"{contract} was created by {unsigned['from']}, who has to invite it: sign with that account's key")
+
+    def follow(self, move_id: str, again: str) -> Iterator[Step]:
+        """The steps of a move that was requested, which is brought on; raises as `steps` does. The command `again` continues it."""
+        told, sent, refusal = 0, set[str](), ""
+        while True:
+            try:
+                move = self._client.call("shard_getMove", move_id)
+            except (CallRefused, Unreachable) as error:
+                if isinstance(error, CallRefused) and error.code not in PASSING:
+                    raise
+                move, refusal = None, f" ({error})"
+            for step in [] if move is None else move["steps"][told:]:
+                told += 1
+                shard, block = int(step["shard"], 16), int(step["blockNumber"], 16)
+                details = {"id": move_id, "shard": shard, "block": block, "timestamp": int(step["timestamp"], 16)}
+                yield Step(step["step"], SENTENCES[step["step"]].format(shard=shard, block=block), details)
+                if step["step"] == "requested":
+                    told_due = f"it can leave from block {int(move['due'], 16)} of shard {shard} on"
+                    yield Step("announced", told_due, {"id": move_id, "shard": shard, "block": int(move["due"], 16)})
+            if move is not None and move["state"] in ("opened", "cancelled") and not move["next"]:
+                if move["state"] == "cancelled" or int(move["steps"][-1]["shard"], 16) != int(move["target"], 16):
+                    why = next((one["reason"] for one in move["steps"] if one.get("reason")), None)
+                    told_why = f" ({REFUSALS.get(why, why)})" if why else ""
+                    raise NotDone(f"the move was cancelled{told_why}, and the contracts are open on shard {int(move['source'], 16)}")
+                return
+            for unsigned in [] if move is None else move["next"]:
+                try:
+                    if unsigned["data"] not in sent and self._is_due(unsigned):
+                        self._send(unsigned)
+                        sent.add(unsigned["data"])
+                except (NotDone, CallRefused, Unreachable) as error:
+                    refusal = f" ({error})"
+                    time.sleep(TRY_AGAIN_SECONDS)
+            if time.monotonic() > self._deadline:
+                raise NotDone(f"move {move_id} has not ended after {self._seconds_max:g} s{refusal}: {again} continues it")
+            time.sleep(POLL_SECONDS)
+
+    def _is_due(self, unsigned: Any) -> bool:
+        first = int(unsigned.get("fromBlock", "0x0"), 16)
+        return not first or int(self._client.batch([("eth_blockNumber", ())], f"/shard/{int(unsigned['shard'], 16)}")[0], 16) + 1 >= first
+
+    def _send(self, unsigned: Any) -> Any:
+        """Signs a transaction, sends it and waits for its receipt.
+
+        Raises:
+            NotDone: it was refused, or is in no block in time.
+        """
+        shard, value = int(unsigned["shard"], 16), int(unsigned["value"], 16)
+        through = Ordinary(bytes.fromhex(unsigned["to"][2:]), value, bytes.fromhex(unsigned["data"][2:]))
+        wanted = Wanted(self._key, unsigned["to"], value, shard, shard, b"", "included", through=through)
+        sent = ""
+        try:
+            for step in Journey(self._client, wanted, max(1.0, self._deadline - time.monotonic())).steps():
+                sent = str(step.details["hash"]) if step.name == "sent" else sent
+        except NotDone as error:
+            refused = error.__cause__
+            if isinstance(refused, CallRefused):
+                raise NotDone(f"Mover refuses this: {_reason(refused)}") from error
+            raise
+        return self._client.batch([("eth_getTransactionReceipt", (sent,))], f"/shard/{shard}")[0]
+
+
+def await_epochs(client: Client, count: int) -> None:
+    """Waits for so many new epochs."""
+    def epoch() -> int:
+        return int(client.call("beacon_getHead")["epoch"], 16)
+
+    last = epoch() + count
+    while epoch() < last:
+        time.sleep(POLL_SECONDS)
+
+
+def _reason(refused: CallRefused) -> str:
+    """What Mover's error means."""
+    from primitives.hashing import keccak256
+    from shard.contracts import MOVER_CONTRACT
+
+    output = str(refused.data or "")
+    for entry in MOVER_CONTRACT.abi:
+        if entry["type"] == "error":
+            kinds = ",".join(one["type"] for one in entry["inputs"])  # type: ignore[attr-defined]
+            if output.startswith("0x" + keccak256(f"{entry['name']}({kinds})".encode())[:4].hex()):
+                return REFUSALS.get(str(entry["name"]), str(entry["name"]))
+    return refused.message

@@ -1,0 +1,235 @@
+"""`shardnet bridge`."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, TypeVar
+
+import click
+
+from primitives.errors import InvalidConfig, UserError
+from shardnet.apps.bridge.answers import sensible
+from shardnet.cli.options import ADDRESS, AMOUNT, CONTRACT, SENDER, SHARD, on_network, open_client, print_json
+from shardnet.cli.steps import told
+from shardnet.client.format import counted, show_coins
+from shardnet.client.hints import Place, own_command
+
+if TYPE_CHECKING:
+    from shardnet.apps.bridge.relay import Road
+    from shardnet.apps.bridge.side import Settings, Side
+
+Command = TypeVar("Command", bound=Callable[..., Any])
+LOOK_SECONDS = 1.0
+"""Between two looks at the chains."""
+HOLDERS_MAX = 16
+COIN_ORIGIN = "0x" + "00" * 20
+"""What the contracts call coins, where they ask for a token."""
+_KEY = click.option(
+    "--from", "key", type=SENDER, default="0", show_default=True, envvar="SHARDNET_KEY", show_envvar=True,
+    help="Secret key, or number of a test account.",
+)  # fmt: skip
+
+
+def _file(folder: Path) -> Path:
+    return folder / "bridge.json"
+
+
+def _settings(folder: Path) -> Settings:
+    import msgspec
+
+    from shardnet.apps.bridge.side import Settings
+
+    try:
+        return msgspec.json.decode(_file(folder).read_bytes(), type=Settings)
+    except (OSError, msgspec.MsgspecError) as error:
+        raise UserError(f"{folder} has no bridge: make one with {own_command('bridge up --to URL', folder)}") from error
+
+
+def _sides(settings: Settings, folder: Path, node: int, url: str | None) -> tuple[Side, Side]:
+    """This network's side, and the other."""
+    from shardnet.apps.bridge.chain import Chain
+    from shardnet.apps.bridge.side import Side
+    from shardnet.client.rpc import Client
+
+    other = Client(settings.url, option="--to", hint=lambda: "see that the node of the other chain runs")
+    click.get_current_context().call_on_close(other.close)
+    here, there = Chain(open_client(folder, node, url), f"/shard/{settings.shard}"), Chain(other)
+    return Side(here, there.id, settings), Side(there, here.id, settings)
+
+
+def _roads(home: Side, away: Side) -> tuple[Road, Road]:
+    from shardnet.apps.bridge.relay import Road
+
+    return Road(home, away), Road(away, home, is_back=True)
+
+
+@click.group(epilog="Example: shardnet bridge up --to http://127.0.0.1:20100")
+def bridge() -> None:
+    """Send coins and messages to a chain outside this network, such as anvil, and back."""
+
+
+@bridge.command(epilog="Example: shardnet bridge up --to http://127.0.0.1:20100")
+@click.option("--to", "url", metavar="URL", required=True, help="JSON-RPC address of the other chain.")
+@click.option("--shard", type=SHARD, default=0, show_default=True, help="Shard of this network that the bridge leads to.")
+@click.option("--name", default="", help="Tells bridges between the same chains apart.")
+@click.option("--owner", type=ADDRESS, help="Account that made the bridge, if this relayer has another key.")
+@click.option("--holder", "holders", type=ADDRESS, multiple=True, help="Account that vouches for a chain that is no shardnet network.")
+@click.option("--needed", type=click.IntRange(1, HOLDERS_MAX), help="Holders that have to agree; all by default.")
+@_KEY
+@on_network
+@sensible()
+def up(
+    url: str, shard: int, name: str, owner: str | None, holders: tuple[str, ...], needed: int | None, key: str, data_dir: Path, node: int,
+    rpc: str | None, as_json: bool,
+) -> None:  # fmt: skip
+    """Make a bridge if it is not there, and relay messages until Ctrl-C.
+
+    The account needs coins on both chains. Anybody can run another relayer.
+    """
+    import msgspec
+    from eth_account import Account
+
+    from shardnet.apps.bridge.relay import counts
+    from shardnet.apps.bridge.side import Settings
+
+    me = str(Account.from_key(key).address).lower()
+    named = holders or (me,)
+    if len(set(named)) != len(named) or len(named) > HOLDERS_MAX or (needed or 1) > len(named):
+        raise InvalidConfig("--holder", f"name 1 to {HOLDERS_MAX} accounts, each once, and not fewer than --needed")
+    settings = Settings(url, shard, owner or me, name)
+    home, away = _sides(settings, data_dir, node, rpc)
+    networks = [(side.chain.parameters or {}).get("genesisRoot") for side in (home, away)]
+    if networks[0] is not None and networks[0] == networks[1]:
+        why = f"{away.chain.name} belongs to this network, and needs no bridge"
+        raise InvalidConfig("--to", f"{why}: {own_command('send', data_dir)} sends there")
+    for side, other in ((home, away), (away, home)):
+        counts(side, other)
+    for side, other in ((home, away), (away, home)):
+        _connect(side, other, key, me == settings.owner, named, needed or len(named))
+    data_dir.mkdir(parents=True, exist_ok=True)
+    _file(data_dir).write_bytes(msgspec.json.encode(settings))
+    roads = _roads(home, away)
+    for road in roads:
+        _tell(as_json, _trust(road))
+    _tell(as_json, "the bridge is open")
+    _relay(roads, key, as_json)
+
+
+def _connect(side: Side, other: Side, key: str, is_owner: bool, holders: tuple[str, ...], needed: int) -> None:
+    from shardnet.apps.bridge.side import GATEWAY
+    from shardnet.apps.bridge.witness import create_witness
+
+    if side.witness is not None:
+        return
+    if not is_owner:
+        raise UserError(f"there is no bridge of this owner on {side.chain.name}: its owner has to run bridge up first")
+    side.create(key)
+    witness = create_witness(key, other.chain, side.chain, holders, needed)
+    side.chain.act(key, GATEWAY, side.gateway, "connect", side.peer, witness)
+
+
+def _relay(roads: tuple[Road, ...], key: str, as_json: bool) -> None:
+    last = ""
+    while True:
+        for road in roads:
+            try:
+                with sensible():
+                    for sentence in road.step(key):
+                        _tell(as_json, sentence)
+                        last = ""
+            except UserError as error:
+                # a chain that is away comes back, and what lacks is found on the chains then
+                if str(error) != last:
+                    last = str(error)
+                    _tell(as_json, f"waiting: {last}")
+        time.sleep(LOOK_SECONDS)
+
+
+def _tell(as_json: bool, sentence: str) -> None:
+    print_json({"event": sentence}) if as_json else click.echo(sentence)
+
+
+def _trust(road: Road) -> str:
+    return f"{road.source.chain.name} to {road.destination.chain.name}: trusts {road.witness.trust()}"
+
+
+@bridge.command(epilog="Example: shardnet bridge send --amount 2 --to 1")
+@click.option("--amount", type=AMOUNT, required=True, help="Coins, or tokens.")
+@click.option("--to", "to", type=ADDRESS, required=True, help="Account on the other chain, or number of a test account.")
+@click.option("--token", type=CONTRACT, default=COIN_ORIGIN, help="Token (ERC-20) of this network, in place of coins.")
+@click.option("--back", is_flag=True, help="Return coins or tokens of this network from the other chain.")
+@click.option("--timeout", type=click.FloatRange(1), default=120.0, show_default=True, help="Seconds to wait for the arrival.")
+@_KEY
+@on_network
+@sensible()
+def send(
+    amount: int, to: str, token: str, back: bool, timeout: float, key: str, data_dir: Path, node: int, rpc: str | None, as_json: bool
+) -> None:
+    """Send coins or tokens over the bridge, and wait until they arrive."""
+    from shardnet.apps.bridge.crossing import Transfer, cross
+
+    if amount == 0:
+        raise InvalidConfig("--amount", "must be more than 0")
+    home, away = _sides(_settings(data_dir), data_dir, node, rpc)
+    source, destination = (away, home) if back else (home, away)
+    for _ in told(cross(source, destination, key, Transfer(token, to, amount, back), timeout), Place(data_dir, node, rpc), as_json):
+        pass
+
+
+@bridge.command(epilog="Example: shardnet bridge retry 3")
+@click.argument("number", type=click.IntRange(1))
+@click.option("--back", is_flag=True, help="The message came from the other chain.")
+@_KEY
+@on_network
+@sensible()
+def retry(number: int, back: bool, key: str, data_dir: Path, node: int, rpc: str | None, as_json: bool) -> None:
+    """Repeat the call of a message that failed.
+
+    bridge send and bridge up print the number. Anybody can repeat a call.
+    """
+    from shardnet.apps.bridge.side import GATEWAY
+
+    home, away = _sides(_settings(data_dir), data_dir, node, rpc)
+    source, destination = (away, home) if back else (home, away)
+    if number > (source.ask("sent") or 0):
+        raise InvalidConfig("", f"{source.chain.name} has not sent so many messages: bridge send and bridge up print the number")
+    [message] = source.messages(number, number)
+    call = message.sender, message.recipient, message.payload
+    receipt = destination.chain.act(key, GATEWAY, destination.gateway, "retry", number, call)
+    _tell(as_json, f"message {number} arrived on {destination.chain.name}: {receipt['transactionHash']}")
+
+
+@bridge.command(epilog="Example: shardnet bridge status")
+@on_network
+@sensible()
+def status(data_dir: Path, node: int, rpc: str | None, as_json: bool) -> None:
+    """Show what waits, whom the bridge trusts, and whether its coins add up."""
+    from shardnet.apps.bridge.side import LOCKBOX, MODEL
+
+    home, away = _sides(_settings(data_dir), data_dir, node, rpc)
+    answer: dict[str, Any] = {"gateway": home.gateway, "lockbox": home.lockbox, "directions": []}
+    for road in _roads(home, away):
+        sent, received = road.counts()
+        warning, oldest = road.witness.warning(), None
+        if sent > received:
+            block = road.source.chain.ask("eth_getBlockByNumber", hex(road.source.ask("sentAt", received + 1)), False)
+            oldest = max(0, int(time.time()) - int(block["timestamp"], 16))
+        answer["directions"].append({"trust": _trust(road), "sent": sent, "received": received, "oldest": oldest, "warning": warning})
+    token = away.chain.read(LOCKBOX, away.lockbox, "tokenOf", COIN_ORIGIN)
+    answer["locked"] = home.chain.read(LOCKBOX, home.lockbox, "locked", COIN_ORIGIN)
+    answer["minted"] = away.chain.read(MODEL, token, "totalSupply") or 0
+    answer["token"] = token
+    if as_json:
+        print_json(answer)
+        return
+    for each in answer["directions"]:
+        click.echo(each["trust"])
+        waiting = each["sent"] - each["received"]
+        since = f", the oldest for {each['oldest']} s" if waiting else ""
+        click.echo(f"  {counted(each['received'], 'messages')} arrived, {waiting} wait{since}")
+        if each["warning"] is not None:
+            click.echo(f"  warning: {each['warning']}")
+    locked, minted = show_coins(answer["locked"]), show_coins(answer["minted"])
+    click.echo(f"{locked} coins are locked on {home.chain.name}, {minted} minted on {away.chain.name}")

@@ -1,0 +1,106 @@
+"""`shardnet genesis`."""
+
+from __future__ import annotations
+
+import shlex
+from collections.abc import Sequence
+from pathlib import Path
+from typing import Any
+
+import click
+from click.core import ParameterSource
+
+from primitives.errors import InvalidConfig
+from shardnet.cli.options import as_json, given_options, network_options, print_json
+from shardnet.cli.warnings import warn_of_deafness, warn_of_reach
+from shardnet.client.hints import node_command
+from shardnet.cluster.addresses import is_host
+from shardnet.cluster.hosts import parse_hosts, write_hosts
+from shardnet.cluster.layout import Layout, Options, new_options
+
+
+@click.command(epilog="Example: shardnet genesis --out network --hosts node-0,node-1,node-2,node-3 --listen-host 0.0.0.0")
+@click.option("--out", type=click.Path(file_okay=False, path_type=Path), help="Folder to write to, without a genesis file.")
+@network_options
+@click.option("--hosts", metavar="A,B,...", help="Host name or address of each node, separated by commas. A host may have several.")
+@click.option("--listen-host", show_default="127.0.0.1", help="Address that each node listens on.")
+@click.option(
+    "--kubernetes", type=click.Path(file_okay=False, path_type=Path), metavar="DIR",
+    help="In place of --out: folder to write manifests for a Kubernetes cluster to.",
+)
+@click.option("--image", default="shardnet:latest", show_default=True, help="With --kubernetes: image built from docker/Dockerfile.")
+@as_json
+def genesis(out: Path | None, kubernetes: Path | None, hosts: str | None, image: str, as_json: bool, **values: Any) -> None:
+    """Write the genesis file, and the configuration and keys of each node.
+
+    With --hosts, also write a folder for each machine with its own nodes alone.
+    """
+    given, names = given_options(values), None if hosts is None else parse_hosts(hosts)
+    options = new_options(given if names is None else {"nodes": len(names)} | given)
+    if not is_host(options.listen_host):
+        raise InvalidConfig("--listen-host", f"{options.listen_host!r} is not a host name or address: write it as 0.0.0.0")
+    is_image_given = click.get_current_context().get_parameter_source("image") is not ParameterSource.DEFAULT
+    if is_image_given and kubernetes is None:
+        raise click.UsageError("--image is for manifests: add --kubernetes")
+    if kubernetes is not None:
+        if out is not None or hosts is not None or values["listen_host"] is not None:
+            raise click.UsageError("--kubernetes decides where nodes run: leave out --out, --hosts and --listen-host")
+        _write_manifests(kubernetes, options, image, as_json)
+    elif out is not None:
+        _write_files(out, options, names, as_json)
+    else:
+        raise click.UsageError("name a folder with --out, or with --kubernetes")
+
+
+def _write_manifests(folder: Path, options: Options, image: str, as_json: bool) -> None:
+    from shardnet.cluster.kubernetes import write_manifests
+
+    root = "0x" + write_manifests(folder, options, image).root.hex()
+    command = f"kubectl apply --server-side -f {shlex.quote(str(folder))}"
+    if as_json:
+        print_json({"manifests": str(folder), "genesis_root": root, "command": command} | _odds(options))
+    else:
+        click.echo(f"genesis {root}; start with: {command}")
+        _tell_odds(options)
+
+
+def _odds(options: Options) -> dict[str, object]:
+    """For programs: the chances of a bad committee with 1, 2, ... byzantine validators. Empty unless committees are sampled."""
+    if not options.is_sampled:
+        return {}
+    from shardnet.cluster.odds import chances_of_bad_committee
+
+    chances = chances_of_bad_committee(options.nodes * options.validators_per_node, options.shards)
+    return {"bad_committee_chances": [round(chance, 6) for chance in chances]}
+
+
+def _tell_odds(options: Options) -> None:
+    if options.is_sampled:
+        from shardnet.cluster.odds import describe_odds
+
+        click.echo(describe_odds(options.nodes * options.validators_per_node, options.shards))
+
+
+def _write_files(out: Path, options: Options, names: Sequence[str] | None, as_json: bool) -> None:
+    from shardnet.cluster.files import write_network
+
+    layout = Layout(out)
+    if layout.hosts.exists() and not layout.genesis.exists():
+        raise InvalidConfig("--out", f"{layout.hosts} exists already: remove it, or name another folder")
+    written = write_network(out, options, names)
+    warn_of_reach(options)
+    warn_of_deafness(options, names or [])
+    machines = write_hosts(layout, names or [])
+    configs = [layout.config(index) for index in range(options.nodes)]
+    if as_json:
+        written_to = [str(path) for path in configs]
+        folders = [{"host": one.name, "nodes": one.nodes, "folder": str(one.folder), "command": one.command} for one in machines]
+        told = {"genesis": str(layout.genesis), "genesis_root": "0x" + written.root.hex(), "configurations": written_to}
+        print_json(told | ({"hosts": folders} if machines else {}) | _odds(options))
+        return
+    click.echo(f"genesis 0x{written.root.hex()} in {layout.genesis}")
+    _tell_odds(options)
+    for one in machines:
+        click.echo(f"{one.name}: copy {one.folder} there, and start it with: {one.command}")
+    for config in [] if machines else configs:
+        click.echo(f"start with: {node_command(config)}")

@@ -1,0 +1,225 @@
+"""Options that several commands share, and the forms their values take."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Callable
+from decimal import Decimal, InvalidOperation, localcontext
+from pathlib import Path
+from typing import Any, TypeVar
+
+import click
+from click.core import ParameterSource
+
+from primitives.dev_accounts import COIN, FAUCET_ACCOUNT, TEST_ACCOUNTS
+from primitives.hashing import keccak256
+from shardnet.client.hints import Place
+from shardnet.client.rpc import Client
+from shardnet.cluster.layout import SHARDS_MAX, Layout, Options, require_options
+from shardnet.cluster.ownership import ask_genesis_root, require_own
+
+Command = TypeVar("Command", bound=Callable[..., Any])
+
+as_json = click.option("--json", "as_json", is_flag=True, help="Print JSON for programs.")
+data_dir = click.option(
+    "--data-dir",
+    type=click.Path(file_okay=False, path_type=Path),
+    default=Path(".shardnet"),
+    show_default=True,
+    help="Folder of the network.",
+)
+node_choice = click.option("--node", type=click.IntRange(0), default=0, show_default=True, help="Node to ask.")
+rpc = click.option("--rpc", metavar="URL", help="JSON-RPC address of any shard, in place of a node of the folder.")
+
+_COIN_DIGITS_MAX = 200
+"""Of a number of coins; the library's own 28 would round what is sent."""
+_NETWORK = (
+    click.option("--nodes", type=int, show_default="4", help="Number of nodes."),
+    click.option("--validators-per-node", type=int, show_default="1", help="Number of validators per node."),
+    click.option("--shards", type=int, show_default="2", help="Number of shards."),
+    click.option("--block-time", type=float, metavar="SECONDS", show_default="1", help="Time between blocks when there is work."),
+    click.option("--idle-block-time", type=float, metavar="SECONDS", show_default="5", help="Time between blocks when there is none."),
+    click.option("--epoch-length", type=int, show_default="60", help="Beacon blocks per epoch."),
+    click.option("--gas-limit", type=int, show_default="150000000", help="Gas limit of a block."),
+    click.option("--chain-id-base", type=int, show_default="735700", help="Chain id of shard 0; shard s has this + s."),
+    click.option(
+        "--committees", type=click.Choice(["auto", "everyone", "sampled"]), show_default="auto",
+        help="Validators of a shard: everyone, or sampled for each epoch. auto samples if there are 4 nodes for each of 2 or more shards.",
+    ),
+    click.option("--rpc-port", type=int, show_default="8545", help="JSON-RPC port; node i serves shard s on this + 100 i + s."),
+    click.option("--p2p-port", type=int, show_default="9000", help="Port for other nodes; node i uses this + i."),
+    click.option("--metrics-port", type=int, show_default="9100", help="Port for the explorer and metrics; node i uses this + i."),
+)  # fmt: skip
+
+
+def on_network(command: Command) -> Command:
+    """Adds what names the node to ask, and --json."""
+    for option in reversed((data_dir, node_choice, rpc, as_json)):
+        command = option(command)
+    return command
+
+
+def network_options(command: Command) -> Command:
+    """Adds what a network is made with; what is not given arrives as None."""
+    for option in reversed(_NETWORK):
+        command = option(command)
+    return command
+
+
+def given_options(values: dict[str, Any]) -> dict[str, Any]:
+    """Fields of `Options` that were given."""
+    for name in ("block_time", "idle_block_time"):
+        seconds = values.pop(name)
+        values[name + "_ms"] = None if seconds is None else round(seconds * 1000)
+    return {name: value for name, value in values.items() if value is not None}
+
+
+def open_client(folder: Path, node: int, url: str | None) -> Client:
+    """A client of the node to ask.
+
+    Raises:
+        UserError: there is no such network, node or address, or another network answers at the node's port.
+    """
+    if url is not None:
+        return _closed_at_end(Client(url, place=Place(folder, node, url)))
+    layout = Layout(folder)
+    options = require_options(layout)
+    if click.get_current_context().get_parameter_source("node") != ParameterSource.COMMANDLINE:
+        node = options.here[0]
+    require_node(layout, options, node)
+    place = Place(folder, node)
+    client = _closed_at_end(Client(options.url(node), place=place, hint=lambda: _advise(layout, options, node)))
+    require_own(layout, client.url, ask_genesis_root(client))
+    return client
+
+
+def require_node(layout: Layout, options: Options, node: int, option: str = "--node") -> None:
+    """Refuses a number that no node in the folder has.
+
+    Raises:
+        BadParameter: names the nodes that are there.
+    """
+    if node not in options.here:
+        nodes = f"nodes 0 to {options.nodes - 1}" if options.only is None else f"only node {', '.join(map(str, options.here))}"
+        raise click.BadParameter(f"the network in {layout.folder} has {nodes}", param_hint=f"'{option}'")
+
+
+def _closed_at_end(client: Client) -> Client:
+    """The client, whose connection ends with the command."""
+    click.get_current_context().call_on_close(client.close)
+    return client
+
+
+def _advise(layout: Layout, options: Options, node: int) -> str:
+    # not before it is needed: most commands look for no processes
+    from shardnet.cluster.processes import find_nodes, why_silent
+
+    others = "; another node is asked with --node" if len(options.here) > 1 else ""
+    return why_silent(layout, find_nodes(layout, options), node) + others
+
+
+class Coins(click.ParamType[int]):
+    """A decimal number of coins; becomes wei."""
+
+    name = "coins"
+
+    def __init__(self, *, allows_zero: bool = True) -> None:
+        self._allows_zero = allows_zero
+
+    def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> int:
+        """Wei."""
+        if isinstance(value, int):
+            return value
+        try:
+            coins = Decimal(value)
+        except InvalidOperation:
+            self.fail(f"{value!r} is not a number of coins: write it as 1.5", param, ctx)
+        if not self._allows_zero and coins.is_finite() and coins <= 0:
+            self.fail(f"{value} coins pay nothing: write a number above 0 like 1.5", param, ctx)
+        if not coins.is_finite() or coins < 0 or coins.adjusted() > 20:
+            self.fail(f"{value} coins cannot be sent: write 0, or a number below 1e21 like 1.5", param, ctx)
+        if coins and coins.adjusted() < -18:
+            self.fail(f"{value} coins cannot be sent: the least part of a coin is 1e-18", param, ctx)
+        with localcontext(prec=_COIN_DIGITS_MAX):
+            wei = coins * COIN
+        if wei != wei.to_integral_value():
+            self.fail(f"{value} coins cannot be sent: the least part of a coin is 1e-18", param, ctx)
+        return int(wei)
+
+
+class AddressType(click.ParamType[str]):
+    """An account's address, or the index of a test account; becomes the address in lower case."""
+
+    name = "address"
+
+    def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> str:
+        """`0x` and forty hexadecimal digits."""
+        text = str(value)
+        if text.isdecimal() and len(text) <= 2 and int(text) < len(TEST_ACCOUNTS):
+            return TEST_ACCOUNTS[int(text)].address.lower()
+        if text == "faucet":
+            return FAUCET_ACCOUNT.address.lower()
+        try:
+            is_address = text.startswith("0x") and len(bytes.fromhex(text[2:])) == 20 and len(text) == 42
+        except ValueError:
+            is_address = False
+        if not is_address:
+            self.fail(f"{value!r} is not an address: write 0x and 40 hex digits, or the number of a test account, 0 to 9", param, ctx)
+        if text[2:] not in (text[2:].lower(), text[2:].upper()) and text != with_checksum(text):
+            self.fail(f"{value!r} has a letter in the wrong case (EIP-55): look for a typing error, or write it in lower case", param, ctx)
+        return text.lower()
+
+
+class ContractType(AddressType):
+    """A contract's address: none of the test accounts is one."""
+
+    name = "contract"
+
+    def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> str:
+        """`0x` and forty hexadecimal digits."""
+        if not str(value).startswith("0x"):
+            self.fail(f"{value!r} is not the address of a contract: write 0x and 40 hex digits", param, ctx)
+        return super().convert(value, param, ctx)
+
+
+def with_checksum(address: str) -> str:
+    """An address with the upper-case letters that EIP-55 gives it."""
+    digits = address[2:].lower()
+    marks = keccak256(digits.encode()).hex()
+    return "0x" + "".join(digit.upper() if int(mark, 16) >= 8 else digit for digit, mark in zip(digits, marks, strict=False))
+
+
+class SenderType(click.ParamType[str]):
+    """A secret key, or the index of a test account; becomes the key."""
+
+    name = "key|index"
+
+    def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> str:
+        """`0x` and 64 hexadecimal digits."""
+        from coincurve import PrivateKey
+
+        text = str(value)
+        if text == "faucet":
+            return FAUCET_ACCOUNT.key
+        if text.isdecimal() and len(text) <= 2 and int(text) < len(TEST_ACCOUNTS):
+            return TEST_ACCOUNTS[int(text)].key
+        try:
+            key = bytes.fromhex(text.removeprefix("0x"))
+            PrivateKey(key)  # it refuses numbers that are no key
+        except ValueError:
+            key = b""
+        if len(key) != 32:
+            # a key with a typing error is still a secret
+            shown = text if text.isdecimal() and len(text) < 10 else "this"
+            self.fail(f"{shown} is neither a secret key (0x and 64 hex digits) nor the number of a test account, 0 to 9", param, ctx)
+        return "0x" + key.hex()
+
+
+ADDRESS, COINS, CONTRACT, SENDER = AddressType(), Coins(), ContractType(), SenderType()
+AMOUNT = Coins(allows_zero=False)
+SHARD = click.IntRange(0, SHARDS_MAX - 1)
+
+
+def print_json(value: object) -> None:
+    """One JSON value on a line of its own."""
+    click.echo(json.dumps(value))

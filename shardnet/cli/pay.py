@@ -1,0 +1,297 @@
+"""`shardnet pay`."""
+
+from __future__ import annotations
+
+import threading
+import time
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from functools import cache
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, TypeVar
+
+import click
+
+from shardnet.cli.options import AMOUNT, COINS, SENDER, SHARD, on_network, open_client, print_json
+from shardnet.cli.steps import told
+from shardnet.client.format import counted, show_coins
+from shardnet.client.tracker import NotDone, Step, await_value
+
+if TYPE_CHECKING:
+    from shardnet.apps.payments.party import Party
+    from shardnet.apps.payments.rules import Channel
+
+Command = TypeVar("Command", bound=Callable[..., Any])
+STOP_SECONDS_MAX = 5.0
+"""For a transaction that is on its way when the command ends. It goes on without it."""
+_KEY = click.option("--from", "key", type=SENDER, required=True, help="Secret key, or number of a test account.")
+_PORT = click.option("--port", type=click.IntRange(0, 65_535), default=8700, show_default=True, help="Port for other parties; 0: any.")
+_HOST = click.option("--host", default="127.0.0.1", show_default=True, help="Address to listen on.")
+_SHARD = click.option("--shard", type=SHARD, default=0, show_default=True, help="Shard where the account has its coins.")
+_TOWER = click.option("--tower", metavar="URL", default="", help="Watchtower that acts while this command does not run.")
+
+
+class ChannelId(click.ParamType[bytes]):
+    """The id of a payment channel."""
+
+    name = "id"
+
+    def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> bytes:
+        """32 bytes."""
+        try:
+            found = value if isinstance(value, bytes) else bytes.fromhex(str(value).removeprefix("0x"))
+        except ValueError:
+            found = b""
+        if len(found) != 32:
+            self.fail(f"{value!r} is not the id of a payment channel: copy it from pay list", param, ctx)
+        return found
+
+
+_ID = ChannelId()
+
+
+class _Account:
+    """An account's payment channels, and the network they are on."""
+
+    def __init__(self, key: str, shard: int, folder: Path, node: int, url: str | None, **settings: Any) -> None:
+        import coincurve
+
+        from shardnet.apps.payments.home import Home
+        from shardnet.apps.payments.party import Party
+        from shardnet.apps.payments.store import Store
+        from shardnet.apps.payments.terms import address_of
+
+        client, secret = open_client(folder, node, url), coincurve.PrivateKey(bytes.fromhex(key[2:]))
+        self._locked = threading.Lock()
+        make = cache(lambda shard: Home(client, shard))
+
+        def homes(shard: int) -> Home:
+            with self._locked:
+                return make(shard)
+
+        homes(shard)  # refuses one that is not there
+        self.key, self.homes, self.shards = key, homes, int(client.call("shard_getNetwork")["shardCount"], 16)
+        self.store = Store(folder / "payments" / f"{address_of(secret.public_key).hex()}.sqlite")
+        self.party: Party = Party(secret, shard, self.store, homes, **settings)
+        click.get_current_context().call_on_close(self.party.close)
+
+
+@contextmanager
+def _served(account: _Account, host: str, port: int, handlers: Any, party: Party | None, tell: Callable[[str], None]) -> Iterator[str]:
+    """Answers others and guards their money meanwhile. Gives the address."""
+    from shardnet.apps.payments.watchtower import Guard
+    from shardnet.apps.payments.wire import Server
+
+    stopping = threading.Event()
+    guard = Guard(account.key, account.homes, account.store, party)
+    server = Server(host, port, handlers(guard))
+    threads = [threading.Thread(target=server.serve_forever, daemon=True)]
+    threads += [threading.Thread(target=guard.run, args=(shard, tell, stopping.wait), daemon=True) for shard in range(account.shards)]
+    try:
+        for thread in threads:
+            thread.start()
+        yield server.url
+    finally:
+        stopping.set()
+        server.shutdown()
+        server.server_close()
+        for thread in threads:
+            thread.join(STOP_SECONDS_MAX)
+
+
+def _serve(account: _Account, host: str, port: int, handlers: Any, party: Party | None, as_json: bool, what: str) -> None:
+    def tell(sentence: str) -> None:
+        print_json({"event": sentence}) if as_json else click.echo(sentence)
+
+    with _served(account, host, port, handlers, party, tell) as url:
+        print_json({"url": url, "address": "0x" + account.party.address.hex()}) if as_json else click.echo(f"{what} at {url}")
+        threading.Event().wait()
+
+
+@click.group(epilog="Example: shardnet pay open http://127.0.0.1:8700 --from 0 --deposit 10")
+def pay() -> None:
+    """Pay through payment channels: thousands of payments, and two transactions.
+
+    Two parties deposit coins in a contract and pay each other with signed vouchers. The chain sees only the result.
+    """
+
+
+@pay.command(epilog="Example: shardnet pay serve --from 1 --shard 1")
+@_KEY
+@_SHARD
+@_HOST
+@_PORT
+@_TOWER
+@on_network
+def serve(
+    key: str, shard: int, host: str, port: int, tower: str, data_dir: Path, node: int, rpc: str | None, as_json: bool
+) -> None:
+    """Take payments for an account until Ctrl-C, and claim them if a payer cheats."""
+    account = _Account(key, shard, data_dir, node, rpc, tower=tower)
+    _serve(account, host, port, lambda _: account.party.handlers, account.party, as_json, "taking payments")
+
+
+@pay.command(epilog="Example: shardnet pay hub --from 2 --port 8701")
+@_KEY
+@_SHARD
+@_HOST
+@_PORT
+@_TOWER
+@on_network
+def hub(
+    key: str, shard: int, host: str, port: int, tower: str, data_dir: Path, node: int, rpc: str | None, as_json: bool
+) -> None:
+    """Take payments and forward them to parties that this account has payment channels with."""
+    account = _Account(key, shard, data_dir, node, rpc, tower=tower, forwards=True)
+    _serve(account, host, port, lambda _: account.party.handlers, account.party, as_json, "forwarding payments")
+
+
+@pay.command(epilog="Example: shardnet pay watch --from 3 --port 8702")
+@_KEY
+@_HOST
+@_PORT
+@on_network
+def watch(key: str, host: str, port: int, data_dir: Path, node: int, rpc: str | None, as_json: bool) -> None:
+    """Run a watchtower: claim for payees that are offline. The contract pays only them."""
+    account = _Account(key, 0, data_dir, node, rpc)
+    _serve(account, host, port, lambda guard: guard.handlers, None, as_json, "watching")
+
+
+@pay.command("open", epilog="Example: shardnet pay open http://127.0.0.1:8700 --from 0 --deposit 10")
+@click.argument("url")
+@_KEY
+@click.option("--deposit", type=COINS, required=True, help="Coins, like 10.")
+@_SHARD
+@click.option("--home", type=SHARD, default=0, show_default=True, help="Shard that keeps the deposits.")
+@click.option("--period", type=int, help="Seconds in which both sides can answer when it closes.  [default: 600 for a new one]")
+@on_network
+def open_channel(
+    url: str, key: str, deposit: int, shard: int, home: int, period: int | None, data_dir: Path, node: int, rpc: str | None,
+    as_json: bool,
+) -> None:  # fmt: skip
+    """Open a payment channel with the party at URL, or add coins to it."""
+    from shardnet.apps.payments.home import SECONDS_MAX
+    from shardnet.apps.payments.rules import check_period
+
+    if period is not None:
+        check_period(period)
+    account = _Account(key, shard, data_dir, node, rpc)
+    place = account.homes(home)
+
+    def steps() -> Iterator[Step]:
+        yield from place.deploy(key)
+        channel = account.party.open(url, home, period)
+        before = place.state(channel.terms.id, "finalized").deposits[channel.me]
+        if deposit:
+            yield from place.deposit(key, channel.terms, channel.me, deposit, shard)
+        is_ready = lambda: place.state(channel.terms.id, "finalized").deposits[channel.me] >= before + deposit or None  # noqa: E731
+        await_value(is_ready, "the deposit is in no final block", SECONDS_MAX)
+        account.party.refresh(channel.terms.id)
+        name = "0x" + channel.terms.id.hex()
+        yield Step("open", f"{show_coins(before + deposit)} coins are ready in payment channel {name}", {"channel": name})
+
+    for _ in told(steps(), place.client.place, as_json):
+        pass
+
+
+@pay.command(epilog="Example: shardnet pay send 0x…id… --from 0 --amount 0.01 --count 1000")
+@click.argument("channel", type=_ID)
+@_KEY
+@click.option("--amount", type=AMOUNT, required=True, help="Coins of each payment, like 0.01.")
+@click.option("--count", type=click.IntRange(1, 10_000_000), default=1, show_default=True, help="Number of payments.")
+@click.option("--to", "url", metavar="URL", help="Pay this party through the hub at the other end.")
+@on_network
+def send(
+    channel: bytes, key: str, amount: int, count: int, url: str | None, data_dir: Path, node: int, rpc: str | None, as_json: bool
+) -> None:
+    """Pay through a payment channel."""
+    account = _Account(key, 0, data_dir, node, rpc)
+    began = time.monotonic()
+    if url is None:
+        for _ in account.party.pay(channel, amount, count):
+            pass
+    else:
+        account.party.send_through(channel, amount, url, count)
+    seconds = time.monotonic() - began
+    found = account.store.channel(channel)
+    if as_json:
+        print_json({"payments": count, "seconds": round(seconds, 3)} | _as_json(found))
+    else:
+        click.echo(f"{counted(count, 'payments')} in {seconds:.2f} s, {count / seconds:,.0f} per second; {_balances(found)}")
+
+
+@pay.command("list", epilog="Example: shardnet pay list --from 0")
+@_KEY
+@on_network
+def list_channels(key: str, data_dir: Path, node: int, rpc: str | None, as_json: bool) -> None:
+    """Show the payment channels of an account, and money that waits in them."""
+    account = _Account(key, 0, data_dir, node, rpc)
+    found = [each if each.is_over else account.party.refresh(each.terms.id) for each in account.store.channels()]
+    waiting = [account.homes(each.terms.home).owed(each.terms.parties[each.me], each.terms.shards[each.me]) for each in found]
+    if as_json:
+        print_json({"channels": [_as_json(each) | {"owed": coins} for each, coins in zip(found, waiting, strict=True)]})
+        return
+    for each, coins in zip(found, waiting, strict=True):
+        state = "over" if each.is_over else "closing" if each.is_closing else "open"
+        click.echo(f"0x{each.terms.id.hex()}  {state}, home shard {each.terms.home}, period {each.terms.period} s; {_balances(each)}")
+        if coins:
+            click.echo(f"  {show_coins(coins)} coins could not be paid to shard {each.terms.shards[each.me]}: pay close tries it again")
+    if not found:
+        click.echo("no payment channels")
+
+
+@pay.command(epilog="Example: shardnet pay close 0x…id… --from 0")
+@click.argument("channel", type=_ID)
+@_KEY
+@click.option("--silent", is_flag=True, help="Do not tell the other party. If it claims nothing in the period, its payments return.")
+@on_network
+def close(channel: bytes, key: str, silent: bool, data_dir: Path, node: int, rpc: str | None, as_json: bool) -> None:
+    """Pay both parties what they have, and end a payment channel."""
+    from shardnet.apps.payments.home import SECONDS_MAX
+    from shardnet.apps.payments.watchtower import Guard
+
+    account = _Account(key, 0, data_dir, node, rpc)
+    found = account.store.channel(channel)
+    home = account.homes(found.terms.home)
+
+    def steps() -> Iterator[Step]:
+        if not silent and not home.state(channel).is_over:
+            known, amounts, signatures = account.party.finish(channel)
+            try:
+                yield from home.finish(key, known.terms, amounts, signatures)
+            except NotDone as error:
+                if not home.state(channel).is_over:  # else the other party was faster
+                    raise NotDone(f"{error}; if somebody added coins meanwhile, use pay close again in a minute") from error
+        elif not home.state(channel).until:
+            yield from home.close(key, found.terms, found.me, account.party.key)
+        state = home.state(channel)
+        seconds, blocks = home.period_left(state)
+        if not state.is_over and (seconds or blocks):
+            left = f"waiting for the period to end: {seconds} s and at least {counted(blocks, 'blocks')} are left"
+            yield Step("waiting", left, {"secondsLeft": seconds, "blocksLeft": blocks})
+        guard = Guard(key, account.homes, account.store, account.party)
+        for sentence in guard.end(channel, found.terms.period + SECONDS_MAX):
+            yield Step("guarded", sentence, {"event": sentence})
+        me, shard = found.terms.parties[found.me], found.terms.shards[found.me]
+        if waiting := home.owed(me, shard):
+            yield from home.withdraw(key, me, shard)
+            if home.owed(me, shard):
+                raise NotDone(f"{show_coins(waiting)} coins cannot be paid to shard {shard} now: use pay close again later")
+        account.party.refresh(channel)
+        yield Step("closed", f"payment channel 0x{channel.hex()} is over", {"channel": "0x" + channel.hex()})
+
+    for _ in told(steps(), home.client.place, as_json):
+        pass
+
+
+def _balances(channel: Channel) -> str:
+    mine, theirs = channel.balances()[channel.me], channel.balances()[1 - channel.me]
+    return f"{show_coins(mine)} coins here, {show_coins(theirs)} with 0x{channel.terms.parties[1 - channel.me].hex()}"
+
+
+def _as_json(channel: Channel) -> dict[str, object]:
+    mine, theirs = channel.balances()[channel.me], channel.balances()[1 - channel.me]
+    return {
+        "channel": "0x" + channel.terms.id.hex(), "with": "0x" + channel.terms.parties[1 - channel.me].hex(), "balance": mine,
+        "otherBalance": theirs, "closing": channel.is_closing, "over": channel.is_over, "period": channel.terms.period,
+    }  # fmt: skip

@@ -1,0 +1,244 @@
+"""`shardnet placement`."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from itertools import chain
+from pathlib import Path
+from typing import Any
+
+import click
+
+from primitives.errors import UserError
+from shardnet.cli.options import ADDRESS, CONTRACT, SENDER, as_json, data_dir, node_choice, open_client, print_json, rpc
+from shardnet.cli.steps import told
+from shardnet.client.format import counted
+from shardnet.client.rpc import Client
+from shardnet.cluster.layout import SHARDS_MAX
+
+LIMITS = {"gas": "gas", "inbound": "inbound receipts", "calls": "inbound calls"}
+"""Names of the limits of a block for people."""
+TITLES = ("shard", "load", "fullest limit", "crossing", "split")
+
+
+class PlacedType(click.ParamType[tuple[str, int]]):
+    """A contract and the shard where it would be."""
+
+    name = "contract=shard"
+
+    def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> tuple[str, int]:
+        """Address and shard."""
+        address, found, shard = str(value).partition("=")
+        if not found or not shard.isdecimal() or int(shard) >= SHARDS_MAX:
+            self.fail(f"{value!r} names no place: write the contract's address, = and the number of a shard", param, ctx)
+        return CONTRACT.convert(address, param, ctx), int(shard)
+
+
+@click.group(epilog="Example: shardnet placement show")
+def placement() -> None:
+    """Show where contracts live, and which shard suits them better. Each command has --json."""
+
+
+@placement.command(epilog="Example: shardnet placement show")
+@data_dir
+@node_choice
+@rpc
+@as_json
+def show(data_dir: Path, node: int, rpc: str | None, as_json: bool) -> None:
+    """Show the load of each shard, and how much of it needs other shards."""
+    client = open_client(data_dir, node, rpc)
+    load, affinity = client.batch([("shard_getLoad", ()), ("shard_getAffinity", ())])
+    if as_json:
+        print_json({**load, "affinity": affinity})
+        return
+    click.echo("\n".join(aligned([TITLES, *_rows(load["shards"])])))
+    apart = [pair for pair in affinity if number(pair["calls"]) and len({end["shard"] for end in pair["contracts"]}) > 1]
+    if apart:
+        click.echo(_pair(apart[0]))
+
+
+def _rows(shards: Sequence[Any]) -> list[tuple[str, ...]]:
+    total = sum(number(one["load"]["gas"]) for one in shards if one["load"])
+    rows = list[tuple[str, ...]]()
+    for one in shards:
+        load = one["load"]
+        if load is None:
+            rows.append((str(number(one["shard"])), "unknown", "", "", ""))
+            continue
+        full, count = load["fullest"], number(load["transactions"])
+        rows.append((
+            str(number(one["shard"])), percent(number(load["gas"]), total),
+            f"{LIMITS[full['limit']]} {percent(number(full['gas']), number(full['max']))}",
+            percent(number(load["crossing"]), count), percent(number(load["split"]), count),
+        ))  # fmt: skip
+    return rows
+
+
+def _pair(pair: Any) -> str:
+    ends = "".join(f"\n  {end['address'] or 'users'} on shard {number(end['shard'])}" for end in pair["contracts"])
+    delay = "" if pair["milliseconds"] is None else f", {number(pair['milliseconds']) / 1000:.1f} s per call"
+    count = number(pair["calls"])
+    return f"most expensive pair: {counted(count, 'calls')} per epoch, {number(pair['gas']) / 10**6:,.1f} M gas{delay}{ends}"
+
+
+@placement.command(epilog="Example: shardnet placement advise")
+@data_dir
+@node_choice
+@rpc
+@as_json
+def advise(data_dir: Path, node: int, rpc: str | None, as_json: bool) -> None:
+    """List contracts that would do better on another shard. Nothing is moved.
+
+    To follow the advice, use placement apply with its number, or deploy the contract anew on the shard named.
+    """
+    answer = open_client(data_dir, node, rpc).call("shard_advisePlacement")
+    if as_json:
+        print_json(answer)
+        return
+    for shard in answer["unknown"]:
+        click.echo(f"The load of shard {number(shard)} is unknown, because no node that runs it answers.")
+    if not answer["moves"]:
+        click.echo("No contract would do better on another shard, as far as the load of the last epochs shows.")
+    for place, move in enumerate(answer["moves"], 1):
+        click.echo("\n".join(_advice(place, move)))
+
+
+def _advice(place: int, move: Any) -> list[str]:
+    first, *others = move["contracts"]
+    epochs, before, after = number(move["epochs"]), move["before"], move["after"]
+    crossing = " to ".join(percent(number(one["crossing"]), number(one["transactions"])) for one in (before, after))
+    loads = " to ".join("/".join(f"{share:.0f}" for share in shares(one["gas"])) for one in (before, after))
+    return [
+        f"#{place} Move {first['address']} from shard {number(first['shard'])} to shard {number(move['target'])}."
+        f" Pays for itself in {counted(epochs, 'epochs')}.",
+        *(f"   With it moves {one['address']}." for one in others),
+        f"   Crossing: {crossing}. Load: {loads} %.",
+        *(f"   Warning for {short(one['contract'])}: {one['message']}" for one in move["warnings"]),
+    ]
+
+
+@placement.command(epilog="Example: shardnet placement choose --uses 0xe7f1725E7734CE288F8367e1Bb143E90bb3F0512")
+@click.option("--uses", type=CONTRACT, multiple=True, help="A contract that the new one uses. May be repeated.")
+@click.option("--from", "deployer", type=ADDRESS, default="0", show_default=True, help="Account that will deploy it.")
+@data_dir
+@node_choice
+@rpc
+@as_json
+def choose(uses: tuple[str, ...], deployer: str, data_dir: Path, node: int, rpc: str | None, as_json: bool) -> None:
+    """Choose the shard for a new contract."""
+    answer = open_client(data_dir, node, rpc).call("shard_chooseShard", deployer, list(uses))
+    if as_json:
+        print_json(answer)
+        return
+    click.echo(f"shard {number(answer['shard'])}, chain id {number(answer['chainId'])}, endpoint {answer['endpoint']}")
+    for reason in answer["reasons"]:
+        click.echo(f"  {reason}")
+
+
+@placement.command(epilog="Example: shardnet placement simulate --move 0xe7f1725E7734CE288F8367e1Bb143E90bb3F0512=1 --epochs 12")
+@click.option("--move", "moves", type=PlacedType(), multiple=True, required=True, help="A contract and its new shard. May be repeated.")
+@click.option("--epochs", type=click.IntRange(1, 1000), default=12, show_default=True, help="Newest epochs to replay, as far as recorded.")
+@data_dir
+@node_choice
+@rpc
+@as_json
+def simulate(moves: tuple[tuple[str, int], ...], epochs: int, data_dir: Path, node: int, rpc: str | None, as_json: bool) -> None:
+    """Replay the recorded load as if contracts were on other shards."""
+    from shardnet.cli.replaying import replay_moves
+
+    client: Client = open_client(data_dir, node, rpc)
+    result = replay_moves(client, moves, epochs)
+    if as_json:
+        print_json(result.as_json())
+        return
+    click.echo(f"replayed transactions: {result.recorded.total:,}, blocks: {sum(result.recorded.blocks):,}")
+    for title, outcome in (("now", result.now), ("moved", result.moved)):
+        total, rows = sum(outcome.gas), []
+        for shard, (gas, full) in enumerate(zip(outcome.gas, outcome.fullest, strict=True)):
+            rows.append((str(shard), percent(gas, total), f"{LIMITS[full.limit]} {percent(full.used, full.most)}"))
+        click.echo(f"\n{title}: crossing {percent(outcome.crossing, outcome.transactions)}, split "
+                   f"{percent(outcome.split, outcome.transactions)}, at least {outcome.blocks:.1f} full blocks")  # fmt: skip
+        click.echo("\n".join(aligned([TITLES[:3], *rows])))
+
+
+@placement.command(epilog="Example: shardnet placement apply 1 --from faucet")
+@click.argument("advice", type=click.IntRange(1), metavar="[NUMBER]", required=False)
+@click.option("--move", "moves", type=PlacedType(), multiple=True, help="A contract and its new shard, without NUMBER. May be repeated.")
+@click.option("--asset", "assets", type=CONTRACT, multiple=True, help="A token to take along, besides those that the contracts use.")
+@click.option("--only-assets", is_flag=True, help="Take along only the tokens that --asset names.")
+@click.option("--from", "key", type=SENDER, required=True, help="Key of the owner and creator, number of a test account, or faucet.")
+@click.option("--epochs", type=click.IntRange(0, 100), default=3, show_default=True, help="Epochs to wait for the figures after the move.")
+@click.option("--timeout", type=click.FloatRange(0.1, 864_000), default=1800.0, show_default=True, help="Seconds to wait for the move.")
+@data_dir
+@node_choice
+@rpc
+@as_json
+def apply(
+    advice: int | None, moves: tuple[tuple[str, int], ...], assets: tuple[str, ...], only_assets: bool, key: str, epochs: int,
+    timeout: float, data_dir: Path, node: int, rpc: str | None, as_json: bool,
+) -> None:  # fmt: skip
+    """Move contracts to another shard, as advice NUMBER says, and show the load before and after."""
+    from shardnet.cli.applying import Application, await_epochs
+
+    if (advice is None) != bool(moves):
+        raise click.UsageError("name either the NUMBER of an advice, or contracts with --move")
+    client = open_client(data_dir, node, rpc)
+    group, target = _wanted(client, advice, moves)
+    before = client.call("shard_getLoad")
+    steps = Application(client, key, timeout).steps(group, target, assets, finds_tokens=not only_assets)
+    first = next(steps)  # what cannot move is refused before any figures
+    _tell_load(before, "before", as_json)
+    for _ in told(chain((first,), steps), client.place, as_json):
+        pass
+    await_epochs(client, epochs)
+    _tell_load(client.call("shard_getLoad"), f"after {counted(epochs, 'more epochs')}" if epochs else "after", as_json)
+
+
+def _wanted(client: Client, advice: int | None, moves: Sequence[tuple[str, int]]) -> tuple[list[str], int]:
+    """Contracts and their new shard."""
+    if advice is None:
+        if len({shard for _, shard in moves}) > 1:
+            raise click.BadParameter("contracts of one move go to one shard: move the others with another command", param_hint="'--move'")
+        return [address for address, _ in moves], moves[0][1]
+    advised = client.call("shard_advisePlacement")["moves"]
+    if advice > len(advised):
+        if not advised:
+            raise UserError("there is no advice now: name contracts with --move, or try again when the network has had more load")
+        listing = client.place.command("placement advise")
+        raise click.BadParameter(f"there is no advice {advice}: {listing} lists {len(advised)}", param_hint="'NUMBER'")
+    move = advised[advice - 1]
+    return [end["address"] for end in move["contracts"]], number(move["target"])
+
+
+def _tell_load(load: dict[str, Any], title: str, as_json: bool) -> None:
+    if as_json:
+        print_json({"step": "load", "title": title, **load})
+    else:
+        click.echo("\n".join([f"\n{title}:", *aligned([TITLES, *_rows(load["shards"])]), ""]))
+
+
+def number(value: str) -> int:
+    """A quantity of JSON-RPC."""
+    return int(value, 16)
+
+
+def percent(part: float, whole: float) -> str:
+    """A share for people; none of nothing."""
+    return f"{100 * part / whole:.0f} %" if whole else "0 %"
+
+
+def shares(gas: Sequence[str]) -> list[float]:
+    """Percentages that add up to a hundred."""
+    counts = [number(one) for one in gas]
+    return [100 * count / (sum(counts) or 1) for count in counts]
+
+
+def short(address: str) -> str:
+    """An address that fits a line."""
+    return f"{address[:6]}…{address[-4:]}"
+
+
+def aligned(rows: Sequence[Sequence[str]]) -> list[str]:
+    """Lines whose columns begin at the same place."""
+    widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
+    return ["  ".join(cell.ljust(width) for cell, width in zip(row, widths, strict=True)).rstrip() for row in rows]

@@ -1,0 +1,108 @@
+"""Reads the recorded load of a network, and replays it for other places."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+
+import msgspec
+
+from primitives.errors import UserError
+from shard.placement.names import address_of, name_of
+from shard.placement.prices import Limits
+from shard.placement.record import BlockLoad
+from shard.placement.replay import Outcome, Recorded, join_blocks, replay
+from shardnet.client.rpc import Client
+
+SHARED_MAX = 64
+"""Called contracts, the busiest first, that are looked for on every shard."""
+_decode = msgspec.msgpack.Decoder(BlockLoad).decode
+
+
+@dataclass(frozen=True, slots=True)
+class Replayed:
+    """The same load for the present places and for others."""
+
+    recorded: Recorded
+    now: Outcome
+    moved: Outcome
+
+    def as_json(self) -> dict[str, object]:
+        """For programs."""
+        return {
+            "blocks": sum(self.recorded.blocks), "transactions": self.recorded.total, "leftOut": self.recorded.left_out,
+            "now": _as_json(self.now), "moved": _as_json(self.moved),
+        }  # fmt: skip
+
+
+def _as_json(outcome: Outcome) -> dict[str, object]:
+    return {
+        "crossing": outcome.crossing, "split": outcome.split, "fullBlocks": round(outcome.blocks, 3),
+        "shards": [
+            {"gas": gas, "fullest": {"limit": full.limit, "gas": round(full.used), "max": full.most}}
+            for gas, full in zip(outcome.gas, outcome.fullest, strict=True)
+        ],
+    }  # fmt: skip
+
+
+def replay_moves(client: Client, moves: Sequence[tuple[str, int]], epochs: int) -> Replayed:
+    """Replays the newest epochs with contracts on other shards.
+
+    Raises:
+        UserError: a contract or shard does not exist, or nothing is recorded.
+    """
+    parameters, head = client.batch([("beacon_getParameters", ()), ("beacon_getHead", ())])
+    shards, length = int(parameters["shardCount"], 16), int(parameters["epochLength"], 16)
+    gas = int(parameters["gasLimit"], 16)
+    limits = Limits(gas, gas * int(parameters["inboundGasSharePercent"], 16) // 100, int(parameters["inboundCallGasMax"], 16))
+    places = {}
+    for contract, target in moves:
+        places.update(_place(client, contract, target, shards))
+    first = (int(head["epoch"], 16) - epochs + 1) * length
+    blocks = {shard: [load for load in _read(client, shard) if load.beacon_height >= first] for shard in range(shards)}
+    recorded = join_blocks(blocks, shards)
+    if not recorded.total:
+        raise UserError("these epochs have no transactions: send some first, or replay more with --epochs")
+    everywhere = _shared(client, recorded, shards)
+    return Replayed(recorded, replay(recorded, {}, limits, everywhere), replay(recorded, places, limits, everywhere))
+
+
+def _place(client: Client, contract: str, target: int, shards: int) -> dict[bytes, int]:
+    if target >= shards:
+        raise UserError(f"there is no shard {target}: this network has shards 0 to {shards - 1}")
+    lives = client.call("shard_locate", contract)
+    found = [home for home in lives if home["to"] is None]
+    homes = [int(home["shard"], 16) for home in found]
+    if lives and not homes:
+        raise UserError(f"{contract} is on its way between two shards: wait until it is open")
+    if not homes:
+        raise UserError(f"{contract} is no contract on any shard: check the address")
+    if len(homes) == shards > 1 and len({home["codeHash"] for home in found}) == 1:
+        raise UserError(f"{contract} is on every shard already: choose a contract that is not")
+    if homes == [target]:
+        raise UserError(f"{contract} is on shard {target} already: name another shard")
+    return {name_of(home, bytes.fromhex(contract[2:])): target for home in homes if home != target}
+
+
+def _read(client: Client, shard: int) -> Iterator[BlockLoad]:
+    following: str | None = "0x0"
+    while following is not None:
+        (page,) = client.batch([("shard_getRecordedLoad", (following,))], f"/shard/{shard}")
+        yield from (_decode(bytes.fromhex(block["load"][2:])) for block in page["blocks"])
+        following = page["next"]
+
+
+def _shared(client: Client, recorded: Recorded, shards: int) -> frozenset[bytes]:
+    """Addresses where all shards have the same code."""
+    called: dict[bytes, int] = {}
+    for _, _, calls in recorded.transactions:
+        for _, contract, count, _ in calls:
+            called[address_of(contract)] = called.get(address_of(contract), 0) + count
+    busiest = sorted(called, key=lambda address: (-called[address], address))[:SHARED_MAX]
+    questions = [("eth_getCode", ("0x" + address.hex(), "latest")) for address in busiest]
+    if not questions or shards == 1:
+        return frozenset()
+    codes = [client.batch(questions, f"/shard/{shard}") for shard in range(shards)]
+    return frozenset(
+        address for address, found in zip(busiest, zip(*codes, strict=True), strict=True) if len(set(found)) == 1 and found[0] != "0x"
+    )

@@ -1,0 +1,246 @@
+"""`shardnet rollup`."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable, Iterator
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, TypeVar
+
+import click
+
+from primitives.dev_accounts import COIN
+from primitives.errors import InvalidConfig, UserError
+from shardnet.cli.options import ADDRESS, AMOUNT, COINS, CONTRACT, SENDER, SHARD, on_network, open_client, print_json
+from shardnet.cli.steps import told
+from shardnet.client.format import counted, show_coins
+from shardnet.client.rpc import Client
+from shardnet.client.tracker import Journey, NotDone, Step, Wanted
+
+if TYPE_CHECKING:
+    from shardnet.apps.rollup.contract import Settlement
+
+Command = TypeVar("Command", bound=Callable[..., Any])
+POLL_SECONDS = 0.5
+SEQUENCER = "http://127.0.0.1:8600"
+SEQUENCER_HINT = "see that rollup start runs, and give the URL that it prints as --sequencer"
+_KEY = click.option("--from", "key", type=SENDER, default="0", show_default=True, help="Secret key, or number of a test account.")
+_ON = click.option("--on", "shard", type=SHARD, default=0, show_default=True, help="Shard that the rollup settles on.")
+_ROLLUP = click.argument("contract", metavar="ROLLUP", type=CONTRACT)
+_AMOUNT = click.option("--amount", type=AMOUNT, required=True, help="Coins, like 1.5.")
+_TO = click.option("--to", type=ADDRESS, help="Receiver.  [default: the sender]")
+
+
+def _on_shard(command: Command) -> Command:
+    return _ON(on_network(command))
+
+
+def _address_of(key: str) -> str:
+    from eth_account import Account
+
+    return str(Account.from_key(key).address).lower()
+
+
+def _teller(as_json: bool) -> Callable[[str], None]:
+    return lambda sentence: print_json({"event": sentence}) if as_json else click.echo(sentence)
+
+
+def _settlement(contract: str, shard: int, folder: Path, node: int, url: str | None) -> Settlement:
+    from shardnet.apps.rollup.contract import Settlement
+
+    return Settlement(open_client(folder, node, url), shard, contract)
+
+
+@click.group(epilog="Example: shardnet rollup start --on 0")
+def rollup() -> None:
+    """Run a rollup: a chain of its own that is cheaper than a shard, and settles on one.
+
+    One sequencer makes its blocks and posts them to a contract. Whoever proves that it lies gets half of its bond.
+    """
+
+
+@rollup.command(epilog="Example: shardnet rollup start --on 0 --from 1")
+@_KEY
+@click.option("--host", default="127.0.0.1", show_default=True, help="Address to listen on.")
+@click.option("--port", type=click.IntRange(0, 65_535), default=8600, show_default=True, help="JSON-RPC port; 0: any.")
+@click.option("--window", type=click.IntRange(1, 10**8), default=120, show_default=True, help="Seconds in which a batch can be challenged.")
+@click.option("--window-blocks", type=click.IntRange(1, 10**8), default=60, show_default=True, help="Blocks that it takes at least.")
+@click.option("--bond", type=COINS, default="10", show_default=True, help="Coins that a false batch costs.")
+@click.option("--lie-at", type=click.IntRange(1), help="Post a false output for the block with this number.")
+@_on_shard
+def start(
+    key: str, host: str, port: int, window: int, window_blocks: int, bond: int, lie_at: int | None, shard: int, data_dir: Path, node: int,
+    rpc: str | None, as_json: bool,
+) -> None:  # fmt: skip
+    """Make the blocks of a rollup until Ctrl-C, or go on with one that was stopped.
+
+    The account of --from posts them, and gets the fees. It has one rollup on each shard with the same window and bond.
+    """
+    import trio
+
+    from node.rpc.transport.server import require_free
+    from shardnet.apps.rollup.contract import Settlement, Terms, address_of, gas_limit_on
+    from shardnet.apps.rollup.ledger import chain_id_of, genesis_output
+    from shardnet.apps.rollup.sequencer import run
+
+    if not bond:
+        raise InvalidConfig("--bond", "without a bond a lie costs nothing: write a number above 0 like 10")
+    require_free(host, port, "--port")
+    client, sequencer = open_client(data_dir, node, rpc), bytes.fromhex(_address_of(key)[2:])
+    first = int(client.call("shard_getNetwork")["shards"][0]["chainId"], 16)
+    chain_id = chain_id_of(first + shard, sequencer, window, window_blocks, bond)
+    genesis = genesis_output(chain_id, gas_limit_on(client, shard))
+    terms = Terms(chain_id, sequencer, genesis, window, window_blocks, bond)
+    for _ in told(Settlement.deploy(client, shard, key, terms), client.place, as_json):
+        pass
+    settlement = Settlement(client, shard, address_of(terms))
+    folder = data_dir / "rollups" / settlement.address
+
+    def started(port: int, chain_id: int) -> None:
+        url = f"http://{host}:{port}"
+        if as_json:
+            print_json({"url": url, "chainId": chain_id, "contract": settlement.address})
+        else:
+            click.echo(f"rollup {settlement.address}: add {url} with chain id {chain_id} to a wallet")
+
+    try:
+        trio.run(run, settlement, folder, key, sequencer, host, port, lie_at, _teller(as_json), started)
+    except BaseExceptionGroup as group:
+        cause: BaseException = group
+        while isinstance(cause, BaseExceptionGroup):
+            cause = cause.exceptions[0]
+        raise cause from None
+
+
+@rollup.command(epilog="Example: shardnet rollup watch 0x…address… --from 2")
+@_ROLLUP
+@_KEY
+@_on_shard
+def watch(contract: str, key: str, shard: int, data_dir: Path, node: int, rpc: str | None, as_json: bool) -> None:
+    """Execute all that is posted until Ctrl-C, and challenge what is false. --from gets the rewards."""
+    from shard.database import LevelDatabase
+    from shardnet.apps.rollup.follower import Follower, follow
+    from shardnet.apps.rollup.ledger import Ledger
+
+    settlement, tell = _settlement(contract, shard, data_dir, node, rpc), _teller(as_json)
+    folder = data_dir / "rollups" / f"{contract}-watched"
+    ledger = Ledger(LevelDatabase(folder, "remove it and start again"), settlement.terms.chain_id, settlement.gas_limit)
+    settlement.require(ledger.entry(0).id)
+    follower = Follower(settlement, ledger, key)
+    tell(f"watching rollup {contract} on shard {shard}")
+    safe = 0
+    while True:
+        try:
+            follow(follower, ledger, tell)
+            is_busy = follower.is_behind or follower.is_paying
+        except UserError as error:
+            tell(f"cannot follow the rollup now: {error}")
+            is_busy = False
+        if follower.safe > safe:
+            tell(f"all blocks up to {follower.safe} are true")
+        safe = follower.safe
+        if not is_busy:
+            time.sleep(POLL_SECONDS)
+
+
+@rollup.command(epilog="Example: shardnet rollup deposit 0x…address… --from 1 --amount 5")
+@_ROLLUP
+@_KEY
+@_AMOUNT
+@_TO
+@_on_shard
+def deposit(
+    contract: str, key: str, amount: int, to: str | None, shard: int, data_dir: Path, node: int, rpc: str | None, as_json: bool
+) -> None:
+    """Move coins from the shard to the rollup. Its sequencer has to take them in within ten minutes."""
+    settlement = _settlement(contract, shard, data_dir, node, rpc)
+
+    def steps() -> Iterator[Step]:
+        before = settlement.state().deposits
+        receiver = to or _address_of(key)
+        yield from settlement.call(key, "deposit", receiver, value=amount)
+        sent = _address_of(key), receiver, amount
+        mine = [each for each in settlement.deposits(before) if ("0x" + each.sender.hex(), "0x" + each.to.hex(), each.amount) == sent]
+        wanted = mine[0].nonce
+        while (last := _last(settlement)) is None or last[1] <= wanted:
+            time.sleep(POLL_SECONDS)
+        yield Step("credited", f"credited on the rollup, whose blocks up to {last[0]} are posted", {"block": last[0]})
+
+    for _ in told(steps(), settlement.client.place, as_json):
+        pass
+
+
+def _last(settlement: Settlement) -> tuple[int, int] | None:
+    """Number of the newest posted block, and how many deposits are taken in."""
+    newest = settlement.newest()
+    return None if newest is None else (newest.last.number, newest.last.taken)
+
+
+@rollup.command(epilog="Example: shardnet rollup withdraw 0x…address… --from 1 --amount 2")
+@_ROLLUP
+@_KEY
+@_AMOUNT
+@_TO
+@click.option("--sequencer", metavar="URL", default=SEQUENCER, show_default=True, help="JSON-RPC address of the rollup.")
+@_on_shard
+def withdraw(
+    contract: str, key: str, amount: int, to: str | None, sequencer: str, shard: int, data_dir: Path, node: int, rpc: str | None,
+    as_json: bool,
+) -> None:  # fmt: skip
+    """Move coins from the rollup to the shard, and wait until its contract pays them."""
+    from shard.contracts import OUTBOX, OUTBOX_CONTRACT
+    from shard.rollup.rules import CONTRACT, ROLLUP
+    from shardnet.client.outbox import transfer
+
+    settlement = _settlement(contract, shard, data_dir, node, rpc)
+    chain = Client(sequencer, place=settlement.client.place, option="--sequencer", hint=lambda: SEQUENCER_HINT)
+    path, receiver = f"/shard/{ROLLUP}", to or _address_of(key)
+    if int(chain.batch([("eth_chainId", ())], path)[0], 16) != settlement.terms.chain_id:
+        raise InvalidConfig("--sequencer", f"{sequencer} serves another chain than rollup {contract}: copy both from rollup start")
+
+    def steps() -> Iterator[Step]:
+        through, outbox = transfer(CONTRACT, receiver, amount), "0x" + OUTBOX.hex()
+        wanted = Wanted(key, outbox, amount, ROLLUP, ROLLUP, b"", "included", through=through, chain="the rollup")
+        hash = ""
+        for step in Journey(chain, wanted, 120.0).steps():
+            hash = str(step.details.get("hash", hash))
+            yield step
+        logs = chain.batch([("eth_getTransactionReceipt", (hash,))], path)[0]["logs"]
+        topic = "0x" + OUTBOX_CONTRACT.topics["Sent"].hex()
+        nonce = next(int(log["topics"][3], 16) for log in logs if log["topics"][0] == topic)
+        while settlement.state().paid <= nonce:
+            time.sleep(POLL_SECONDS)
+        if int(settlement.read("owed", receiver), 16):
+            # Its code may need more gas than it gets together with others.
+            try:
+                yield from settlement.call(key, "retry", receiver)
+            except NotDone as refused:
+                sentence = f"{receiver} does not accept coins: it can take them by calling withdraw of the contract {contract}"
+                raise NotDone(sentence) from refused
+        yield Step("paid", f"{show_coins(amount)} coins paid to {receiver} on shard {shard}", {"to": receiver, "amount": amount})
+
+    for _ in told(steps(), settlement.client.place, as_json):
+        pass
+
+
+@rollup.command(epilog="Example: shardnet rollup status 0x…address…")
+@_ROLLUP
+@_on_shard
+def status(contract: str, shard: int, data_dir: Path, node: int, rpc: str | None, as_json: bool) -> None:
+    """Show what is posted, what can still be challenged, and what waits."""
+    settlement = _settlement(contract, shard, data_dir, node, rpc)
+    terms, state, last = settlement.terms, settlement.state(), _last(settlement) or (0, 0)
+    coins = int(settlement.ask("eth_getBalance", contract, "latest"), 16)
+    found = {
+        "chainId": terms.chain_id, "sequencer": "0x" + terms.sequencer.hex(), "posted": last[0], "batches": state.batches,
+        "open": state.batches - state.settled, "deposits": state.deposits, "waiting": state.deposits - last[1],
+        "withdrawalsPaid": state.paid, "coins": coins, "bonds": (state.batches - state.settled) * terms.bond,
+    }  # fmt: skip
+    if as_json:
+        print_json(found)
+        return
+    click.echo(f"chain id {terms.chain_id}, sequencer {found['sequencer']}, bond {terms.bond / COIN:g} coins")
+    posted = f"posted up to block {last[0]} in {counted(state.batches, 'batches')}"
+    click.echo(f"{posted}; {found['open']} of them can be challenged or wait for settlement")
+    click.echo(f"{counted(state.deposits, 'deposits')}, {found['waiting']} not taken in yet; {counted(state.paid, 'withdrawals')} paid")
+    click.echo(f"{show_coins(coins)} coins in the contract, {show_coins(int(str(found['bonds'])))} of them bonds")

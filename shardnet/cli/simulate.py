@@ -1,0 +1,68 @@
+"""`shardnet simulate`."""
+
+from __future__ import annotations
+
+import click
+
+from node.faults.personas.names import parse_personas
+from primitives.errors import InvalidConfig
+from shardnet.cli.options import as_json, print_json
+
+
+@click.command(epilog="Example: shardnet simulate --seed 7 --nodes 7 --shards 2 --views 50 --faults standard")
+@click.option("--seed", type=click.IntRange(0, 2**63 - 1), required=True, help="Seed of all random choices.")
+@click.option("--nodes", type=click.IntRange(1, 100), default=4, show_default=True, help="Number of nodes, with one validator each.")
+@click.option("--shards", type=click.IntRange(1, 16), default=2, show_default=True, help="Number of shards.")
+@click.option("--views", type=click.IntRange(1, 1_000_000), default=50, show_default=True, help="Number of beacon views to run.")
+@click.option(
+    "--faults", type=click.Choice(["none", "light", "standard", "heavy", "crashing"]), default="light", show_default=True,
+    help="Profile of loss, delay, crashes and partitions.",
+)
+@click.option("--signatures", type=click.Choice(["fast", "bls"]), default="fast", show_default=True, help="fast replaces BLS by hashes.")
+@click.option(
+    "--executors", type=click.Choice(["reference", "fast", "both", "stand-in"]), default="reference", show_default=True,
+    help="EVM engine; both alternates by node, stand-in replaces the EVM by a ledger.",
+)
+@click.option(
+    "--committees", type=click.Choice(["everyone", "sampled"]), default="everyone", show_default=True,
+    help="sampled: shards have committees that change, and nodes run the shards that they serve.",
+)
+@click.option("--drawn", is_flag=True, help="Choose personas, committees, epochs and stand-ins by the seed, as make seeds does.")
+@click.option("--persona", "personas", multiple=True, metavar="NAME@NODE", help="Make a validator break the rules. May be repeated.")
+@as_json
+def simulate(
+    seed: int, nodes: int, shards: int, views: int, faults: str, signatures: str, executors: str, committees: str, drawn: bool,
+    personas: tuple[str, ...], as_json: bool,
+) -> int:  # fmt: skip
+    """Run simulated nodes on simulated time. The same seed gives the same digest."""
+    from shardnet.simulator import run
+    from shardnet.simulator.drawn import run_drawn
+
+    if drawn and personas:
+        raise InvalidConfig("--drawn", "personas are drawn from the seed: leave out --persona, or --drawn")
+    if drawn and committees != "everyone":
+        raise InvalidConfig("--drawn", "committees are drawn from the seed: leave out --committees, or --drawn")
+    chosen = parse_personas(personas, nodes)
+    if drawn:
+        report = run_drawn(seed, nodes, shards, views, faults)
+    else:
+        report = run(
+            seed=seed, nodes=nodes, shards=shards, views=views, faults=faults, signatures=signatures, personas=chosen,
+            executors=executors, committees=committees,
+        )  # fmt: skip
+    violations = [str(violation) for violation in report.violations]
+    if as_json:
+        print_json({"digest": _text(report.digest), "blocks": report.blocks, "violations": violations, "replay": report.replay})
+    else:
+        for chain, count in report.blocks.items():
+            click.echo(f"{'beacon' if chain == shards else f'shard {chain}'}: {count} final blocks")
+        click.echo(f"digest {_text(report.digest)}")
+        for violation in violations:
+            click.echo(f"violated: {violation}", err=True)
+        if violations:
+            click.echo(f"replay with: {report.replay}", err=True)
+    return 1 if violations else 0
+
+
+def _text(digest: bytes | str) -> str:
+    return digest if isinstance(digest, str) else "0x" + digest.hex()

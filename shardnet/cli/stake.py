@@ -1,0 +1,257 @@
+"""`shardnet stake`."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Callable, Generator, Iterable, Iterator
+from pathlib import Path
+from typing import Any, TypeVar
+
+import click
+
+from primitives.errors import InvalidConfig, UserError
+from shardnet.cli.options import ADDRESS, COINS, SENDER, SHARD, on_network, open_client, print_json
+from shardnet.cli.staking import KEYS, Staking, about, releases, shares_text, validator_key
+from shardnet.cli.steps import told
+from shardnet.client.format import show_coins
+from shardnet.client.tracker import Step
+
+Command = TypeVar("Command", bound=Callable[..., Any])
+Fields = tuple[str, dict[str, Any]]
+"""The kind of an instruction, and what it needs."""
+_KEY = click.option("--from", "key", type=SENDER, required=True, help="Secret key, or number of a test account.")
+_VALIDATOR = click.option("--validator", type=click.IntRange(0, 2**32 - 1), required=True, help="Number of the validator.")
+_SHARD = click.option("--shard", type=SHARD, default=0, show_default=True, help="Shard of the account.")
+_TIMEOUT = click.option("--timeout", type=click.FloatRange(0.1, 864_000), default=7200.0, show_default=True, help="Seconds to wait.")
+
+
+def _run(staking: Staking, steps: Iterable[Step], as_json: bool) -> None:
+    for _ in told(steps, staking.client.place, as_json):
+        pass
+
+
+def _address(key: str) -> str:
+    from eth_account import Account
+
+    return str(Account.from_key(key).address).lower()
+
+
+@click.group(epilog="Example: shardnet stake delegate --from 0 --validator 1 --value 100")
+def stake() -> None:
+    """Delegate coins to validators, and manage validators. Each command has --json."""
+
+
+@stake.command("list", epilog="Example: shardnet stake list")
+@on_network
+def list_validators(data_dir: Path, node: int, rpc: str | None, as_json: bool) -> None:
+    """Show all validators with their stakes, commissions and votes."""
+    found = open_client(data_dir, node, rpc).call("beacon_getStakes")
+    if as_json:
+        print_json(found)
+        return
+    votes = sum(int(v["votes"], 16) for v in found["validators"]) or 1
+    for v in found["validators"]:
+        states = [name for name in ("leaving", "slashed") if v[name]] or ["idle"] * (not int(v["trust"], 16))
+        rise = f", {int(v['nextCommission'], 16) / 100:g} % from epoch {int(v['nextCommissionEpoch'], 16)}" if v["nextCommission"] else ""
+        click.echo(
+            f"validator {int(v['index'], 16)}: own stake {about(v['stake'])}, delegated {about(v['delegated'])}, "
+            f"commission {int(v['commission'], 16) / 100:g} %{rise}, {100 * int(v['votes'], 16) / votes:.0f} % of the votes"
+            + "".join(f", {state}" for state in states)
+        )
+    click.echo(f"epoch {int(found['epoch'], 16)}; a new validator needs {about(found['bond'])} coins")
+
+
+@stake.command(epilog="Example: shardnet stake show 0")
+@click.argument("account", type=ADDRESS)
+@on_network
+def show(account: str, data_dir: Path, node: int, rpc: str | None, as_json: bool) -> None:
+    """Show the delegations of ACCOUNT, an address or the number of a test account."""
+    client = open_client(data_dir, node, rpc)
+    found = client.call("beacon_getDelegations", account)
+    if as_json:
+        print_json({"delegations": found})
+        return
+    released = releases(client)
+    for entry in found:
+        click.echo(shares_text(entry, released))
+    if not found:
+        click.echo("no delegations")
+
+
+@stake.command(epilog="Example: shardnet stake delegate --from 0 --validator 1 --value 100 --shard 1")
+@_KEY
+@_VALIDATOR
+@click.option("--value", type=COINS, required=True, help="Coins, like 100.")
+@_SHARD
+@_TIMEOUT
+@on_network
+def delegate(
+    key: str, validator: int, value: int, shard: int, timeout: float, data_dir: Path, node: int, rpc: str | None, as_json: bool
+) -> None:
+    """Delegate coins to a validator, and wait for the shares."""
+    staking = Staking(open_client(data_dir, node, rpc), shard, timeout)
+    staking.require_active(validator)
+    least = int(staking.client.call("beacon_getParameters")["economy"]["delegationMin"], 16)
+    if value < least:
+        raise InvalidConfig("--value", f"the smallest delegation is {show_coins(least)}: name at least as many coins")
+    _run(staking, _both(staking.call(key, "delegate", validator, value=value), staking.settled(key, _address(key), validator)), as_json)
+
+
+@stake.command(epilog="Example: shardnet stake undelegate --from 0 --validator 1 --percent 50")
+@_KEY
+@_VALIDATOR
+@click.option("--percent", type=click.FloatRange(0, 100, min_open=True), default=100.0, show_default=True, help="Part of the shares.")
+@_SHARD
+@_TIMEOUT
+@on_network
+def undelegate(
+    key: str, validator: int, percent: float, shard: int, timeout: float, data_dir: Path, node: int, rpc: str | None, as_json: bool
+) -> None:
+    """Take delegated coins back, and wait until they are paid. They can still be slashed until then."""
+    staking, account = Staking(open_client(data_dir, node, rpc), shard, timeout), _address(key)
+    mine = [entry for entry in staking.client.call("beacon_getDelegations", account)
+            if (int(entry["shard"], 16), int(entry["validator"], 16)) == (shard, validator)]  # fmt: skip
+    shares = int(mine[0]["shares"], 16) if mine else 0
+    if not shares:
+        raise UserError(f"{account} has no shares of validator {validator} on shard {shard}: shardnet stake show lists what it has")
+    wanted = shares if percent == 100 else max(int(shares * percent / 100), 1)
+    _run(staking, _both(staking.call(key, "undelegate", validator, wanted), staking.settled(key, account, validator)), as_json)
+
+
+@stake.command(epilog="Example: shardnet stake settle --from 0 --validator 1")
+@_KEY
+@_VALIDATOR
+@_SHARD
+@_TIMEOUT
+@on_network
+def settle(key: str, validator: int, shard: int, timeout: float, data_dir: Path, node: int, rpc: str | None, as_json: bool) -> None:
+    """Wait for the newest delegation or undelegation, and turn it into shares or coins."""
+    staking, account = Staking(open_client(data_dir, node, rpc), shard, timeout), _address(key)
+    if not staking.tickets(account, validator):
+        raise UserError(f"{account} has nothing to settle with validator {validator} on shard {shard}")
+    _run(staking, staking.settled(key, account, validator), as_json)
+
+
+@stake.command(epilog="Example: shardnet stake deposit --from 0 --value 1000 --keys new-validator.json")
+@_KEY
+@click.option("--value", type=COINS, required=True, help="Coins of the owner's stake, like 1000.")
+@click.option("--commission", type=click.FloatRange(0, 100), default=5.0, show_default=True, help="Percent of the rewards of delegators.")
+@click.option("--keys", type=click.Path(dir_okay=False, path_type=Path), required=True, help="New file for the validator's key.")
+@_SHARD
+@_TIMEOUT
+@on_network
+def deposit(
+    key: str, value: int, commission: float, keys: Path, shard: int, timeout: float, data_dir: Path, node: int, rpc: str | None,
+    as_json: bool,
+) -> None:  # fmt: skip
+    """Register a validator with a new key. To run it, name the file as validator_keys of a node."""
+    import secrets
+
+    from primitives.bls import CURVE_ORDER, SecretKey
+    from primitives.operations import deposit_message
+
+    if keys.exists():
+        raise InvalidConfig("--keys", f"{keys} exists already: name a new file, because a key belongs to one validator")
+    owner, secret = bytes.fromhex(_address(key)[2:]), (1 + secrets.randbelow(CURVE_ORDER - 1)).to_bytes(32, "big")
+    signer = SecretKey(secret)
+    staking = Staking(open_client(data_dir, node, rpc), shard, timeout)
+    proof, rate = signer.sign(deposit_message(signer.public_key, shard, owner)), round(commission * 100)
+
+    def steps() -> Iterator[Step]:
+        # before anything is sent: the coins would be lost with the key
+        keys.touch(mode=0o600)
+        entry: dict[str, object] = {"public_key": "0x" + signer.public_key.hex(), "secret_key": "0x" + secret.hex()}
+        keys.write_text(json.dumps([entry | {"index": None}], indent=2) + "\n")
+        call = staking.call(key, "deposit", signer.public_key, proof, rate, owner, value=value + staking.call_fee)
+        done = yield from _owner_call(staking, call, "registered")
+        keys.write_text(json.dumps([{"index": done.details["validator"]} | entry], indent=2) + "\n")
+
+    _run(staking, steps(), as_json)
+
+
+@stake.command("top-up", epilog="Example: shardnet stake top-up --from KEY --validator 4 --value 100")
+@_KEY
+@_VALIDATOR
+@click.option("--value", type=COINS, required=True, help="Coins, like 100.")
+@_SHARD
+@_TIMEOUT
+@on_network
+def top_up(
+    key: str, validator: int, value: int, shard: int, timeout: float, data_dir: Path, node: int, rpc: str | None, as_json: bool
+) -> None:
+    """Add coins of the owner to a validator's stake."""
+    staking = Staking(open_client(data_dir, node, rpc), shard, timeout)
+    staking.require_active(validator)
+    _run(staking, _owner_call(staking, staking.call(key, "topUp", validator, value=value + staking.call_fee), "added"), as_json)
+
+
+@stake.command(epilog="Example: shardnet stake leave --validator 3")
+@_VALIDATOR
+@click.option("--from", "key", type=SENDER, help="The owner, if the validator's key is lost. The validator has to be idle or slashed.")
+@_SHARD
+@KEYS
+@_TIMEOUT
+@on_network
+def leave(
+    validator: int, key: str | None, shard: int, keys: Path | None, timeout: float, data_dir: Path, node: int, rpc: str | None,
+    as_json: bool,
+) -> None:  # fmt: skip
+    """Take out the whole stake of a validator. Its node can stop once the coins are paid."""
+    staking = Staking(open_client(data_dir, node, rpc), shard, timeout)
+    steps: Iterable[Step] = (
+        staking.instruct(validator_key(data_dir, validator, keys), validator, "LEAVE") if key is None
+        else _owner_call(staking, staking.call(key, "leave", validator, value=staking.call_fee), "leaves")
+    )  # fmt: skip
+    _run(staking, steps, as_json)
+
+
+def _instruction(
+    name: str, example: str, *options: Callable[[Any], Any]
+) -> Callable[[Callable[..., Fields]], click.Command]:
+    """A command that the validator's key signs; the function gives the kind of instruction and its fields."""
+    def wrap(fields: Callable[..., Fields]) -> click.Command:
+        def run(
+            validator: int, keys: Path | None, timeout: float, data_dir: Path, node: int, rpc: str | None, as_json: bool, **values: Any
+        ) -> None:
+            staking = Staking(open_client(data_dir, node, rpc), 0, timeout)
+            kind, more = fields(**values)
+            _run(staking, staking.instruct(validator_key(data_dir, validator, keys), validator, kind, **more), as_json)
+
+        run.__doc__ = fields.__doc__
+        command = KEYS(_TIMEOUT(on_network(run)))
+        for option in reversed(options):
+            command = option(command)
+        return stake.command(name, epilog=f"Example: shardnet stake {name} {example}")(_VALIDATOR(command))
+
+    return wrap
+
+
+@_instruction("reduce", "--validator 3 --value 100", click.option("--value", type=COINS, required=True, help="Coins, like 100."))
+def reduce(value: int) -> Fields:
+    """Take out a part of a validator's own stake. The bond has to stay."""
+    return "REDUCE", {"value": value}
+
+
+@_instruction(
+    "commission", "--validator 3 --percent 10",
+    click.option("--percent", type=click.FloatRange(0, 100), required=True, help="Percent of the rewards of delegators."),
+)  # fmt: skip
+def commission(percent: float) -> Fields:
+    """Change a validator's commission. A higher one applies once delegators who leave now are out."""
+    return "COMMISSION", {"value": round(percent * 100)}
+
+
+def _both(first: Iterable[Step], then: Iterable[Step]) -> Iterator[Step]:
+    yield from first
+    yield from then
+
+
+def _owner_call(staking: Staking, steps: Iterable[Step], what: str) -> Generator[Step, None, Step]:
+    """A call of an owner, up to the beacon chain's answer."""
+    sent = ""
+    for step in steps:
+        sent = str(step.details["hash"]) if step.name == "sent" else sent
+        yield step
+    done = staking.answered(staking.sent_id(sent), what)
+    yield done
+    return done

@@ -1,0 +1,196 @@
+"""Calls of the contract Staking and instructions of validators, each followed to its end."""
+
+from __future__ import annotations
+
+import json
+import time
+from collections.abc import Callable, Iterator, Mapping
+from pathlib import Path
+from typing import Any, TypeVar
+
+import click
+
+from primitives.economy import COIN, STAKING
+from primitives.errors import InvalidConfig
+from shardnet.client.outbox import Ordinary
+from shardnet.client.rpc import Client
+from shardnet.client.tracker import ADVICE, POLL_SECONDS, Journey, NotDone, Step, Wanted
+
+Found = TypeVar("Found")
+REFUSALS = {
+    "fee_short": "it did not pay the fee of a call: attach more coins",
+    "bond_short": "it is less than the bond: shardnet stake list shows how much that is",
+    "known_key": "this key is registered already: use another",
+    "bad_proof": "the key did not sign for this owner and shard",
+    "commission_too_high": "the commission is too high: choose a lower one",
+    "registry_full": "there are 1,024 validators, and no more fit",
+    "not_the_owner": "this account does not own the validator: sign with its owner's key",
+    "has_left": "the validator has left or was slashed, or is the last one",
+    "needs_the_key": "the validator's own key has to sign that: use shardnet stake leave without --from",
+    "refused": "something else came first: look at the validator again with shardnet stake list",
+}
+
+
+KEYS = click.option("--keys", type=click.Path(dir_okay=False, path_type=Path), help="File with the key, if no node in the folder has it.")
+"""Of commands that the validator's key signs."""
+
+
+class Staking:
+    """One command's view of the network."""
+
+    def __init__(self, client: Client, shard: int, seconds_max: float) -> None:
+        self.client, self.shard, self._seconds_max = client, shard, seconds_max
+
+    @property
+    def call_fee(self) -> int:
+        """Wei that a call of an owner to the beacon chain costs."""
+        return int(self.client.call("beacon_getStakes")["callFee"], 16)
+
+    def call(self, key: str, method: str, *arguments: object, value: int = 0) -> Iterator[Step]:
+        """Calls Staking; the last step is `included`."""
+        from shard.contracts import STAKING_CONTRACT
+
+        through = Ordinary(STAKING, value, STAKING_CONTRACT.encode_call(method, *arguments))
+        wanted = Wanted(key, "0x" + STAKING.hex(), value, self.shard, self.shard, b"", "included", through=through)
+        return Journey(self.client, wanted, self._seconds_max).steps()
+
+    def validator(self, index: int) -> Any:
+        """A validator as `beacon_getStakes` has it.
+
+        Raises:
+            InvalidConfig: there is none with this number.
+        """
+        known = self.client.call("beacon_getStakes")["validators"]
+        if index >= len(known):
+            raise InvalidConfig("--validator", f"there is no validator {index}: shardnet stake list shows them")
+        return known[index]
+
+    def require_active(self, index: int) -> None:
+        """Raises `InvalidConfig` for a validator whose new stake the beacon chain would send back."""
+        found = self.validator(index)
+        if found["leaving"] or found["slashed"]:
+            raise InvalidConfig("--validator", f"validator {index} has left or was slashed: choose another one of shardnet stake list")
+
+    def tickets(self, account: str, validator: int) -> dict[int, bool]:
+        """Whether each open ticket of an account can be settled, by order. The contract also has those for unknown validators."""
+        from eth_abi import decode
+
+        from shard.contracts import STAKING_CONTRACT
+
+        call = {"to": "0x" + STAKING.hex(), "data": "0x" + STAKING_CONTRACT.encode_call("positionOf", account, validator).hex()}
+        answer = bytes.fromhex(self.client.batch([("eth_call", (call, "latest"))], f"/shard/{self.shard}")[0][2:])
+        if not answer:
+            return {}  # networks of version 1 have no such contract
+        return {order: is_ready for order, _, _, is_ready in decode(["uint256", "(uint32,uint256,uint256,bool)[]"], answer)[1]}
+
+    def settled(self, key: str, account: str, validator: int) -> Iterator[Step]:
+        """Waits for the account's newest ticket, and turns it into shares or coins.
+
+        Raises:
+            NotDone: it takes longer than the command waits.
+        """
+        order = max(self.tickets(account, validator), default=0)
+
+        def ready() -> bool:
+            return self.tickets(account, validator).get(order, True)
+
+        command = self.client.place.command(f"stake settle --from KEY --validator {validator} --shard {self.shard}")
+        why = f"the beacon chain has not answered order {order}: finish it later with {command}"
+        if not ready():
+            yield Step(ADVICE, f"the beacon chain answers in about two epochs; you can stop, and later run {command}")
+        self.wait(lambda: ready() or (self.shard, validator, order) in releases(self.client), why)
+        if not ready():
+            release = releases(self.client).get((self.shard, validator, order), 0)
+            yield Step(ADVICE, f"the coins are released after epoch {release}; until then you can stop, and later run {command}")
+        self.wait(ready, why)
+        if order not in self.tickets(account, validator):
+            return
+        yield Step("answered", f"the beacon chain has answered order {order}", {"order": order})
+        for step in self.call(key, "settle", order, validator, account):
+            if step.name == "included":
+                yield Step("settled", f"settled order {order}", {"order": order} | step.details)
+
+    def wait(self, ask: Callable[[], Found], why: str) -> Found:
+        """The first answer that is not empty.
+
+        Raises:
+            NotDone: there is none in time; `why` says what to do.
+        """
+        deadline = time.monotonic() + self._seconds_max
+        while not (found := ask()):
+            if time.monotonic() > deadline:
+                raise NotDone(why)
+            time.sleep(POLL_SECONDS)
+        return found
+
+    def answered(self, operation: str, what: str) -> Step:
+        """Waits for the beacon chain's answer to a call of an owner, or an instruction.
+
+        Raises:
+            NotDone: it was refused, or not answered in time.
+        """
+        ask = lambda: self.client.call("beacon_getStakingOperation", operation)  # noqa: E731
+        answer = self.wait(ask, f"the beacon chain has not answered yet: ask it later with beacon_getStakingOperation and {operation}")
+        if not answer["done"]:
+            raise NotDone(f"the beacon chain refused it, and its coins return: {REFUSALS.get(answer['outcome'], answer['outcome'])}")
+        validator = int(answer["validator"], 16)
+        return Step("done", f"{what}: validator {validator}", {"validator": validator, "operation": operation})
+
+    def sent_id(self, transaction_hash: str) -> str:
+        """Id of the message that a transaction sent to the beacon chain."""
+        from shard.contracts import OUTBOX_CONTRACT
+
+        receipt = self.client.batch([("eth_getTransactionReceipt", (transaction_hash,))], f"/shard/{self.shard}")[0]
+        topic = "0x" + OUTBOX_CONTRACT.topics["Sent"].hex()
+        return str(next(log["topics"][1] for log in receipt["logs"] if log["topics"][0] == topic))
+
+    def instruct(self, secret_key: bytes, validator: int, kind: str, **values: Any) -> Iterator[Step]:
+        """Signs an instruction with the validator's key, sends it, and waits for its answer."""
+        from shardnet.client.instructions import sign_instruction
+
+        signed = sign_instruction(secret_key, self.client.call("beacon_getParameters"), self.validator(validator), kind, **values)
+        operation = str(self.client.call("beacon_sendOperation", signed))
+        yield Step("sent", f"sent to the beacon chain: {operation}", {"hash": operation})
+        yield self.answered(operation, "done")
+
+
+def validator_key(folder: Path, validator: int, keys: Path | None = None) -> bytes:
+    """The secret key of a validator: from a key file, or from the nodes of the network in a folder.
+
+    Raises:
+        InvalidConfig: it is not there.
+    """
+    for path in sorted(folder.glob("node-*/validator-keys.json")) if keys is None else [keys]:
+        try:
+            found = [bytes.fromhex(entry["secret_key"][2:]) for entry in json.loads(path.read_text()) if entry["index"] == validator]
+        except (OSError, ValueError, KeyError, TypeError) as error:
+            raise InvalidConfig("--keys", f"{path} is no file of validator keys: name the one that shardnet stake deposit wrote") from error
+        if found:
+            return found[0]
+    if keys is not None:
+        raise InvalidConfig("--keys", f"{keys} does not have the key of validator {validator}: shardnet stake list shows the numbers")
+    raise InvalidConfig("--data-dir", f"no node in {folder} has the key of validator {validator}: name its key file with --keys")
+
+
+def releases(client: Client) -> dict[tuple[int, int, int], int]:
+    """Epochs after which coins that are taken back are released, by shard, validator and order."""
+    lots = client.call("beacon_getStakes")["unbonding"]
+    return {(int(lot["shard"], 16), int(lot["validator"], 16), int(lot["order"], 16)): int(lot["epoch"], 16) for lot in lots}
+
+
+def about(wei: str) -> str:
+    """Coins to two digits, of a hexadecimal number. JSON has all of them."""
+    return f"{int(wei, 16) / COIN:,.2f}"
+
+
+def shares_text(entry: dict[str, Any], released: Mapping[tuple[int, int, int], int]) -> str:
+    """A delegation in a line."""
+    shard, validator = int(entry["shard"], 16), int(entry["validator"], 16)
+    text = f"shard {shard}, validator {validator}: {about(entry['value'])} coins"
+    for ticket in entry["tickets"]:
+        order = int(ticket["order"], 16)
+        epoch = released.get((shard, validator, order)) if int(ticket["undelegated"], 16) else None
+        state = "can be settled" if ticket["ready"] else "waits for the beacon chain"
+        coins = f"of {about(ticket['delegated'])} coins " if int(ticket["delegated"], 16) else ""
+        text += f"; order {order} {coins}" + (state if epoch is None else f"is released after epoch {epoch}")
+    return text

@@ -1,0 +1,174 @@
+"""`shardnet status`."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import asdict
+from pathlib import Path
+from typing import Any
+
+import click
+
+from primitives.errors import StartupRefused, UserError
+from shardnet.cli.display import make_table
+from shardnet.cli.options import as_json, data_dir, print_json
+from shardnet.client.format import show_coins
+from shardnet.client.hints import own_command
+from shardnet.cluster.bundle_faults import describe
+from shardnet.cluster.health import ask_health, ask_health_at
+from shardnet.cluster.layout import Layout, Options, how_to_start, require_options
+from shardnet.cluster.ownership import require_own
+from shardnet.cluster.processes import find_nodes, why_silent
+from shardnet.cluster.status import ChainStatus, NodeStatus, Watcher, ask_at
+from shardnet.cluster.supervisor import find_supervisor, read_state
+
+
+@click.command(epilog="Example: shardnet status --json")
+@data_dir
+@click.option("--observer", "observers", multiple=True, metavar="URL", help="JSON-RPC address of an observer to show too. May be repeated.")
+@click.option("--rpc", metavar="URL", help="JSON-RPC address of a node of any network, in place of the nodes of the folder.")
+@as_json
+def status(data_dir: Path, observers: tuple[str, ...], rpc: str | None, as_json: bool) -> int:
+    """Show the blocks, epoch, view, peers, pending transactions and process of each node."""
+    if rpc is not None:
+        if observers:
+            raise click.UsageError("--rpc shows one node alone: leave out --observer")
+        return _show_one(rpc, as_json)
+    layout = Layout(data_dir)
+    options = require_options(layout)
+    others = [ask_at(url, "--observer") for url in observers]
+    watcher = Watcher(options)
+    statuses = watcher.ask_all(with_views=True)
+    watcher.close()
+    for node in filter(None, statuses):
+        require_own(layout, options.url(node.index), node.genesis_root)
+    for url, observer in zip(observers, others, strict=True):
+        if observer is not None:
+            require_own(layout, url, observer.genesis_root, "--observer")
+    healths = [None if status is None else ask_health(options, status.index) for status in statuses]
+    pids, supervisor = find_nodes(layout, options), find_supervisor(layout)
+    if as_json:
+        state = read_state(layout).get("state", "unknown") if supervisor is not None else "stopped"
+        known = zip(options.here, statuses, healths, strict=True)
+        entries = [_entry(layout, options, index, node, pids) | _wellness(health) for index, node, health in known]
+        error = {} if any(statuses) else {"error": _stopped(data_dir, pids)}
+        guests = [{"rpc": url, "answers": node is not None} | _standing(node) for url, node in zip(observers, others, strict=True)]
+        shown = {"nodes": entries} | ({"observers": guests} if guests else {})
+        print_json({"data_dir": str(data_dir), "supervisor": {"pid": supervisor, "state": state}} | shown | error)
+    else:
+        _print_status(layout, options, statuses, others, pids)
+        for index, health in zip(options.here, healths, strict=True):
+            _print_wellness(f"node {index}", health)
+    if not any(statuses):
+        return _tell_stopped(data_dir, pids, as_json)
+    return 0
+
+
+def _show_one(url: str, as_json: bool) -> int:
+    """Shows the node at an address; the exit code."""
+    node = ask_at(url, "--rpc")
+    health = None if node is None else ask_health_at(url)
+    error = f"{url} does not answer as a node does: start the node, or correct the address"
+    if as_json:
+        entry = {"rpc": url, "answers": node is not None} | _standing(node) | _wellness(health)
+        print_json({"nodes": [entry]} | ({} if node is not None else {"error": error}))
+    elif node is not None:
+        _print_table([""], [node])
+        click.echo(f"{url}  {_views(node)}")
+        _print_wellness(url, health)
+        _print_slashed([node])
+    else:
+        click.echo(f"error: {error}", err=True)
+    return 0 if node is not None else UserError.exit_code
+
+
+def _tell_stopped(data_dir: Path, pids: Mapping[int, int], as_json: bool) -> int:
+    """The exit code; for programs the one document says it all."""
+    if not as_json:
+        click.echo(f"error: {_stopped(data_dir, pids)}", err=True)
+    return UserError.exit_code
+
+
+def _stopped(data_dir: Path, pids: Mapping[int, int]) -> str:
+    if pids:
+        return f"no node of {data_dir} answers: they are starting or do not respond; see {own_command('logs', data_dir)}"
+    return f"no node of {data_dir} answers: {how_to_start(Layout(data_dir))}"
+
+
+def _entry(layout: Layout, options: Options, index: int, status: NodeStatus | None, pids: Mapping[int, int]) -> dict[str, Any]:
+    entry: dict[str, Any] = {
+        "index": index, "pid": pids.get(index), "rpc": options.url(index), "peer": _peer(layout, options, index),
+        "answers": status is not None, "problem": None if status is not None else why_silent(layout, pids, index),
+    }  # fmt: skip
+    return entry | _standing(status)
+
+
+def _peer(layout: Layout, options: Options, index: int) -> str | None:
+    try:
+        return layout.peer_address(options, index)
+    except StartupRefused:
+        return None
+
+
+def _standing(status: NodeStatus | None) -> dict[str, Any]:
+    if status is None:
+        return {"ready": False, "peers": None, "chains": [], "slashed": []}
+    slashed = [asdict(one) | {"stake": str(one.stake)} for one in status.slashed]
+    return {"ready": status.is_ready, "peers": status.peers, "chains": [asdict(chain) for chain in status.chains], "slashed": slashed}
+
+
+def _wellness(health: dict[str, Any] | None) -> dict[str, Any]:
+    return {name: [] if health is None else health.get(name, []) for name in ("problems", "faults", "waiting", "joining")}
+
+
+def _print_wellness(name: str, health: dict[str, Any] | None) -> None:
+    known = _wellness(health)
+    for problem in known["problems"]:
+        click.echo(f"{name}  unhealthy: {problem}")
+    for one in known["waiting"]:
+        first, last = one["nonces"]
+        click.echo(f"{name}  is missing receipts {first} to {last} of channel {one['channel']}, for {one['seconds']:g} s")
+    for one in known["joining"]:
+        click.echo(f"{name}  is joining shard {one['shard']} at block {one['height']}: {one['percent']} % of its state is here")
+    for one in known["faults"]:
+        click.echo(f"{name}  active fault: {describe(one)}")
+
+
+def _print_status(
+    layout: Layout, options: Options, statuses: list[NodeStatus | None], others: list[NodeStatus | None], pids: dict[int, int]
+) -> None:
+    _print_table([*options.here, *(f"observer {index}" for index in range(len(others)))], [*statuses, *others])
+    for index, node in zip(options.here, statuses, strict=True):
+        views = "no answer" if node is None else _views(node)
+        click.echo(f"node {index}  process {_or_dash(pids.get(index))}  {options.url(index)}  {views}")
+        click.echo(f"node {index}  peer address  {_peer(layout, options, index) or '-'}")
+    for index in [index for index, node in zip(options.here, statuses, strict=True) if node is None and any(statuses)]:
+        click.echo(why_silent(layout, pids, index))
+    _print_slashed(statuses)
+
+
+def _print_table(names: Sequence[object], statuses: Sequence[NodeStatus | None]) -> None:
+    from rich.console import Console
+
+    Console(width=None).print(make_table(names, statuses))
+
+
+def _views(node: NodeStatus) -> str:
+    return "; ".join(map(_view, node.chains))
+
+
+def _view(chain: ChainStatus) -> str:
+    if not chain.is_here:
+        return f"{chain.name} is on other nodes"
+    return f"{chain.name} epoch {_or_dash(chain.epoch)} view {_or_dash(chain.view)}"
+
+
+def _print_slashed(statuses: Sequence[NodeStatus | None]) -> None:
+    known = max((node.slashed for node in statuses if node is not None), key=len, default=())
+    for one in known:
+        left = f"{show_coins(one.stake)} coins of its stake are left"
+        click.echo(f"slashed: validator {one.validator} by beacon block {one.beacon_height}; {left}")
+
+
+def _or_dash(value: int | None) -> str:
+    return "-" if value is None else str(value)

@@ -1,0 +1,132 @@
+"""`shardnet up`."""
+
+from __future__ import annotations
+
+import os
+import shutil
+import sys
+from pathlib import Path
+from typing import Any
+
+import click
+
+from node.faults.personas.names import PERSONA_NAMES, check_personas, parse_personas
+from primitives.errors import StartupRefused
+from shardnet.cli.display import TableDisplay, choose_display, describe, print_addresses, ready_after
+from shardnet.cli.options import as_json, data_dir, given_options, network_options, print_json, require_node
+from shardnet.cli.warnings import warn_of_reach, warn_of_variables
+from shardnet.client.hints import own_command
+from shardnet.cluster.configs import settle_configs
+from shardnet.cluster.layout import Layout, Options, how_to_start, merge_options, new_options, read_hosts, read_options, renew_options
+from shardnet.cluster.processes import require_free_ports
+from shardnet.cluster.rebuilding import rebuild_nodes
+from shardnet.cluster.supervisor import Supervisor, hold_folder, start_detached
+
+
+@click.command(epilog='Example: shardnet up --nodes 4 --shards 2   (or: make up ARGS="--detach")')
+@network_options
+@data_dir
+@click.option("--host", "listen_host", envvar="SHARDNET_LISTEN_HOST", show_default="127.0.0.1", help="Address that all ports listen on.")
+@click.option("--engine", type=click.Choice(["reference", "fast"]), help="EVM engine; both give the same results.  [default: fast]")
+@click.option("--log-format", type=click.Choice(["text", "json"]), help="Format of the logs.  [default: text]")
+@click.option(
+    "--persona", "personas", multiple=True, metavar="NAME@NODE",
+    help=f"Make a node break the rules: {', '.join(PERSONA_NAMES)}. May be repeated.",
+)
+@click.option("--fresh", is_flag=True, help="Delete the chains in the folder and start again with the same options.")
+@click.option("--yes", is_flag=True, help="Do not ask before deleting.")
+@click.option("--detach", is_flag=True, help="Return once the network is ready. Stop it with shardnet down.")
+@as_json
+def up(
+    data_dir: Path, engine: str | None, log_format: str | None, personas: tuple[str, ...], fresh: bool, yes: bool, detach: bool,
+    as_json: bool, **values: Any,
+) -> None:  # fmt: skip
+    """Start a local network with one process per node, or continue the one in the folder."""
+    if log_format is not None:
+        # every process below this one inherits it, as the engine, a detached supervisor's too
+        os.environ["SHARDNET_LOG_FORMAT"] = log_format
+    if engine is not None:
+        os.environ["SHARDNET_ENGINE"] = engine
+    layout, given = Layout(data_dir), given_options(values)
+    new_options(given).check()
+    if read_hosts(layout) is not None:
+        # a validator that runs twice loses its stake
+        raise StartupRefused(f"the nodes in {data_dir} belong on several machines: {how_to_start(layout)}")
+    with hold_folder(layout):
+        stored = None if fresh else read_options(layout)
+        options = renew_options(layout, given) if stored is None else merge_options(stored, given)
+        options.check()
+        misbehaving = parse_personas(personas, options.nodes)
+        for node in misbehaving:
+            require_node(layout, options, node, "--persona")
+        if misbehaving and stored is not None:
+            from shardnet.cluster.slashed import slashed_nodes
+
+            check_personas(misbehaving, options.nodes, slashed_nodes(layout, options))
+        require_free_ports(options)
+        followers = [] if stored is None else rebuild_nodes(layout, stored)
+        if fresh:
+            _clear(layout, yes)
+        _write(layout, options, stored)
+        settle_configs(layout, options, misbehaving, log_format)
+        warn_of_reach(options)
+        warn_of_variables()
+        if not as_json:
+            click.echo(f"starting {_count(len(options.here), 'node')} with {_count(options.shards, 'shard')} in {layout.folder}")
+            for node in followers:
+                click.echo(f"node {node} starts anew and does not vote, because its validator keys were deleted")
+            for node, name in sorted(misbehaving.items()):
+                click.echo(f"node {node} breaks the rules: {name}")
+        if not detach:
+            _run(layout, options, as_json)
+            return
+    # The detached supervisor takes the folder over.
+    seconds = start_detached(layout, lambda sentence: click.echo(sentence, err=True))
+    if as_json:
+        print_json({"event": "ready", "seconds": round(seconds, 2)} | describe(layout, options))
+    else:
+        print_addresses(layout, options)
+        click.echo(ready_after(options, seconds, own_command("down", data_dir)))
+
+
+def _count(number: int, name: str) -> str:
+    return f"{number} {name}{'' if number == 1 else 's'}"
+
+
+def _run(layout: Layout, options: Options, as_json: bool) -> None:
+    display = choose_display(layout, options, as_json)
+    try:
+        Supervisor(layout, options, display).run()
+    finally:
+        if isinstance(display, TableDisplay):
+            display.close()
+    if not as_json:
+        click.echo("stopped; the same command continues the chains")
+
+
+def _write(layout: Layout, options: Options, stored: Options | None) -> None:
+    """Writes the files of a network that is new, or moves to other ports."""
+    if options == stored:
+        return
+    from shardnet.cluster.files import move_network, write_network
+
+    if stored is None:
+        write_network(layout.folder, options)
+    else:
+        move_network(layout, options)
+
+
+def _clear(layout: Layout, yes: bool) -> None:
+    """Deletes what belongs to a network, and nothing else that may be in the folder."""
+    found = [path for path in (layout.genesis, layout.network, layout.state, layout.supervisor_log) if path.exists()]
+    folders = [path for path in layout.folder.glob("node-*") if path.is_dir()]
+    if not found and not folders:
+        return
+    if not yes:
+        if not sys.stdin.isatty():
+            raise StartupRefused(f"--fresh would delete the chains in {layout.folder}: add --yes to say that this is meant")
+        click.confirm(f"Delete the chains and keys in {layout.folder}?", abort=True)
+    for folder in [*folders, *([layout.hosts] if layout.hosts.is_dir() else [])]:
+        shutil.rmtree(folder)
+    for path in found:
+        path.unlink()

@@ -1,0 +1,1 @@
+"""The `shardnet.client` package."""

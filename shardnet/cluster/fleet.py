@@ -1,0 +1,145 @@
+"""The node processes of a network that is supervised: which have ended, and which were started again."""
+
+from __future__ import annotations
+
+import signal
+import subprocess
+from collections.abc import Callable, Sequence
+from contextlib import suppress
+from dataclasses import dataclass
+
+import psutil
+
+from primitives.errors import UserError
+from shardnet.client.hints import node_command, own_command
+from shardnet.cluster.layout import Layout, Options, how_to_rebuild
+from shardnet.cluster.processes import find_nodes, last_lines, start_node, stop_nodes, terminate
+from shardnet.cluster.restart_lock import is_promised
+
+LOG_LINES_SHOWN = 5
+
+
+class NetworkFailed(UserError):
+    """The network did not come up, or did not stay up."""
+
+
+@dataclass(slots=True)
+class _Node:
+    index: int
+    child: subprocess.Popen[bytes]
+    successor: psutil.Process | None = None
+    """Was started by somebody else after the child had ended."""
+    is_down: bool = False
+
+    def has_ended(self) -> bool:
+        """Whether the newest process of the node is gone."""
+        if self.successor is None:
+            return self.child.poll() is not None
+        try:
+            # whoever started it may not have asked for its exit code yet
+            return not self.successor.is_running() or self.successor.status() == psutil.STATUS_ZOMBIE
+        except psutil.NoSuchProcess:
+            return True
+
+    def cause(self) -> str:
+        """How it ended, as far as its parent can know."""
+        if self.successor is not None:
+            return "ended"
+        code = self.child.returncode
+        if code < 0:
+            return f"was ended by {_signal_name(-code)}"
+        return f"ended with exit code {code}" if code else "was stopped"
+
+
+class Fleet:
+    """The nodes of one network; one that ends does not end the others."""
+
+    def __init__(self, layout: Layout, options: Options, note: Callable[[str], None]) -> None:
+        self._layout, self._options, self._note = layout, options, note
+        self._nodes: list[_Node] = []
+
+    @property
+    def children(self) -> list[int]:
+        """The processes that `start` has started."""
+        return [node.child.pid for node in self._nodes]
+
+    def start(self) -> None:
+        """Starts every node."""
+        for index in self._options.here:
+            self._nodes.append(_Node(index, start_node(self._layout, index)))
+
+    def stop(self) -> int:
+        """Stops every node, whoever started it. Returns how many had to be forced."""
+        forced = stop_nodes(node.child for node in self._nodes)
+        return len(forced + terminate(find_nodes(self._layout, self._options).values()))
+
+    def look(self, is_starting: bool) -> None:
+        """Reports nodes that have ended or run again since the last look.
+
+        Raises:
+            NetworkFailed: no node is left, or one has failed while the network `is_starting`.
+        """
+        ended = [node for node in self._nodes if not node.is_down and node.has_ended()]
+        for node in ended:
+            node.is_down = True
+            if is_starting and node.successor is None and node.child.returncode > 0:
+                raise NetworkFailed(f"node {node.index} {node.cause()}{self._said_last(node)}")
+        down = [node for node in self._nodes if node.is_down]
+        if not down:
+            return
+        # asked first: whoever takes a promise back has started the node by then
+        is_awaited = any(is_promised(self._layout, node.index) for node in down)
+        running = find_nodes(self._layout, self._options)
+        if not running and not is_awaited and len(down) == len(self._nodes):
+            causes = "".join(f"node {node.index} {self._why(node)}; " for node in ended)
+            again = own_command("up", self._layout.folder)
+            raise NetworkFailed(f"{causes}no node is left: start again with {again}, the chains go on where they were")
+        self._report_ended(ended, sum(node.index not in running for node in down))
+        for node in down:
+            if node.index in running:
+                self._take_over(node, running[node.index])
+
+    def _take_over(self, node: _Node, process: int) -> None:
+        try:
+            node.successor = psutil.Process(process)
+        except psutil.NoSuchProcess:
+            return
+        node.is_down = False
+        self._note(f"node {node.index} runs again (process {process})")
+
+    def _why(self, node: _Node) -> str:
+        """How it ended, with its last words if it failed."""
+        output, log = self._layout.output(node.index), self._layout.log(node.index)
+        has_failed = node.successor is None and node.child.returncode > 0
+        words = (last_lines(output, 1) or last_lines(log, 1)) if has_failed else []
+        return f"{node.cause()} ({words[0]})" if words else node.cause()
+
+    def _said_last(self, node: _Node) -> str:
+        output, log = self._layout.output(node.index), self._layout.log(node.index)
+        lines = last_lines(output, LOG_LINES_SHOWN) or last_lines(log, LOG_LINES_SHOWN)
+        return "; it said last:\n  " + "\n  ".join(lines) if lines else " and said nothing"
+
+    def _report_ended(self, ended: Sequence[_Node], down: int) -> None:
+        # every node of a local network has the same stake
+        is_enough = 3 * down < self._options.nodes
+        outlook = "the others go on" if is_enough else f"with {down} of {self._options.nodes} nodes down, a third or more, the chains wait"
+        for node in ended:
+            sentence = f"node {node.index} {self._why(node)}; {outlook}. {self._how_to_return(node.index)}"
+            with suppress(FileNotFoundError), self._layout.output(node.index).open("a") as output:
+                output.write(sentence + "\n")
+            self._note(sentence)
+
+    def _how_to_return(self, node: int) -> str:
+        if is_promised(self._layout, node):
+            return "It will be started again"
+        config = self._layout.config(node)
+        if not config.exists():
+            return f"Its files were deleted; {how_to_rebuild(self._layout)}"
+        return f"Start it again with: {node_command(config)}"
+
+
+def _signal_name(number: int) -> str:
+    try:
+        return signal.Signals(number).name
+    except ValueError:
+        return f"signal {number}"

@@ -1,0 +1,79 @@
+"""Files of nodes that were deleted: the next start of a local network writes them again, and the other nodes send the chains."""
+
+from __future__ import annotations
+
+import tomllib
+from pathlib import Path
+
+import tomli_w
+
+from primitives.errors import InvalidConfig, StartupRefused
+from primitives.texts import decode_text
+from shardnet.client.hints import own_command
+from shardnet.cluster.layout import Layout, Options, replace_file
+
+_NO_KEYS = "[]\n"
+"""In place of lost validator keys. A copy of the file can be put back later."""
+
+
+def rebuild_nodes(layout: Layout, options: Options) -> list[int]:
+    """Writes missing files of nodes again. Validator keys do not come back: without them a node follows the chains and does not vote.
+
+    Args:
+        layout: the folder of a network whose nodes all run on this machine; others are left alone.
+        options: those that the configurations were written with.
+
+    Returns:
+        The nodes whose validator keys were found missing now.
+
+    Raises:
+        StartupRefused: so many keys are missing that no chain could grow.
+        InvalidConfig: the configuration of another node cannot be read.
+    """
+    if options.only is not None or all(path.exists() for node in options.here for path in _files(layout, node)):
+        return []
+    missing = [node for node in options.here if not layout.validator_keys(node).exists()]
+    silent = [node for node in options.here if node in missing or layout.validator_keys(node).read_text() == _NO_KEYS]
+    if missing and 3 * len(silent) >= options.nodes:
+        raise StartupRefused(
+            f"the validator keys of node {', '.join(map(str, silent))} are missing, and without them no chain can grow: "
+            f"put copies of {layout.validator_keys(silent[0])} and the like back, "
+            f"or start over with {own_command('up --fresh', layout.folder)}"
+        )
+    _write_missing(layout, options)
+    return missing
+
+
+def _files(layout: Layout, node: int) -> tuple[Path, ...]:
+    return layout.config(node), layout.node_key(node), layout.peer_id(node), layout.validator_keys(node)
+
+
+def _write_missing(layout: Layout, options: Options) -> None:
+    # a usual start does without these imports
+    from p2p.adapter.identity import load_or_create_identity
+    from shardnet.cluster.files import node_settings, peer_settings
+
+    peers: list[dict[str, object]] = []
+    for node in options.here:
+        peer_id = str(load_or_create_identity(layout.node_key(node)))
+        replace_file(layout.peer_id(node), f"{peer_id}\n")
+        peers.append(peer_settings(options, node, options.dial_host, peer_id))
+        if not layout.validator_keys(node).exists():
+            replace_file(layout.validator_keys(node), _NO_KEYS, mode=0o600)
+    for node in options.here:
+        if layout.config(node).exists():
+            _rename_peers(layout.config(node), peers)
+        else:
+            replace_file(layout.config(node), tomli_w.dumps(node_settings(options, node, peers)))
+
+
+def _rename_peers(path: Path, peers: list[dict[str, object]]) -> None:
+    """Tells a node the new names of the others; all else in its configuration stays."""
+    names = {(peer["host"], peer["port"]): peer["peer_id"] for peer in peers}
+    try:
+        settings = tomllib.loads(decode_text(path.read_bytes()))
+        for peer in settings.get("peers", ()):
+            peer["peer_id"] = names.get((peer["host"], peer["port"]), peer["peer_id"])
+    except (OSError, ValueError, KeyError, TypeError) as error:
+        raise InvalidConfig("", f"{path} cannot be used ({error}): correct it, or delete it and start again") from error
+    replace_file(path, tomli_w.dumps(settings))

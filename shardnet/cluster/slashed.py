@@ -1,0 +1,27 @@
+"""Which nodes of a stopped network have no vote any more."""
+
+from __future__ import annotations
+
+from consensus.beacon.staked import STATES
+from node.core.records import beacon_state_key
+from node.developer.snapshot_service import STORE
+from node.hosting.genesis import load_genesis
+from shard.database import LevelDatabase
+from shardnet.cluster.layout import Layout, Options
+
+
+def slashed_nodes(layout: Layout, options: Options) -> frozenset[int]:
+    """Nodes whose validators were all slashed, by what any node has stored."""
+    slashed: set[int] = set()
+    kind = STATES[load_genesis(layout.genesis).parameters.rules_version]
+    for node in range(options.nodes):
+        folder = layout.node(node) / STORE
+        if not folder.is_dir():
+            continue
+        database = LevelDatabase(folder)
+        data = database.get(beacon_state_key(options.shards))
+        database.close()
+        if data is not None:
+            slashed |= {index for index, validator in enumerate(kind.decode(data).validators) if validator.slashed_at}
+    hosted = options.validators_per_node
+    return frozenset(node for node in range(options.nodes) if slashed.issuperset(range(node * hosted, (node + 1) * hosted)))

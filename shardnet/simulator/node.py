@@ -1,0 +1,429 @@
+"""One simulated node: the real core over databases in memory, real executors, and a driver on simulated time."""
+
+from __future__ import annotations
+
+import functools
+from collections import deque
+from collections.abc import Callable, Collection, Coroutine
+from dataclasses import dataclass
+from random import Random
+from typing import TYPE_CHECKING, Any
+
+from msgspec.structs import astuple
+
+from consensus.beacon.committees import has_successors, seated_shards
+from consensus.beacon.state import BeaconState
+from node.core import effects as fx
+from node.core.core import Core
+from node.core.submission import Submission
+from node.driver.block_work import BlockWork, Work
+from node.executors.requests import reads, work
+from node.executors.requests.base import Result
+from node.faults.personas.persona import Action, Persona, Send
+from node.faults.personas.second_blocks import BuildBoth
+from node.peers.serving import Server
+from p2p.messages import ConsensusBatch, TransactionBatch, decode_gossip, decode_response, encode_request
+from p2p.topics import Topic, TopicKind
+from primitives.blocks import Evidence, ShardReference
+from primitives.instructions import Instruction
+from primitives.types import Address, ValidatorIndex
+from shard.pool import Pool, PoolLimits
+from shard.views import AccountView, big
+from shardnet.simulator.executors import Disk, Executor
+from shardnet.simulator.storage import CrashingDatabase, SimulatedStore
+
+if TYPE_CHECKING:
+    from shardnet.simulator.world import World
+
+SYNC_MS = 3
+"""Simulated time of a synced write."""
+EXECUTION_MS = (2, 25)
+"""Simulated time of each piece of an executor's work, drawn between these."""
+WITHDRAWAL_MS = 2
+"""Simulated time until an execution that is withdrawn has ended."""
+LOOP_MS = 20
+"""How often a node looks at what has come from the network; all of it is one turn, as in the daemon."""
+
+
+@dataclass(slots=True, eq=False)
+class _Job:
+    """Something given to an executor."""
+
+    effect: Any
+    cost_ms: int
+    due_ms: int = 0
+
+
+class _Link:
+    """A simulated executor as the rest of a node asks it; nothing ever waits."""
+
+    def __init__(self, executor: Executor) -> None:
+        self._executor = executor
+
+    async def ask(self, request: Any) -> Any:
+        executor = self._executor
+        match request:
+            case work.Execute(block, reference, coinbase):
+                return executor.execute(block, ShardReference.decode(reference), coinbase, None)
+            case work.Fill():
+                return executor.fill(*astuple(request))
+            case work.Build():
+                return executor.build(*astuple(request))
+            case work.Finalize(root):
+                return executor.finalize(root)
+            case work.Truncate(root):
+                return executor.truncate(root)
+            case work.SetFinalized(height):
+                return executor.set_finalized(height)
+            case work.PruneOutgoing(destination, below):
+                return executor.prune_outgoing(destination, below)
+            case work.ResultOf(root):
+                return executor.result(root)
+            case work.UserTransactions(root):
+                return executor.user_transactions(root)
+            case work.Body(root):
+                return executor.body(root)
+            case work.Blocks(first, count):
+                return executor.blocks(first, count)
+            case work.OutgoingBundle(destination, first, count):
+                bundle = executor.outgoing(destination, first, count)
+                return None if bundle is None else bundle.encode()
+            case reads.Account(bytes() as root, address):
+                nonce, balance = executor.account(address, root)
+                return AccountView(nonce, big(balance), b"")
+        raise AssertionError(f"the simulation asks for no {type(request).__name__}")
+
+
+def _finish(coroutine: Coroutine[Any, Any, Result]) -> Result:
+    """Result of a coroutine that waits for nothing."""
+    try:
+        coroutine.send(None)
+    except StopIteration as stop:
+        result: Result = stop.value
+        return result
+    raise AssertionError("nothing in the simulation waits")
+
+
+class SimulatedNode:
+    """Number `index` of a world."""
+
+    def __init__(self, world: World, index: int, shards: Collection[int], *, is_validator: bool) -> None:
+        """`shards` are those it hosts; a node that is no validator follows and does not vote."""
+        self.world, self.index, self.name = world, index, f"node-{index}"
+        self.validator = index if is_validator else None
+        """That it runs from its next start on, by registry index."""
+        self.store = SimulatedStore()
+        self.disks: dict[int, Disk] = {shard: world.new_disk(shard, index) for shard in shards}
+        self.executors: dict[int, Executor] = {}
+        self.persona_type: type[Persona] | None = None
+        """How it breaks the rules. None: it is honest."""
+        self.persona: Persona | None = None
+        """Made anew at each start, as in the daemon."""
+        self.is_alive = False
+        self.boot = 0
+        self.skew_ms = 0
+        """How far ahead its wall clock is."""
+        self._doom: tuple[int | None, int] | None = None
+        self._inbox: list[fx.Event] = []
+        """What has come from the network since the node last looked."""
+        self._turns: deque[Callable[[], list[fx.Effect]]] = deque()
+        """What waits while an earlier turn's records are being synced."""
+        self._is_busy = False
+        self._tick_ms: int | None = None
+        self.follows_seats = False
+        """Whether it runs only the shards that its validator has a seat on."""
+        self.join_ms = 0
+        """Simulated time that it takes to get the state of a shard from others."""
+        self._moved_at: BeaconState | None = None
+        """The final beacon state that it looked at last."""
+        self._jobs: dict[int, deque[_Job]] = {}
+        """By shard, what its executor, which does one thing after another, was given and has not done."""
+
+    # -- life
+
+    def start(self) -> None:
+        """Opens what is on disk and takes part."""
+        world, genesis = self.world, self.world.genesis
+        self.is_alive, self.boot = True, self.boot + 1
+        self._is_busy, self._tick_ms = False, None
+        self._turns.clear()
+        self._inbox.clear()
+        self._jobs.clear()
+        self._doom = self._moved_at = None
+        self.executors = {shard: disk.open() for shard, disk in self.disks.items()}
+        heads = {shard: executor.head() for shard, executor in self.executors.items()}
+        block, state = world.beacon_genesis
+        self.core = Core(
+            genesis=genesis, genesis_block=block, genesis_state=state, heads=heads, pools={shard: Pool(PoolLimits()) for shard in heads},
+            scheme=world.keys.scheme(self.validator), local=() if self.validator is None else (ValidatorIndex(self.validator),),
+            read=self.store.read, scan=self.store.scan, now=self._clocks(), transition=world.transition,
+        )
+        if self.persona_type is not None:
+            self.persona = self.persona_type(self.core, Random(f"persona {world.seed} {self.index} {self.boot}"), can_choose=True)
+        self._links: Any = {shard: _Link(executor) for shard, executor in self.executors.items()}
+        self._block_work = BlockWork(self._links, lambda name, labels, value: None)
+        store: Any = self.store
+        self.server = Server(self.core, store, self._links)
+        self._take_turn(self.core.start)
+
+    def crash(self) -> None:
+        """What was written last and not synced is lost."""
+        self.is_alive = False
+        databases: list[Disk | CrashingDatabase] = [self.store.database, *self.disks.values()]
+        for database in databases:
+            database.crash(self.world.rng.randint(0, database.unsynced))
+
+    def doom(self, effects_kept: int | None, down_ms: int) -> None:
+        """Has it crash in the next turn that writes what must be synced.
+
+        Args:
+            effects_kept: effects of that turn that are carried out; None: it crashes before all is synced.
+            down_ms: how long it is away.
+        """
+        self._doom = (effects_kept, down_ms)
+
+    def pardon(self) -> None:
+        """Takes back its `doom`."""
+        self._doom = None
+
+    def _clocks(self) -> fx.Now:
+        return fx.Now(self.world.now_ms, self.world.genesis.timestamp * 1000 + self.world.now_ms + self.skew_ms)
+
+    def later(self, delay_ms: int, action: Any, *arguments: Any) -> None:
+        """Does something unless the node has crashed meanwhile."""
+        boot = self.boot
+        self.world.at(self.world.now_ms + delay_ms, lambda: self.is_alive and self.boot == boot and action(*arguments))
+
+    # -- turns
+
+    def receive(self, event: fx.Event) -> None:
+        """One event."""
+        if self.is_alive:
+            self._take_turn(lambda: self.core.handle(event, self._clocks()))
+
+    def hear(self, event: fx.Event) -> None:
+        """A message from the network, looked at when the loop comes round."""
+        if self.is_alive:
+            if not self._inbox:
+                self.later(LOOP_MS - self.world.now_ms % LOOP_MS, self._look)
+            self._inbox.append(event)
+
+    def _look(self) -> None:
+        events, self._inbox = self._inbox, []
+        self._take_turn(lambda: self._handle_all(events))
+
+    def _handle_all(self, events: list[fx.Event]) -> list[fx.Effect]:
+        """Tells the core, but for gossiped transactions: those are submitted after the turn, as the daemon's admission does."""
+        others: list[fx.Event] = []
+        admitted: list[fx.Effect] = []
+        for event in events:
+            match event:
+                case fx.GossipReceived(peer, topic, TransactionBatch(transactions)):
+                    if topic.chain in self.core.shards:
+                        admitted.append(fx.Admit(topic.chain, peer, transactions))
+                case _:
+                    others.append(event)
+        effects = self.core.handle_all(others, self._clocks())
+        self.world.checks.heard(self, events)
+        return effects + admitted
+
+    def submit(self, shard: int, raw: bytes, *, is_local: bool) -> None:
+        """A transaction of a user here, or one a peer gossiped."""
+        if self.is_alive:
+            self._take_turn(lambda: self._submit(shard, raw, is_local))
+
+    def instruct(self, instruction: Instruction) -> None:
+        """Something that the validator here wants of the beacon chain."""
+        self._take_turn(lambda: self.core.instruct(instruction, self._clocks()))
+
+    def accuse(self, evidence: Evidence) -> None:
+        """Evidence of a client here."""
+        self._take_turn(lambda: self.core.accuse(evidence, self._clocks()))
+
+    def _submit(self, shard: int, raw: bytes, is_local: bool) -> list[fx.Effect]:
+        transaction, sender = self.world.transaction(raw)
+        # the executor may be a block ahead of what the core has heard
+        head = self.core.shards[shard].tree.head.info.root
+        submission = Submission(transaction, Address(sender), *self.executors[shard].account(sender, head), is_local)
+        return self.core.submit(shard, head, (submission,), self._clocks())[1]
+
+    def _take_turn(self, turn: Callable[[], list[fx.Effect]]) -> None:
+        """Turns follow one another; the next begins when what the last one wrote is synced and its effects are carried out."""
+        self._turns.append(turn)
+        if not self._is_busy:
+            self._go_on()
+
+    def _go_on(self) -> None:
+        self._is_busy = True
+        while self._turns:
+            records: list[tuple[bytes, bytes | None]] = []
+            others: list[fx.Effect] = []
+            is_durable = False
+            for effect in self._turns.popleft()():
+                if isinstance(effect, fx.Persist):
+                    records.append((effect.key, effect.value))
+                    is_durable = is_durable or effect.durable
+                else:
+                    others.append(effect)
+            self.store.database.write_batch(records, sync=False)
+            if is_durable:
+                if self._doom is not None and self._doom[0] is None:
+                    self.world.crash(self, self._doom[1])
+                else:
+                    self.later(SYNC_MS, self._synced, others)
+                return
+            self._carry_out(others)
+        self._is_busy = False
+
+    def _synced(self, effects: list[fx.Effect]) -> None:
+        self.store.database.sync()
+        if self._doom is not None and self._doom[0] is not None:
+            for effect in effects[: self._doom[0]]:
+                self._carry_out_one(effect)
+            self.world.crash(self, self._doom[1])
+        else:
+            self._carry_out(effects)
+            self._go_on()
+
+    def _carry_out(self, effects: list[fx.Effect]) -> None:
+        for effect in effects:
+            self._carry_out_one(effect)
+        now_ms = self.world.now_ms
+        self.world.checks.after_turn(self, now_ms)
+        for shard, chain in self.core.shards.items():
+            if chain.is_lost:
+                self._take_turn(functools.partial(self._release, shard))
+                self._take_turn(functools.partial(self._host, shard))
+        if self.follows_seats:
+            self._move()
+        due = max(self.core.deadline_ms, now_ms + 1)
+        if self._tick_ms is None or due < self._tick_ms or self._tick_ms <= now_ms:
+            self._tick_ms = due
+            self.later(due - now_ms, self._tick, due)
+
+    def _move(self) -> None:
+        """Takes up the shards that its validator is to serve, and gives up those that others have taken over."""
+        state = self.core.beacon.tree.head.outcome
+        if state is None or state is self._moved_at:
+            return
+        self._moved_at = state
+        wanted = seated_shards(state, self.core.context.local)
+        for shard in sorted(self.executors.keys() - wanted):
+            if has_successors(state, shard):
+                self._take_turn(functools.partial(self._release, shard))
+        for shard in sorted(wanted.difference(self.executors)):
+            if self.join_ms:
+                self.later(self.join_ms, self._take_turn, functools.partial(self._host, shard))
+            else:
+                self._take_turn(functools.partial(self._host, shard))
+
+    def _host(self, shard: int) -> list[fx.Effect]:
+        if shard in self.executors:
+            return []
+        self.disks[shard] = self.world.new_disk(shard, self.index)
+        executor = self.executors[shard] = self.disks[shard].open()
+        self._links[shard] = _Link(executor)
+        return self.core.host(shard, executor.head(), Pool(PoolLimits()), self._clocks())
+
+    def _release(self, shard: int) -> list[fx.Effect]:
+        if shard not in self.executors:
+            return []
+        del self.executors[shard], self.disks[shard], self._links[shard]
+        self._jobs.pop(shard, None)
+        self.world.checks.released(self, shard)
+        return self.core.release(shard, self._clocks())
+
+    def _tick(self, due_ms: int) -> None:
+        if self._tick_ms == due_ms:
+            self._tick_ms = None
+            self.receive(fx.Tick())
+
+    def _carry_out_one(self, effect: fx.Effect) -> None:
+        for action in (effect,) if self.persona is None else self.persona.alter(effect):
+            self._act(action)
+
+    def _act(self, effect: Action) -> None:
+        match effect:
+            case fx.Observe():
+                pass
+            case fx.Publish():
+                self._gossip(Send(effect))
+            case Send():
+                self._gossip(effect)
+            case BuildBoth():
+                self._work_on(effect.honest.shard, effect)
+            case fx.Tell(peer, message):
+                batch = ConsensusBatch((message.certificate,), (), (), (), ())
+                topic = Topic(TopicKind.CONSENSUS, message.certificate.instance.chain)
+                self.world.gossip(self.index, fx.GossipReceived(self.name, topic, batch), {int(peer.removeprefix("node-"))})
+            case fx.Ask(request_id, peer, request):
+                self.world.ask(self.index, int(peer.removeprefix("node-")), request_id, request)
+            case fx.Admit(shard, peer, transactions):
+                for raw in transactions:
+                    self.submit(shard, raw, is_local=peer is None)
+            case fx.Execute() | fx.Build() | fx.Finalize() | fx.Truncate():
+                self._work_on(effect.shard, effect)
+            case fx.Withdraw(shard, root):
+                self._withdraw(shard, root)
+            case fx.ReadOutgoing(source):
+                self._work_on(source, effect)
+            case fx.MarkCrosslinked():
+                _finish(self._block_work.mark_crosslinked(effect))
+            case fx.Penalize(peer, reason):
+                self.world.checks.on_penalty(self.index, peer, reason, self.world.now_ms)
+
+    def _gossip(self, send: Send) -> None:
+        topic, message = send.publish.topic, send.publish.message
+        if not self.world.is_light:
+            message = decode_gossip(topic.kind, message.encode())
+        targets = [node.index for node in self.world.nodes if node.index not in send.withheld] if send.withheld else None
+        self.world.gossip(self.index, fx.GossipReceived(self.name, topic, message), targets, send.delay_ms)
+
+    def _work_on(self, shard: int, effect: fx.Effect | BuildBoth) -> None:
+        if shard not in self.executors:
+            return  # given up in the same turn
+        jobs = self._jobs.setdefault(shard, deque())
+        job = _Job(effect, self._cost_ms(effect))
+        self._plan(shard, job, jobs[-1].due_ms if jobs else self.world.now_ms)
+        jobs.append(job)
+
+    def _cost_ms(self, effect: fx.Effect | BuildBoth) -> int:
+        """Simulated time that an executor is at work on something."""
+        return self.world.rng.randint(*EXECUTION_MS)
+
+    def _plan(self, shard: int, job: _Job, begin_ms: int) -> None:
+        job.due_ms = begin_ms + job.cost_ms
+        self.later(job.due_ms - self.world.now_ms, self._finish, shard, job, job.due_ms)
+
+    def _finish(self, shard: int, job: _Job, due_ms: int) -> None:
+        jobs = self._jobs.get(shard)
+        if jobs and jobs[0] is job and job.due_ms == due_ms:
+            jobs.popleft()
+            self._work(job.effect)
+
+    def _withdraw(self, shard: int, root: bytes) -> None:
+        """Ends the execution of a block; where it has been done meanwhile, its answer is under way."""
+        jobs = self._jobs.get(shard, deque())
+        place = next((n for n, job in enumerate(jobs) if isinstance(job.effect, fx.Execute) and job.effect.root == root), None)
+        if place is None:
+            return
+        end_ms = jobs[place - 1].due_ms if place else self.world.now_ms
+        del jobs[place]
+        for job in list(jobs)[place:]:
+            self._plan(shard, job, end_ms)
+            end_ms = job.due_ms
+        self.later(WITHDRAWAL_MS, self.receive, fx.ExecutionWithdrawn(shard, root))
+
+    def _work(self, effect: Work) -> None:
+        self.receive(_finish(self._block_work.event_of(effect)))
+
+    def answer(self, peer: str, request: Any) -> Any:
+        """What this node's server says to a peer's request, by the wire."""
+        payload = encode_request(request)
+        honest = _finish(self.server.answer(peer, payload))
+        return decode_response(request, honest if self.persona is None else self.persona.answer(payload, honest))
+
+    def total_wei(self, shard: int, block_hash: bytes) -> int | None:
+        """Wei of all accounts after a block of a shard; None where that block was not executed here."""
+        executor = self.executors.get(shard)
+        return None if executor is None else executor.total_wei(block_hash)

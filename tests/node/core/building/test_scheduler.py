@@ -1,0 +1,117 @@
+"""What an executor is asked for next, and what it is not asked for any more."""
+
+from dataclasses import replace
+
+from hypothesis import given
+from hypothesis import strategies as st
+
+from node.core.building.scheduler import Desk
+from node.core.effects import Build, Execute
+
+
+def needed_by(*numbers):
+    return lambda: [execution(number).root for number in numbers]
+
+
+class Assembly:
+    """A block with one piece of work, due or not."""
+
+    def __init__(self, *, is_due):
+        self.is_due, self.work = is_due, build(is_due)
+
+    def next(self, now_ms):
+        work, self.work = self.work, None
+        return work
+
+
+def build(is_sealed):
+    return Build(0, b"p" * 32, None, (), 40, is_sealed)
+
+
+def execution(number):
+    return Execute(0, bytes([number]) * 32, b"", None, b"c" * 20)
+
+
+def ask(desk, assembly=None, needed=(), held=range(10)):
+    held = {execution(number).root for number in held}
+    return desk.next(assembly, 0, lambda: [execution(number).root for number in needed], held.__contains__)
+
+
+def test_one_thing_at_a_time_and_an_own_block_that_is_due_first():
+    desk, own = Desk(), Assembly(is_due=True)
+    for work in (execution(1), execution(2)):
+        desk.add(work)
+    assert ask(desk, own, needed=(2, 1)) == build(is_sealed=True)
+    assert ask(desk, own, needed=(2, 1)) is None, "it is at work"
+    desk.answered()
+    assert ask(desk, own, needed=(2, 1)) == execution(2)
+    desk.answered()
+    assert ask(desk, own, needed=(2, 1)) == execution(1)
+    desk.answered()
+    assert ask(desk, own, needed=(2, 1)) is None
+
+
+def test_an_own_block_that_is_not_due_waits_for_what_others_wait_for():
+    desk, own = Desk(), Assembly(is_due=False)
+    desk.add(execution(1))
+    assert ask(desk, own, needed=(1,)) == execution(1)
+    desk.answered()
+    assert ask(desk, own, needed=(1,)) == build(is_sealed=False)
+
+
+def test_a_block_nobody_waits_for_waits_until_somebody_does_or_it_is_gone():
+    desk = Desk()
+    desk.add(execution(1))
+    desk.add(execution(2))
+    assert ask(desk) is None
+    assert ask(desk, needed=(2,)) == execution(2)
+    desk.answered()
+    assert ask(desk, held=(2,)) is None
+    assert ask(desk, needed=(1,)) is None, "it was no longer held"
+
+
+@given(st.lists(st.one_of(st.integers(0, 9).map(execution), st.none())))
+def test_all_that_stays_needed_is_given_out_in_the_end(steps):
+    desk, due, given_out = Desk(), set(), set()
+    for step in steps:
+        if step is None:
+            desk.answered()
+            work = ask(desk, needed=range(10))
+            if isinstance(work, Execute):
+                given_out.add(work.root)
+        else:
+            desk.add(step)
+            due.add(step.root)
+            given_out.discard(step.root)
+    for _ in range(12):
+        desk.answered()
+        work = ask(desk, needed=range(10))
+        if isinstance(work, Execute):
+            given_out.add(work.root)
+    assert given_out == due
+
+
+def test_what_is_out_is_withdrawn_once_when_nobody_needs_it_any_more():
+    desk = Desk()
+    assert desk.withdraw(needed_by()) is None, "nothing is out"
+    desk.add(execution(1))
+    assert ask(desk, needed=(1,)) == execution(1)
+    assert desk.withdraw(needed_by(2, 1)) is None
+    assert desk.withdraw(needed_by(2)) == execution(1).root
+    assert desk.withdraw(needed_by(2)) is None, "it has been said"
+    assert ask(desk, needed=(1,)) is None, "it has not ended yet"
+    desk.answered()
+    assert ask(desk, needed=(1,)) is None, "nothing waits"
+    desk.add(execution(1))
+    assert ask(desk, needed=(1,)) == execution(1)
+    assert desk.withdraw(needed_by()) == execution(1).root
+
+
+def test_neither_a_final_block_nor_one_of_our_own_is_withdrawn():
+    desk, final = Desk(), replace(execution(1), certified=True)
+    desk.add(final)
+    assert ask(desk, needed=(1,)) == final
+    assert desk.withdraw(needed_by()) is None
+    desk.answered()
+    assert ask(desk, Assembly(is_due=True)) == build(is_sealed=True)
+    assert desk.withdraw(needed_by()) is None

@@ -1,0 +1,29 @@
+"""Evidence from peers and from clients."""
+
+from dataclasses import replace
+from types import SimpleNamespace
+
+import pytest
+
+from node.core.chains.evidence import CLIENT, EVIDENCE_CHECKED_PER_SECOND_MAX, EvidenceBook
+from primitives.blocks import Evidence
+from primitives.errors import Busy, InvalidBlock
+from primitives.votes import VoteKind
+from tests.consensus.beacon.network import Network
+
+
+def test_junk_of_clients_does_not_keep_out_evidence_of_peers():
+    network, ignore = Network(), lambda *_, **__: None
+    context = SimpleNamespace(
+        parameters=network.parameters, genesis=network.genesis, scheme=network.scheme, now=SimpleNamespace(monotonic_ms=0),
+        scan=lambda _: {}, persist=ignore, say=ignore, observe=ignore,
+    )  # fmt: skip
+    book = EvidenceBook(context)
+    true = Evidence(*(network.vote(1, 1, VoteKind.NOTARIZE, bytes([i]) * 32) for i in (1, 2)))
+    junk = replace(true, second=replace(true.second, signature=bytes(96)))
+    for _ in range(EVIDENCE_CHECKED_PER_SECOND_MAX):
+        with pytest.raises(InvalidBlock):
+            book.add(network.state, junk, CLIENT)
+    with pytest.raises(Busy, match="send it again"):
+        book.add(network.state, true, CLIENT)
+    assert book.add(network.state, true, "a peer")

@@ -1,0 +1,26 @@
+"""What metrics are told of the load of a final block."""
+
+from node.core.chains.observed_load import observed_load
+from node.core.effects import Observe
+from shard.results import EndedMove, FinalizedBlock
+
+QUIET = FinalizedBlock(b"", 1, 1, (), {}, 0, b"", 0, {})
+BUSY = FinalizedBlock(
+    b"", 1, 1, (), {}, 0, b"", 0, {}, gas=(21_000, 0, 50_000), crossing=(5, 2), load_dropped=(3, 1), moves=(EndedMove(2, 1, "opened"),)
+)
+
+
+def test_a_quiet_block_says_nothing():
+    assert list(observed_load(0, QUIET)) == []
+
+
+def test_gas_crossings_and_what_had_no_room():
+    assert list(observed_load(1, BUSY)) == [
+        Observe("shard_gas", {"shard": "1", "origin": "users"}, 21_000),
+        Observe("shard_gas", {"shard": "1", "origin": "calls"}, 50_000),
+        Observe("crossing_transactions", {"shard": "1", "split": "no"}, 3),
+        Observe("crossing_transactions", {"shard": "1", "split": "yes"}, 2),
+        Observe("moves", {"source": "2", "destination": "1", "outcome": "opened"}),
+        Observe("limit_hits", {"limit": "load_entries_max"}, 3),
+        Observe("limit_hits", {"limit": "load_record_max"}, 1),
+    ]

@@ -1,0 +1,56 @@
+"""Instructions that peers gossip: only what a block may carry waits for one. And the accounts of an epoch are part of what must add up."""
+
+from dataclasses import replace
+
+import pytest
+
+from node.core.chains.soundness import complaint_about_state
+from node.core.effects import Penalize
+from p2p.messages import OperationBatch
+from primitives.instructions import Instruction, InstructionKind, instruction_message
+from primitives.operations import encode_operation
+from primitives.parameters import Parameters
+from primitives.rules import DRAFT, NEWEST
+from tests.node.support import KEY, make_core, make_genesis
+
+
+@pytest.fixture
+def core():
+    parameters = Parameters(shard_count=2, rules_version=NEWEST, rules_draft=DRAFT)
+    return make_core(genesis=make_genesis().model_copy(update={"parameters": parameters}))
+
+
+def signed(core, **changes):
+    made = replace(Instruction(0, 0, InstructionKind.COMMISSION, 0, 100, 0, bytes(20), bytes(96)), **changes)
+    return replace(made, signature=KEY.sign(instruction_message(core.context.parameters.fork_version, core.context.genesis.root, made)))
+
+
+def hear(core, *instructions):
+    """What waits for a block then, and whether the peer is blamed."""
+    core.instructions.take(OperationBatch(tuple(map(encode_operation, instructions))), "peer")
+    effects = core.context.effects
+    return core.instructions.pending(core.beacon.tree.head.outcome), any(isinstance(effect, Penalize) for effect in effects)
+
+
+@pytest.mark.parametrize("changes", [
+    {"validator": 2**32 - 1}, {"number": 1}, {"kind": 255}, {"value": 2**256 - 1}, {"kind": InstructionKind.LEAVE},
+    {"kind": InstructionKind.PROPOSE, "target": 2**64 - 1}, {"kind": InstructionKind.PROPOSE, "value": 2**256 - 1},
+    {"kind": InstructionKind.PROPOSE, "target": 7, "shard": 2}, {"kind": InstructionKind.VOTE, "target": 1},
+])  # fmt: skip
+def test_what_cannot_be_carried_out_is_dropped(core, changes):
+    assert hear(core, signed(core, **changes)) == ((), False)
+
+
+def test_a_bad_signature_is_held_against_the_peer(core):
+    assert hear(core, replace(signed(core), value=1), signed(core)) == ((), True)
+
+
+def test_one_instruction_of_a_validator_waits(core):
+    assert hear(core, *(signed(core, value=value) for value in range(3))) == ((signed(core, value=2),), False)
+
+
+def test_wei_that_moved_without_a_flow_are_noticed(core):
+    state = core.beacon.tree.head.outcome
+    assert complaint_about_state(state) == ""
+    poorer = replace(state.validators[0], stake=state.validators[0].stake - 1)
+    assert "do not give stakes, treasury" in complaint_about_state(replace(state, validators=(poorer,), treasury=1))

@@ -1,0 +1,125 @@
+"""Shards that are taken up and given up while beacon blocks go on, and executors that end in the middle of it."""
+
+from types import SimpleNamespace
+
+import pytest
+import trio
+
+from node.driver import shard_rotation as driver
+from node.driver.shard_rotation import Moves
+from node.executors.links import Links
+from primitives.errors import ExecutorLost
+
+
+class Link:
+    """An executor that takes a while to stop."""
+
+    def __init__(self, node):
+        self.node = node
+
+    async def start(self, nursery):
+        self.node.said.append("start")
+        if self.node.failures:
+            raise self.node.failures.pop()
+        return self.node.head
+
+    async def stop(self):
+        self.node.turns_between = self.node.turns - self.node.turns_between
+        await trio.sleep(5)
+        self.node.said.append("stop")
+
+
+class Node:
+    """A node with one shard, which its validators serve while `is_seated`."""
+
+    def __init__(self, monkeypatch, tmp_path, height=0):
+        self.is_seated, self.said, self.failures = True, [], []
+        self.head = SimpleNamespace(result=SimpleNamespace(number=1))
+        tree = SimpleNamespace(head=SimpleNamespace(info=SimpleNamespace(height=1)))
+        self.chain = SimpleNamespace(is_lost=False, tree=tree)
+        self.beacon_head = SimpleNamespace(outcome=None)
+        self.height, self.turns, self.turns_between = height, 0, 0
+        self.core = SimpleNamespace(
+            beacon=SimpleNamespace(tree=SimpleNamespace(head=self.beacon_head)), shards={}, host=self.host, release=self.release,
+            context=SimpleNamespace(local=(0,), parameters=SimpleNamespace(shard_count=1)), has_caught_up=lambda shards: True,
+        )  # fmt: skip
+        monkeypatch.setattr(driver, "seated_shards", lambda state, local: frozenset({0} if self.is_seated else ()))
+        monkeypatch.setattr(driver, "has_successors", lambda state, shard: True)
+        monkeypatch.setattr(trio.to_thread, "run_sync", self.at_once)
+        monkeypatch.setattr(driver.folders, "remove", lambda folder: self.said.append("remove"))
+        monkeypatch.setattr(driver.folders, "set_aside", lambda folder: self.said.append("set aside"))
+        self.links = Links()
+        self.moves = Moves(
+            self.core, self.links, SimpleNamespace(perform_soon=lambda effects: None), lambda: None, (),
+            SimpleNamespace(bring=self.bring, fetch_pool=self.fetch_pool), kept=frozenset(), replay_blocks_max=10,
+            make_link=lambda shard: Link(self), make_pool=lambda: None, folder_of=lambda shard: tmp_path / "shard",
+        )  # fmt: skip
+
+    async def at_once(self, work, *arguments):
+        work(*arguments)
+
+    def host(self, shard, head, pool, now):
+        self.core.shards[shard] = self.chain
+        self.said.append("host")
+
+    def release(self, shard, now, begins_anew):
+        del self.core.shards[shard]
+        self.turns_between = self.turns
+        self.said.append("release")
+
+    async def bring(self, shard, link):
+        self.said.append("join")
+        await trio.sleep_forever()
+
+    async def fetch_pool(self, shard):
+        """A peer goes on and on."""
+        await trio.sleep_forever()
+
+    async def go_on(self, blocks=10):
+        """A beacon block each second."""
+        for _ in range(blocks):
+            self.beacon_head.outcome = SimpleNamespace(shards=[SimpleNamespace(height=self.height)])
+            self.turns += 1
+            self.moves.after_turn()
+            await trio.sleep(1)
+
+
+@pytest.fixture
+async def node(monkeypatch, tmp_path, nursery):
+    node = Node(monkeypatch, tmp_path)
+    nursery.start_soon(node.moves.run, nursery)
+    await trio.testing.wait_all_tasks_blocked()
+    return node
+
+
+async def test_a_shard_is_given_up_in_order_while_blocks_go_on(node, autojump_clock):
+    await node.go_on(70)
+    node.is_seated = False
+    await node.go_on(20)
+    assert node.said == ["start", "host", "release", "stop", "remove"]
+    assert node.turns_between == 2, "first it is written that the shard is gone"
+
+
+async def test_an_executor_that_ends_while_a_shard_is_taken_up_ends_no_node(node, autojump_clock):
+    node.failures.append(ExecutorLost("out of memory"))
+    await node.go_on()
+    assert node.said == ["start", "start", "host"]
+
+
+async def test_a_shard_that_is_no_longer_needed_joins_no_more(node, autojump_clock):
+    node.head.result.number, node.height = 0, 100
+    await node.go_on()
+    assert node.said == ["start", "join"]
+    node.is_seated = False
+    await node.go_on()
+    assert node.said == ["start", "join", "stop", "remove"]
+    node.is_seated = True
+    await node.go_on()
+    assert node.said[4:] == ["start", "join"]
+
+
+async def test_the_folder_of_a_lost_shard_is_set_aside_before_it_joins_anew(node, autojump_clock):
+    await node.go_on(70)
+    node.chain.is_lost, node.head.result.number = True, 0
+    await node.go_on()
+    assert node.said == ["start", "host", "release", "stop", "set aside", "start", "join"]

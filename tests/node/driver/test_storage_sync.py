@@ -1,0 +1,303 @@
+"""Storage of contracts that move: from the own executor of the other shard, and from peers that lie or have nothing."""
+
+from contextlib import asynccontextmanager
+from types import SimpleNamespace
+
+import pytest
+import trio
+
+from node.driver import storage_sync as carrying
+from node.driver.asking import Asker
+from node.driver.pieces import EMPTY_ANSWERS_MAX
+from node.driver.storage_sync import AGAIN_BLOCKS, Carrier
+from node.executors.requests import work
+from p2p.messages import StateNodes, decode_request
+from primitives.errors import EncodingReason, ExecutorLost
+from shard.database import MemoryDatabase
+from shard.moving.records import Lacking
+from shard.results import Leaving, MovingStorage
+from shard.sync.moving import Copies
+from shard.sync.nodes import EMPTY_CODE_HASH, join
+from shard.sync.serving import read_parts
+from shard.sync.storage import is_whole
+from tests.shard.sync.test_storage import Contract
+
+HERE, HOME = 0, 1
+ADDRESS = b"\x11" * 20
+
+
+class Executor:
+    """Of the shard that contracts move to, or of their own."""
+
+    def __init__(self, contract):
+        self.contract, self.database = contract, MemoryDatabase()
+        self.copies = Copies(SimpleNamespace(store=SimpleNamespace(database=self.database)))
+        self.found, self.losses, self.asked = MovingStorage((), ()), 0, []
+
+    async def ask(self, request):
+        await trio.lowlevel.checkpoint()
+        self.asked.append(type(request))
+        match request:
+            case work.StorageUnderWay():
+                return self.found
+            case work.CopyStorage(wanted, asked, nodes, requests, begins):
+                if self.losses:
+                    self.losses -= 1
+                    raise ExecutorLost("it ended before it answered")
+                return self.copies.step(wanted, asked, nodes, requests, begins)
+            case work.StateParts(wanted, _):
+                return join(read_parts(self.contract.nodes.get, wanted, 4_000))
+
+
+class Node:
+    """Runs the target, and the source where `links` has it. Peers answer by name; whoever is not named is honest."""
+
+    def __init__(self, names=(), has_home=False, **kinds):
+        self.contract = Contract(400)
+        self.links = {HERE: Executor(self.contract)} | ({HOME: Executor(self.contract)} if has_home else {})
+        self.names, self.kinds, self.blamed, self.asked = list(names), kinds, [], []
+        self.told, self.observed = (), []
+        self.heads = {chain: SimpleNamespace(info=SimpleNamespace(height=1)) for chain in (*self.links, 2)}
+        chains = [SimpleNamespace(number=chain, tree=SimpleNamespace(head=head)) for chain, head in self.heads.items()]
+        parameters = SimpleNamespace(shard_count=2)
+        core = SimpleNamespace(chains=chains, beacon=chains[-1], context=SimpleNamespace(parameters=parameters))
+        penalize = lambda peer, reason: self.blamed.append((peer, reason))  # noqa: E731
+        asker = Asker(lambda shard: self.names, self.request, lambda *observed: None, penalize)
+        self.carrier = Carrier(core, self.links, asker, lambda *observed: self.observed.append(observed), penalize, self.leaving)
+
+    @property
+    def wanted(self):
+        return Lacking(ADDRESS, self.contract.code, self.contract.root, HOME)
+
+    @property
+    def is_here(self):
+        return is_whole(self.links[HERE].database, self.contract.root, self.contract.code)
+
+    async def leaving(self, shard):
+        assert shard == HOME
+        return self.told
+
+    async def request(self, peer, payload, timeout_seconds):
+        await trio.lowlevel.checkpoint()
+        asked = decode_request(payload)
+        self.asked.append((peer, asked.chain))
+        if peer in self.kinds:
+            return self.kinds[peer]
+        return StateNodes(join(read_parts(self.contract.nodes.get, [(part.kind, part.hash) for part in asked.parts], 4_000))).encode()
+
+    def arrives(self):
+        self.links[HERE].found = MovingStorage((self.wanted,), ())
+
+    async def blocks(self, chain, count=1):
+        for _ in range(count):
+            self.heads[chain].info.height += 1
+            self.carrier.after_turn()
+            await trio.testing.wait_all_tasks_blocked()
+
+    @asynccontextmanager
+    async def running(self):
+        async with trio.open_nursery() as nursery:
+            nursery.start_soon(self.carrier.run)
+            await trio.testing.wait_all_tasks_blocked()
+            yield
+            nursery.cancel_scope.cancel()
+
+
+async def test_what_has_arrived_comes_from_peers_of_its_shard():
+    node = Node(["honest"])
+    async with node.running():
+        node.arrives()
+        await node.blocks(HERE)
+        assert node.is_here
+    assert ("honest", HOME) in node.asked
+    assert node.blamed == []
+
+
+async def test_the_own_executor_of_its_shard_is_asked_first():
+    node = Node(["honest"], has_home=True)
+    async with node.running():
+        node.arrives()
+        await node.blocks(HERE)
+        assert node.is_here
+    assert node.asked == []
+
+
+@pytest.mark.parametrize("nodes", [join([b"\xc2\x80\x80"]), b"cut short"])
+async def test_a_liar_is_blamed_and_another_peer_asked(nodes):
+    node = Node(["liar", "honest"], liar=StateNodes(nodes).encode())
+    async with node.running():
+        node.arrives()
+        await node.blocks(HERE)
+        assert node.is_here
+    assert set(node.blamed) == {("liar", EncodingReason.MALFORMED)}
+
+
+async def test_who_repeats_himself_is_blamed():
+    node = Node(["parrot", "honest"])
+    node.kinds["parrot"] = StateNodes(join([node.contract.nodes[node.contract.root]])).encode()
+    async with node.running():
+        node.arrives()
+        await node.blocks(HERE)
+        assert node.is_here
+    assert set(node.blamed) == {("parrot", EncodingReason.MALFORMED)}
+
+
+@pytest.mark.parametrize("has_home", [True, False])
+async def test_it_is_copied_during_the_notice_and_again_as_it_changes(has_home):
+    node = Node(["honest"], has_home=has_home)
+    chain = HOME if has_home else 2
+
+    def is_announced(blocks):
+        node.told = (Leaving(HERE, blocks, node.wanted),)
+        if has_home:
+            node.links[HOME].found = MovingStorage((), node.told)
+
+    async with node.running():
+        is_announced(20)
+        await node.blocks(chain, 8)
+        assert node.is_here
+        node.contract.write([3], offset=11)
+        is_announced(10)
+        await node.blocks(chain, AGAIN_BLOCKS)
+        assert not node.is_here, "it changes at home all the time"
+        is_announced(2)
+        await node.blocks(chain, AGAIN_BLOCKS)
+        assert node.is_here
+
+
+async def test_it_arrives_while_an_earlier_storage_of_it_is_still_on_its_way():
+    node = Node(["honest"])
+    async with node.running():
+        node.told = (Leaving(HERE, 20, node.wanted),)
+        node.heads[2].info.height = 8
+        node.carrier.after_turn()
+        while len(node.asked) < 3:
+            await trio.lowlevel.checkpoint()
+        node.contract.write(range(100), offset=11)
+        node.arrives()
+        with trio.fail_after(30):
+            await node.blocks(HERE)
+        assert node.is_here
+    assert node.blamed == [], "each peer answered what it was asked"
+
+
+async def test_contracts_that_a_peer_invents_leave_room_for_those_that_arrived(autojump_clock):
+    node = Node(["slow", "honest"])
+    ended = trio.Event()
+
+    async def request(peer, payload, timeout_seconds):
+        asked = decode_request(payload)
+        if {part.hash for part in asked.parts} <= invented:
+            await ended.wait()
+        return await honest(peer, payload, timeout_seconds)
+
+    invented = {bytes([number]) * 32 for number in range(100)}
+    honest, node.carrier._peers._request = node.request, request
+    async with node.running():
+        node.told = tuple(Leaving(HERE, 20, Lacking(root[:20], EMPTY_CODE_HASH, root, HOME)) for root in invented)
+        await node.blocks(2, 8)
+        node.arrives()
+        await node.blocks(HERE)
+        assert node.is_here
+
+
+@pytest.mark.parametrize("source", [HOME, 7])
+async def test_a_contract_of_another_shard_than_the_one_asked_for_is_not_copied(source):
+    node = Node(["honest"])
+    async with node.running():
+        node.told = (Leaving(HERE, 20, Lacking(ADDRESS, node.contract.code, node.contract.root, source)),)
+        await node.blocks(2, 8)
+        assert node.is_here == (source == HOME)
+
+
+async def test_nothing_comes_early_to_a_shard_without_blocks():
+    """It may yet begin with a snapshot, which takes what is stored for whole."""
+    node = Node(["honest"], has_home=True)
+    node.heads[HERE].info.height = 0
+    async with node.running():
+        node.links[HOME].found = MovingStorage((), (Leaving(HERE, 20, node.wanted),))
+        await node.blocks(HOME, 3)
+        assert not node.links[HERE].database.copy()
+
+
+async def test_an_executor_that_is_lost_begins_again(autojump_clock):
+    node = Node(["honest"])
+    node.links[HERE].losses = 1
+    async with node.running():
+        node.arrives()
+        await node.blocks(HERE)
+        assert not node.is_here
+        await trio.sleep(1)
+        await node.blocks(HERE)
+        assert node.is_here
+
+
+async def test_storage_that_nobody_has_is_asked_for_with_each_block(autojump_clock):
+    node = Node(["new"], new=b"")
+    async with node.running():
+        node.arrives()
+        await node.blocks(HERE)
+        await trio.sleep(60)
+        tried = len(node.asked)
+        assert tried <= EMPTY_ANSWERS_MAX + 4
+        node.kinds = {}
+        await node.blocks(HERE)
+        assert node.is_here
+
+
+async def test_a_block_waits_for_what_it_lacks_and_not_for_ever(autojump_clock):
+    node = Node(["honest"])
+    async with node.running():
+        began = trio.current_time()
+        await node.carrier.bring(HERE, b"parent", 5.0)
+        assert trio.current_time() - began == pytest.approx(5)
+        node.arrives()
+        await node.carrier.bring(HERE, b"parent", 5.0)
+        assert node.is_here
+        assert trio.current_time() - began < 6
+
+
+async def test_a_shard_that_is_given_up_while_a_block_lacks_something_ends_no_node(autojump_clock):
+    node = Node(["honest"])
+    async with node.running():
+        del node.links[HERE]
+        await node.carrier.bring(HERE, b"parent", 5.0)
+    assert node.asked == []
+
+
+async def invent(node, numbers):
+    """A peer announces and serves one new contract after another. Returns the bytes that the node has stored."""
+    for number in numbers:
+        node.contract.write(range(400), offset=1000 * number)
+        node.told = (Leaving(HERE, 20, Lacking(bytes([number]) * 20, node.contract.code, node.contract.root, HOME)),)
+        await node.blocks(2, 8)
+        await trio.sleep(5)
+    return sum(map(len, node.links[HERE].database.copy().values()))
+
+
+@pytest.mark.parametrize("then", ["it arrives", "a day passes"])
+async def test_contracts_that_peers_announce_share_a_budget(autojump_clock, monkeypatch, then):
+    monkeypatch.setattr(carrying, "UNPROVEN_BYTES_MAX", 100_000)
+    monkeypatch.setattr(carrying, "UNPROVEN_BYTES_PER_DAY", 100_000)
+    node = Node(["inventor"])
+    async with node.running():
+        await trio.sleep(10 * 86_400)  # an idle node saves nothing up
+        assert await invent(node, range(1, 11)) < 120_000
+        assert ("limit_hits", {"limit": "unproven_storage_bytes_max"}, 1) in node.observed
+        assert not node.is_here
+        if then == "it arrives":
+            node.arrives()
+            await node.blocks(HERE)
+        else:
+            await trio.sleep(86_400)
+            await invent(node, [11])
+        assert node.is_here
+
+
+async def test_a_contract_of_a_shard_that_runs_here_needs_no_budget(monkeypatch):
+    monkeypatch.setattr(carrying, "UNPROVEN_BYTES_MAX", 0)
+    node = Node(has_home=True)
+    async with node.running():
+        node.links[HOME].found = MovingStorage((), (Leaving(HERE, 20, node.wanted),))
+        await node.blocks(HOME)
+        assert node.is_here

@@ -1,0 +1,44 @@
+"""What peers answer to questions of this node itself."""
+
+import msgspec
+import pytest
+
+from node.rpc.errors import RpcError
+from node.rpc.remote_shards import ask_leaving, ask_pooled
+from shard.moving.records import Lacking
+from shard.results import Leaving
+
+HONEST = Leaving(0, 5, Lacking(b"\x11" * 20, b"\x22" * 32, b"\x33" * 32, 1))
+
+
+class Peer:
+    def __init__(self, told):
+        self.told = told
+
+    async def call(self, shard, name, calls):
+        return [msgspec.Raw(msgspec.json.encode(msgspec.msgpack.encode(self.told)))]
+
+
+async def test_contracts_that_are_about_to_leave_are_as_the_peer_has_them():
+    assert await ask_leaving(Peer((HONEST,)), 1) == (HONEST,)
+
+
+@pytest.mark.parametrize("field", ["contract", "code_hash", "storage_root"])
+@pytest.mark.parametrize("size", [0, 5, 33])
+async def test_a_hash_of_another_length_is_no_answer(field, size):
+    """No honest peer could be asked for such a node, and each would be blamed for not having it."""
+    lie = msgspec.structs.replace(HONEST.storage, **{field: bytes(size)})
+    assert await ask_leaving(Peer((HONEST, msgspec.structs.replace(HONEST, storage=lie))), 1) == ()
+
+
+class NestingPeer(Peer):
+    async def call(self, shard, name, calls):
+        return [msgspec.Raw(msgspec.json.encode(b"\x91\x81\xa1x" + self.told * 200_000 + b"\0"))]
+
+
+@pytest.mark.parametrize("level", [b"\x91", b"\x81\x00"], ids=["arrays", "maps"])
+async def test_an_unknown_field_that_nests_too_deeply_is_no_answer(level):
+    """The node asks in tasks of its own, where any other error would end it."""
+    assert await ask_leaving(NestingPeer(level), 1) == ()
+    with pytest.raises(RpcError, match="no valid answer"):
+        await ask_pooled(NestingPeer(level), 1, 0)

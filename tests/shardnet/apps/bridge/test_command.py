@@ -1,0 +1,79 @@
+"""The commands, on chains in this process."""
+
+import pytest
+from click.testing import CliRunner
+
+from primitives.errors import UserError
+from shard.contracts.artefacts import DEPLOYER, created_address
+from shardnet.apps.bridge.side import GATEWAY, LOCKBOX
+from shardnet.cli import bridge as command
+from tests.shard.contracts.kit.test_beacon_light import Beacon
+from tests.shard.engine.support import address
+from tests.shardnet.apps.bridge.evm import KEYS, LocalChain
+from tests.shardnet.apps.bridge.test_relay import COINS, FRIEND, OWNER, USER, Local, relay
+
+YES = bytes.fromhex("632432ef2660e01b5f5260205ff3")
+"""A receiver that takes every message."""
+CREATION = b"\x6d" + YES + bytes.fromhex("5f52600e6012f3")
+
+
+@pytest.fixture
+def bridge(monkeypatch, tmp_path):
+    """Its commands run in a folder of their own, and a relayer looks at the chains once."""
+    bridge = Local(holders=(0,))
+    monkeypatch.setattr(command, "_sides", lambda *_: (bridge.home, bridge.away))
+    monkeypatch.setattr(command, "_settings", lambda folder: None)
+    monkeypatch.setattr(command.time, "sleep", lambda seconds: (_ for _ in ()).throw(KeyboardInterrupt))
+
+    def run(*words, key=OWNER):
+        done = CliRunner(env={"SHARDNET_KEY": key}).invoke(command.bridge, [*words, "--data-dir", str(tmp_path)])
+        return f"{done.output}{done.exception or ''}"
+
+    bridge.run = run
+    return bridge
+
+
+def test_after_the_other_chain_began_anew_nothing_is_minted_twice(bridge):
+    """5 coins went there, and 3 came home. All 5 would arrive again, though only 2 are locked."""
+    bridge.send(5, "0x" + address(2).hex())
+    relay(bridge.out)
+    bridge.away.chain.act(USER, LOCKBOX, bridge.away.lockbox, "send", bridge.token, FRIEND, 3)
+    relay(bridge.back, OWNER)
+    assert bridge.home.chain.world.balance(bytes.fromhex(FRIEND[2:])) == 3
+    bridge.away.chain.world = LocalChain(0).world
+    told = bridge.run("up", "--to", "http://x")
+    assert "chain 735700 does not have the 1 message that arrived from it" in told
+    assert "bridge up --name NAME" in told
+    assert not bridge.away.chain.has_code(bridge.away.gateway)
+
+
+def test_coins_that_only_went_out_arrive_on_the_new_chain_again(bridge):
+    bridge.send(5)
+    relay(bridge.out)
+    road, bridge.away.chain.world = bridge.out, LocalChain(0).world
+    with pytest.raises(UserError, match=r"not connected on chain 735700: .*bridge up --to URL does it"):
+        relay(road)
+    assert "1 message from shard 1" in bridge.run("up", "--to", "http://x")
+    assert (bridge.minted(), bridge.home.chain.read(LOCKBOX, bridge.home.lockbox, "locked", COINS)) == (5, 5)
+
+
+def test_a_call_that_failed_is_repeated_by_its_number(bridge):
+    home, away = bridge.home, bridge.away
+    receiver = created_address(bytes(32), CREATION)
+    home.chain.act(USER, GATEWAY, home.gateway, "sendMessage", home.ask("addressThere", receiver), b"hello", [])
+    assert "the call of message 1 failed on chain 735700: " in (told := bridge.run("up", "--to", "http://x"))
+    assert "bridge retry 1 repeats it" in told
+    assert "it fails again" in bridge.run("retry", "1", key=KEYS[1])
+    assert "has not sent so many messages" in bridge.run("retry", "2")
+    away.chain.send(USER, DEPLOYER, bytes(32) + CREATION, 0, "the creation")
+    assert "message 1 arrived on chain 735700" in bridge.run("retry", "1", key=KEYS[1])
+    assert "nothing to repeat" in bridge.run("retry", "1")
+
+
+def test_a_shard_of_the_same_network_needs_no_bridge(monkeypatch, tmp_path):
+    near = Local(other=Beacon(5))
+    near.home.chain.parameters = near.away.chain.parameters
+    monkeypatch.setattr(command, "_sides", lambda *_: (near.home, near.away))
+    done = CliRunner(env={"SHARDNET_KEY": OWNER}).invoke(command.bridge, ["up", "--to", "http://x", "--data-dir", str(tmp_path)])
+    assert "shard 0 (chain 735700) belongs to this network" in str(done.exception)
+    assert f"shardnet send --data-dir {tmp_path}" in str(done.exception)

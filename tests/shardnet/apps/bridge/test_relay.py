@@ -1,0 +1,333 @@
+"""Relayers on two chains in this process: they die, repeat, come too late, and the committee changes meanwhile."""
+
+from types import SimpleNamespace
+
+import pytest
+
+from primitives.errors import InvalidConfig, UserError
+from shard.contracts.artefacts import artefact
+from shardnet.apps.bridge import crossing
+from shardnet.apps.bridge.crossing import Transfer, cross
+from shardnet.apps.bridge.light import creation_arguments
+from shardnet.apps.bridge.relay import Road
+from shardnet.apps.bridge.side import GATEWAY, LOCKBOX, MODEL, Settings, Side, accumulator_slot
+from shardnet.apps.bridge.witness import create_witness
+from shardnet.client.tracker import NotDone
+from tests.shard.contracts.kit.test_beacon_light import Beacon
+from tests.shard.engine.support import address
+from tests.shardnet.apps.bridge.evm import KEYS, LOG_BLOCKS_MAX, LocalChain, finished
+
+COINS = "0x" + "00" * 20
+FRIEND = "0x" + "77" * 20
+OWNER, RELAYER, USER = KEYS
+
+
+class Local:
+    """A bridge from shard 1 of a network to shard 0 of another, or to a chain without a consensus that a contract could check."""
+
+    def __init__(self, holders=(1,), other=None):
+        chains = LocalChain(1, Beacon(8)), LocalChain(0, other)
+        settings = Settings("", 1, "0x" + address(0).hex())
+        self.home, self.away = Side(chains[0], chains[1].id, settings), Side(chains[1], chains[0].id, settings)
+        for side, other in ((self.home, self.away), (self.away, self.home)):
+            side.create(OWNER)
+            witness = create_witness(OWNER, other.chain, side.chain, ["0x" + address(i).hex() for i in holders], len(holders))
+            side.chain.act(OWNER, GATEWAY, side.gateway, "connect", side.peer, witness)
+
+    @property
+    def out(self):
+        """A new relayer that knows nothing."""
+        return Road(self.home, self.away)
+
+    @property
+    def back(self):
+        return Road(self.away, self.home)
+
+    def send(self, amount, to=FRIEND):
+        self.home.chain.act(USER, LOCKBOX, self.home.lockbox, "send", COINS, to, amount, value=amount)
+
+    @property
+    def token(self):
+        return self.away.chain.read(LOCKBOX, self.away.lockbox, "tokenOf", COINS)
+
+    def minted(self, to=FRIEND):
+        return self.away.chain.read(MODEL, self.token, "balanceOf", to)
+
+
+def relay(road, key=RELAYER):
+    return list(road.step(key))
+
+
+def test_coins_go_out_and_home():
+    bridge = Local()
+    assert relay(bridge.out) == relay(bridge.back) == []
+    for _ in range(9):
+        bridge.send(5, "0x" + address(2).hex())
+    assert [relay(bridge.out)[0].split()[0] for _ in range(2)] == ["8", "1"]
+    assert bridge.minted("0x" + address(2).hex()) == 45
+    bridge.away.chain.act(USER, LOCKBOX, bridge.away.lockbox, "send", bridge.token, FRIEND, 15)
+    assert relay(bridge.back, USER) == [], "only the named account vouches"
+    assert len(relay(bridge.back)) == 1
+    assert bridge.home.chain.world.balance(bytes.fromhex(FRIEND[2:])) == 15
+    assert bridge.home.chain.read(LOCKBOX, bridge.home.lockbox, "locked", COINS) == 30
+    assert [road.counts() for road in (bridge.out, bridge.back)] == [(9, 9), (1, 1)]
+
+
+def test_between_two_networks_nobody_has_to_be_named():
+    bridge = Local(holders=(), other=Beacon(5))
+    bridge.send(5, "0x" + address(2).hex())
+    assert len(relay(bridge.out)) == 1
+    bridge.away.chain.act(USER, LOCKBOX, bridge.away.lockbox, "send", bridge.token, FRIEND, 3)
+    assert len(relay(bridge.back, USER)) == 1
+    assert bridge.home.chain.world.balance(bytes.fromhex(FRIEND[2:])) == 3
+    assert all(road.witness.trust().startswith("the validators") for road in (bridge.out, bridge.back))
+
+
+def test_two_named_accounts_agree_though_more_is_sent_meanwhile():
+    bridge = Local(holders=(1, 2))
+    bridge.send(50, "0x" + address(2).hex())
+    relay(bridge.out)
+
+    def send_back(amount):
+        bridge.away.chain.act(USER, LOCKBOX, bridge.away.lockbox, "send", bridge.token, FRIEND, amount)
+
+    send_back(10)
+    assert relay(bridge.back) == relay(bridge.back) == []
+    send_back(20)
+    assert relay(bridge.back, USER) == []
+    assert len(relay(bridge.back)) == 1
+    assert bridge.home.chain.world.balance(bytes.fromhex(FRIEND[2:])) == 30
+    assert bridge.back.witness.trust().startswith("2 of 2 named keys (0x")
+
+
+@pytest.mark.parametrize("step", ["update", "prove", "receive"])
+def test_another_relayer_goes_on_where_one_died(step):
+    bridge = Local()
+    bridge.send(5)
+
+    def die(what, data):
+        if what == step:
+            raise KeyboardInterrupt
+
+    bridge.away.chain.before = die
+    with pytest.raises(KeyboardInterrupt):
+        relay(bridge.out)
+    assert int(bridge.token, 16) == 0
+    bridge.away.chain.before = lambda what, data: None
+    assert len(relay(bridge.out, USER)) == 1
+    assert relay(bridge.out) == []
+    assert bridge.minted() == 5
+
+
+def test_a_relayer_that_comes_too_late_does_no_harm(monkeypatch):
+    bridge = Local()
+    bridge.send(5)
+    late = bridge.out
+    messages = bridge.home.messages
+
+    def overtaken(first, last):
+        monkeypatch.undo()
+        assert len(relay(bridge.out, USER)) == 1
+        return messages(first, last)
+
+    monkeypatch.setattr(bridge.home, "messages", overtaken)
+    assert relay(late) == []
+    assert bridge.minted() == 5
+
+
+def test_the_light_client_follows_committees_and_a_stale_one_is_told():
+    bridge = Local()
+    chain = bridge.home.chain
+    chain.epoch = 3
+    assert relay(bridge.out) == []
+    assert bridge.out.witness.warning() is None
+    chain.epoch = 5
+    assert "5 epochs ago. After 8, members can have withdrawn" in bridge.out.witness.warning()
+    chain.elect(4)
+    chain.epoch = 9
+    assert "9 epochs ago" in bridge.out.witness.warning()
+    [told] = relay(bridge.out)
+    assert told.endswith("the committee of epoch 4")
+    assert bridge.out.witness.warning() is None
+    bridge.send(5)
+    assert len(relay(bridge.out)) == 1
+    assert bridge.minted() == 5
+
+
+def test_after_two_final_blocks_of_one_height_nothing_is_paid():
+    bridge = Local()
+    chain, light = bridge.home.chain, bridge.away.witness
+    bridge.send(5)
+    members = chain.beacon.members(4)
+    one, other = (finished(chain.beacon.final(9, members, view=view)) for view in (1, 2))
+    bridge.away.chain.act(USER, "kit/beacon_light", light, "freeze", one.committee, one.final, other.final)
+    assert "stopped for ever" in bridge.out.witness.warning()
+    with pytest.raises(UserError, match=r"stopped for ever: make another bridge with .* --name"):
+        relay(bridge.out)
+    [message] = bridge.home.messages(1, 1)
+    with pytest.raises(NotDone, match="frozen"):
+        bridge.away.chain.act(USER, GATEWAY, bridge.away.gateway, "receive", [(message.sender, message.recipient, message.payload)])
+    # whoever comes later keeps everything
+    with pytest.raises(UserError, match="stopped for ever"):
+        list(cross(bridge.home, bridge.away, USER, Transfer(COINS, FRIEND, 5, False), 5))
+    assert int(bridge.token, 16) == 0
+    assert bridge.home.chain.read(LOCKBOX, bridge.home.lockbox, "locked", COINS) == 5
+
+
+def test_a_chain_that_began_anew_is_told():
+    bridge = Local()
+    bridge.send(5)
+    relay(bridge.out)
+    bridge.home.chain.world = LocalChain(1).world
+    with pytest.raises(UserError, match=r"does not have the 1 message that arrived from it\. If it began anew"):
+        bridge.out.counts()
+    # the same contracts again, and as many messages: they are others
+    chain = bridge.home.chain
+    bridge.home.create(OWNER)
+    holders = chain.create(OWNER, "kit/holders", (["0x" + address(1).hex()], 1))
+    chain.act(OWNER, GATEWAY, bridge.home.gateway, "connect", bridge.home.peer, holders)
+    bridge.send(7)
+    with pytest.raises(UserError, match="does not have the 1 message"):
+        relay(bridge.out)
+    locked = chain.read(LOCKBOX, bridge.home.lockbox, "locked", COINS)
+    with pytest.raises(UserError, match="does not have the 1 message"):
+        list(cross(bridge.home, bridge.away, USER, Transfer(COINS, FRIEND, 5, False), 5))
+    assert (bridge.minted(), chain.read(LOCKBOX, bridge.home.lockbox, "locked", COINS)) == (5, locked)
+
+
+def test_a_rival_that_shows_newer_blocks_all_the_time_stops_nobody():
+    bridge = Local()
+    bridge.send(5)
+    rival = bridge.out
+
+    def overtake(what, data):
+        bridge.away.chain.before = lambda what, data: None
+        if what != "update":
+            rival.witness._follow(USER)
+        bridge.away.chain.before = overtake
+
+    bridge.away.chain.before = overtake
+    assert len(relay(bridge.out)) == 1
+    assert bridge.minted() == 5
+
+
+def test_messages_with_years_between_them_are_found():
+    bridge = Local()
+    for _ in range(3):
+        bridge.send(5)
+        bridge.home.chain.world.shard.height += LOG_BLOCKS_MAX
+    assert relay(bridge.out)[0].startswith("3 messages")
+    assert bridge.minted() == 15
+
+
+def test_a_receiver_that_makes_batches_fail_holds_up_nobody():
+    bridge = Local()
+    for _ in range(3):
+        bridge.send(5)
+
+    def fail(what, data):
+        # as if the first receiver took all the gas or time
+        if what == "receive" and len(artefact(GATEWAY).arguments("receive", data)[0]) > 1 and bridge.out.counts()[1] == 0:
+            raise NotDone("too little gas")
+
+    bridge.away.chain.before = fail
+    road = bridge.out
+    with pytest.raises(NotDone):
+        relay(road)
+    assert [relay(road)[0].split()[0] for _ in range(2)] == ["1", "2"]
+    assert bridge.minted() == 15
+
+
+def test_a_named_account_that_vouched_for_undone_messages_goes_on_with_the_next():
+    bridge = Local()
+    bridge.send(50, "0x" + address(2).hex())
+    relay(bridge.out)
+    away, home = bridge.away, bridge.home
+
+    def send_back():
+        away.chain.act(USER, LOCKBOX, away.lockbox, "send", bridge.token, FRIEND, 10)
+
+    send_back()
+    home.chain.act(RELAYER, "kit/holders", home.witness, "attest", away.chain.id, away.gateway, accumulator_slot(1), b"\1" * 32)
+    with pytest.raises(UserError, match="vouched for messages that chain 735700 undid: the bridge goes on with the next message"):
+        relay(bridge.back)
+    send_back()
+    assert relay(bridge.back)[0].startswith("2 messages")
+    assert home.chain.world.balance(bytes.fromhex(FRIEND[2:])) == 20
+
+
+@pytest.mark.parametrize("is_forged", [(True, True), (True, False), (False, True)])
+def test_an_owner_whose_own_contract_vouches_is_told(is_forged):
+    """It could mint what is not locked, and pay out what others have locked."""
+    bridge = Local()
+    home, other = bridge.home.chain, bridge.away.chain
+    forged = creation_arguments(home.parameters, 0, finished(home.beacon.final(1, home.beacon.members(1))).committee)
+    lying = Settings("", 1, "0x" + address(0).hex(), "mine")
+    sides = Side(home, other.id, lying), Side(other, home.id, lying)
+    own, true = (bridge.home.lockbox, other.create(OWNER, "kit/beacon_light", forged)), (bridge.home.witness, bridge.away.witness)
+    for i, side in enumerate(sides):
+        witness = own[i] if is_forged[i] else true[i]
+        side.create(OWNER)
+        side.chain.act(OWNER, GATEWAY, side.gateway, "connect", side.peer, witness)
+    for source, destination in (sides, sides[::-1]):
+        with pytest.raises(UserError, match="the owner of this bridge can forge messages from"):
+            _ = Road(source, destination), Road(destination, source)
+        with pytest.raises(UserError, match="the owner of this bridge can forge messages from"):
+            list(cross(source, destination, USER, Transfer(COINS, FRIEND, 5, False), 5))
+
+
+def test_an_owner_that_connected_another_chain_is_told():
+    """Coins that were locked for this one could be paid out to that one."""
+    bridge = Local()
+    lying = Settings("", 1, "0x" + address(0).hex(), "mine")
+    home, away = Side(bridge.home.chain, bridge.home.peer, lying), Side(bridge.away.chain, bridge.away.peer, lying)
+    for side, witness in ((home, bridge.home.witness), (away, bridge.away.witness)):
+        side.create(OWNER)
+        side.chain.act(OWNER, GATEWAY, side.gateway, "connect", 4242, witness)
+    for source, destination in ((home, away), (away, home)):
+        with pytest.raises(UserError, match=r"the owner of this bridge can forge messages from .* named another chain"):
+            Road(source, destination)
+
+
+@pytest.fixture
+def relayed(monkeypatch):
+    """A bridge whose relayer works while somebody waits for an arrival."""
+    bridge = Local()
+    monkeypatch.setattr("shardnet.client.tracker.time.sleep", lambda seconds: relay(bridge.out) + relay(bridge.back))
+    return bridge
+
+
+def test_tokens_and_coins_of_a_user_are_followed_to_their_arrival(relayed):
+    home, away = relayed.home, relayed.away
+    token = home.chain.world.deploy("token", "Gold", "GLD", 1000 * 10**18, address(2), 1, 735_700)
+    gold, coins = "0x" + token.at.hex(), COINS
+    me = "0x" + address(2).hex()
+    for what in (gold, coins):
+        with pytest.raises(UserError, match="nothing of it has come to"):
+            list(cross(away, home, USER, Transfer(what, FRIEND, 1, True), 5))
+        steps = list(cross(home, away, USER, Transfer(what, me, 300, False), 5))
+        steps += cross(away, home, USER, Transfer(what, FRIEND, 100, True), 5)
+        assert [step.name for step in steps] == ["sent", "arrived"] * 2
+        assert home.chain.read(LOCKBOX, home.lockbox, "locked", what) == 200
+    assert token.ask("balanceOf", bytes.fromhex(FRIEND[2:])) == home.chain.world.balance(bytes.fromhex(FRIEND[2:])) == 100
+    with pytest.raises(NotDone, match=r"does not take it .* it returns to its sender"):
+        list(cross(away, home, USER, Transfer(coins, home.gateway, 5, True), 5))
+    with pytest.raises(UserError, match=r"has 0\.0{15}195 of these coins on .*: send less"):
+        list(cross(away, home, USER, Transfer(coins, FRIEND, 500, True), 5))
+    wrongs = (FRIEND, 5, "there is no contract"), (home.gateway, 5, "is no token with decimals"), (gold, 10**60, "these tokens .*send less")
+    for what, amount, why in wrongs:
+        with pytest.raises(UserError, match=why):
+            list(cross(home, away, USER, Transfer(what, me, amount, False), 5))
+    assert home.chain.read(LOCKBOX, home.lockbox, "locked", gold) == 200
+
+
+def test_an_amount_is_in_the_least_parts_of_a_token():
+    def units(decimals, amount):
+        chain = SimpleNamespace(name="chain 1", has_code=lambda token: True, read=lambda contract, token, method: decimals)
+        return crossing._units(SimpleNamespace(chain=chain), FRIEND, amount)
+
+    assert units(6, 15 * 10**17) == 1_500_000
+    with pytest.raises(InvalidConfig, match="the token has 6 decimals, and this amount more"):
+        units(6, 10**11)
+    with pytest.raises(InvalidConfig, match="more than there can be: send less"):
+        units(255, 10**18)

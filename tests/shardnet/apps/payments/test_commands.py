@@ -1,0 +1,143 @@
+"""`shardnet pay` without a network: the commands that a party is left with when the other one is gone."""
+
+import json
+import shutil
+import threading
+
+import pytest
+from click.testing import CliRunner
+from msgspec.structs import replace
+
+from shardnet.apps.payments import home
+from shardnet.apps.payments import watchtower as guard
+from shardnet.apps.payments.rules import Refused
+from shardnet.apps.payments.terms import Voucher
+from shardnet.apps.payments.wire import Agreed, Hello, Pay, Server
+from shardnet.cli import pay as pay_module
+from tests.shardnet.apps.payments.chain import COIN, playing
+from tests.shardnet.apps.payments.test_cheats import bill, lock
+from tests.shardnet.apps.payments.world import ADDRESSES, KEYS
+
+ALICE, HUB, BOB = range(3)
+
+
+@pytest.fixture
+def play(tmp_path, monkeypatch):
+    with playing(tmp_path, monkeypatch) as found:
+        monkeypatch.setattr(pay_module, "open_client", lambda *_: found.home.client)
+        monkeypatch.setattr(home, "Home", lambda client, shard: found.home)
+        monkeypatch.setattr(guard.time, "sleep", lambda _: found.home.pass_seconds(100))
+        yield found
+
+
+def run(tmp_path, party, *words):
+    """A command of a party, on a copy of its file as the party would leave it."""
+    (tmp_path / "payments").mkdir(exist_ok=True)
+    for end in ("", "-wal"):
+        shutil.copy(tmp_path / f"{party}.sqlite{end}", tmp_path / "payments" / f"{ADDRESSES[party].hex()}.sqlite{end}")
+    key = "0x" + KEYS[party].secret.hex()
+    done = CliRunner().invoke(pay_module.pay, [*words, "--from", key, "--data-dir", str(tmp_path)])
+    return f"{done.output}{done.exception or ''}"
+
+
+def test_a_payee_that_ends_it_alone_claims_what_it_was_paid(play, tmp_path):
+    id = play.open(ALICE, BOB)
+    list(play.alice.pay(id, COIN, 30))
+    done = run(tmp_path, BOB, "close", "0x" + id.hex(), "--silent")
+    assert "claimed 30 coins" in done
+    assert "waiting for the period to end: 600 s and at least 20 blocks are left" in done
+    assert play.coins() == (70, 0, 30)
+
+
+def test_coins_that_could_not_be_paid_out_are_shown_and_tried_again(play, tmp_path):
+    play.alice.shard = 9
+    id = "0x" + play.open(ALICE, BOB).hex()
+    done = run(tmp_path, ALICE, "close", id)
+    assert "100 coins cannot be paid to shard 9 now: use pay close again later" in done
+    listed = run(tmp_path, ALICE, "list")
+    assert f"{id}  over" in listed
+    assert "100 coins could not be paid to shard 9: pay close tries it again" in listed
+
+
+def serving(tmp_path, monkeypatch, party, command, meanwhile):
+    """Starts `serve` or `hub`. `meanwhile` gets its party before its guard has looked at the chain."""
+    monkeypatch.setattr(pay_module, "_serve", lambda account, *_: meanwhile(account.party))
+    return run(tmp_path, party, command)
+
+
+def test_a_hub_that_was_away_forwards_nothing_for_a_payment_channel_that_ended_meanwhile(play, tmp_path, monkeypatch):
+    """The payer has its deposit back, and the payee is its second account."""
+    first, second = play.open(ALICE, HUB), play.open(HUB, BOB)
+    play.closes(ALICE, first)
+    play.settle(first)
+    message = replace(lock(play, ALICE, first, 100, bill(play, 100), 90), onward=play.bob.address)
+    done = serving(tmp_path, monkeypatch, HUB, "hub", lambda hub: hub.open_lock(message))
+    assert play.bob.store.channel(second).balances() == (100 * COIN, 0)
+    assert "is closing" in done
+
+
+def test_a_payee_whose_guard_is_held_up_takes_nothing_after_the_end(play, tmp_path, monkeypatch):
+    id, read = play.open(ALICE, BOB), []
+    state = play.home.state
+    monkeypatch.setattr(play.home, "state", lambda *arguments: read.append(arguments) or state(*arguments))
+
+    def pay(bob, version):
+        bob.be_paid(Pay(id, [play.alice._sign(play.alice.store.channel(id), Voucher(0, version, version * COIN))]))
+
+    def meanwhile(bob):
+        for version in range(1, 10):
+            pay(bob, version)
+        assert len(read) <= 2, "not every payment asks the chain"
+        play.closes(ALICE, id)
+        play.settle(id)
+        pay(bob, 10)
+
+    assert "is closing" in serving(tmp_path, monkeypatch, BOB, "serve", meanwhile)
+
+
+@pytest.mark.parametrize(("coins", "count"), [(7, 10), (57, 120)])
+@pytest.mark.parametrize("through_hub", [False, True])
+def test_a_series_that_the_deposit_does_not_cover_pays_nothing(play, tmp_path, coins, count, through_hub):
+    id = play.open(ALICE, HUB, coins)
+    onward = ("--to", play.servers[BOB].url) if through_hub else ()
+    done = run(tmp_path, ALICE, "send", "0x" + id.hex(), "--amount", "1", "--count", str(count), *onward)
+    assert f"nothing is paid: {coins} coins are left, enough for {coins} of {count} payments" in done
+    assert play.hub.store.channel(id).balances() == (coins * COIN, 0)
+
+
+def test_a_series_that_breaks_off_says_how_many_were_paid(play, monkeypatch):
+    monkeypatch.setattr(play.hub, "_forwards", True)
+    id = play.open(ALICE, HUB)
+    series = play.alice.pay(id, COIN, 60)
+    next(series)
+    list(play.alice.pay(id, 43 * COIN))
+    with pytest.raises(Refused, match=r"50 of 60 payments are made.* 7 coins are left"):
+        next(series)
+    play.open(HUB, BOB, 2)
+    with pytest.raises(Refused, match=r"2 of 3 payments are made.*the hub has no payment channel"):
+        play.alice.send_through(id, COIN, play.servers[BOB].url, 3)
+
+
+def test_a_period_is_never_ignored(play, tmp_path, monkeypatch):
+    monkeypatch.setattr(play.home, "deploy", lambda key: ())
+    url = play.servers[BOB].url
+    assert play.alice.open(url, 0, None).terms.period == 600  # and its deposit fails
+    id = play.open(ALICE, BOB, period=30)
+    assert play.terms(id).period == 30
+    assert play.alice.open(url, 0, None).terms.id == play.alice.open(url, 0, 30).terms.id == id
+    assert "has a period of 30 s, which cannot change" in run(tmp_path, ALICE, "open", url, "--deposit", "1", "--period", "600")
+    assert "the period is -5 s: choose 20 to" in run(tmp_path, ALICE, "open", url, "--deposit", "1", "--period", "-5")
+    assert f"0x{id.hex()}  open, home shard 0, period 30 s;" in run(tmp_path, ALICE, "list")
+    assert sorted(each["period"] for each in json.loads(run(tmp_path, ALICE, "list", "--json"))["channels"]) == [30, 600]
+
+
+def test_a_watchtower_and_a_party_that_are_mixed_up_are_named(play):
+    with Server("127.0.0.1", 0, play.tower.handlers) as tower:
+        threading.Thread(target=tower.serve_forever, daemon=True).start()
+        try:
+            with pytest.raises(Refused, match="takes no payments: use the URL that pay serve or pay hub prints"):
+                play.alice.open(tower.url, 0, None)
+        finally:
+            tower.shutdown()
+    with pytest.raises(Refused, match="is no watchtower: use the URL that pay watch prints"):
+        play.alice._peer(play.servers[BOB].url).ask("keep", Hello(), Agreed)

@@ -1,0 +1,130 @@
+"""Payments between parties: what arrives is stored, what is lost is repeated, and nobody pays twice."""
+
+import hashlib
+import time
+
+import pytest
+from msgspec.structs import replace
+
+from shardnet.apps.payments.rules import Refused
+from shardnet.apps.payments.terms import Signed, Voucher
+from shardnet.apps.payments.wire import Agreed, Bill, Held, Offer, Pay, Peer, Secret
+from tests.shardnet.apps.payments.world import OPEN, members
+
+HUB = {"1": {"forwards": True}}
+
+
+def test_payments_arrive_and_are_stored(tmp_path):
+    with members(tmp_path) as all_:
+        id = all_.open(0, 2)
+        assert list(all_.parties[0].pay(id, 1, 70)) == [50, 70]
+        assert all_.balances(0, id) == all_.balances(2, id) == (30, 70)
+        with pytest.raises(Refused, match="the deposit is too small"):
+            list(all_.parties[0].pay(id, 31))
+        assert all_.balances(0, id) == (30, 70)
+
+
+def test_a_payment_goes_through_a_hub_and_costs_it_nothing(tmp_path):
+    with members(tmp_path, **HUB) as all_:
+        first, second = all_.open(0, 1), all_.open(1, 2)
+        all_.parties[0].send_through(first, 40, all_.servers[2].url)
+        assert all_.balances(0, first) == all_.balances(1, first) == (60, 40)
+        assert all_.balances(1, second) == all_.balances(2, second) == (60, 40)
+        assert not any(party.store.channel(id).newest(0).locks for party, id in zip(all_.parties, (first, second, second), strict=True))
+
+
+def test_a_hub_that_cannot_pay_on_takes_nothing(tmp_path):
+    with members(tmp_path, **HUB) as all_:
+        first = all_.open(0, 1)
+        with pytest.raises(Refused, match="the hub has no payment channel"):
+            all_.parties[0].send_through(first, 40, all_.servers[2].url)
+        assert all_.balances(1, first) == (100, 0)
+        assert not all_.parties[1].store.channel(first).newest(0).locks
+
+
+def test_nobody_but_a_hub_forwards(tmp_path):
+    with members(tmp_path) as all_:
+        first = all_.open(0, 1)
+        with pytest.raises(Refused, match="forwards nothing"):
+            all_.parties[0].send_through(first, 40, all_.servers[2].url)
+
+
+def test_a_wrong_secret_is_not_paid(tmp_path, monkeypatch):
+    with members(tmp_path) as all_:
+        id = all_.open(0, 2)
+        kind, _ = all_.servers[2].handlers["lock"]
+        monkeypatch.setitem(all_.servers[2].handlers, "lock", (kind, lambda message: Secret(b"?" * 32)))
+        with pytest.raises(Refused, match="told a wrong secret"):
+            all_.parties[0].pay_locked(id, 40, hashlib.sha256(b"s").digest(), int(time.time()) + 30)
+        assert all_.balances(2, id) == (100, 0)
+
+
+def test_a_lost_answer_is_made_up_for_by_the_next_payment(tmp_path, monkeypatch):
+    with members(tmp_path) as all_:
+        id, ask = all_.open(0, 2), Peer.ask
+
+        def lose(peer, name, question, kind):
+            answer = ask(peer, name, question, kind)
+            if name == "pay":
+                raise Refused("the line broke")
+            return answer
+
+        monkeypatch.setattr(Peer, "ask", lose)
+        with pytest.raises(Refused, match="the line broke"):
+            list(all_.parties[0].pay(id, 10))
+        monkeypatch.undo()
+        list(all_.parties[0].pay(id, 5))
+        assert all_.balances(0, id) == all_.balances(2, id) == (85, 15)
+
+
+def test_the_same_message_pays_once(tmp_path):
+    with members(tmp_path) as all_:
+        id = all_.open(0, 2)
+        list(all_.parties[0].pay(id, 10))
+        message = Pay(id, [all_.parties[0].store.channel(id).given])
+        assert all_.parties[0]._peer(all_.servers[2].url).ask("pay", message, Held) == Held(1)
+        assert all_.balances(2, id) == (90, 10)
+
+
+def test_nothing_is_taken_once_the_chain_says_that_it_closes(tmp_path):
+    with members(tmp_path) as all_:
+        id = all_.open(0, 2)
+        all_.home.states[id] = replace(OPEN, until=5)
+        all_.parties[2].refresh(id)
+        with pytest.raises(Refused, match="the payment channel is closing"):
+            list(all_.parties[0].pay(id, 10))
+
+
+def test_both_sign_what_each_gets_and_pay_no_more(tmp_path):
+    with members(tmp_path) as all_:
+        id = all_.open(0, 2)
+        list(all_.parties[0].pay(id, 10))
+        _, amounts, signatures = all_.parties[0].finish(id)
+        assert amounts == (90, 10)
+        assert len(set(signatures)) == 2
+        with pytest.raises(Refused, match="closing"):
+            list(all_.parties[0].pay(id, 1))
+
+
+def test_what_makes_no_sense_is_refused_in_one_sentence(tmp_path):
+    with members(tmp_path) as all_:
+        id, alice = all_.open(0, 2), all_.parties[0]
+        voucher = alice._sign(alice.store.channel(id), Voucher(0, 1, 1))
+        bob = alice._peer(all_.servers[2].url)
+        with pytest.raises(Refused, match="there is no payment channel"):
+            alice._peer(all_.servers[1].url).ask("pay", Pay(id, [voucher]), Held)
+        with pytest.raises(Refused, match="1 to 256 vouchers"):
+            bob.ask("pay", Pay(id, []), Held)
+        with pytest.raises(Refused, match="the newest voucher has version 0"):
+            bob.ask("pay", Pay(id, [Signed(Voucher(1, 1, 1), b"")]), Held)
+        with pytest.raises(Refused, match="out of range"):
+            bob.ask("offer", Offer(replace(alice.store.channel(id).terms, salt=-1)), Agreed)
+        with pytest.raises(Refused, match="missing required field"):
+            bob.ask("pay", Bill(1), Held)
+        with pytest.raises(Refused, match="takes no payments"):
+            bob.ask("steal", Bill(1), Held)
+
+
+def test_a_party_that_is_gone_is_named():
+    with pytest.raises(Refused, match="does not answer"):
+        Peer("http://127.0.0.1:1").ask("hello", Bill(1), Held)

@@ -1,0 +1,81 @@
+"""What a payee takes and what it refuses, so that it cannot lose."""
+
+import hashlib
+
+import pytest
+from hypothesis import given
+from hypothesis import strategies as st
+
+from shardnet.apps.payments.rules import Channel, Refused, check_terms, next_voucher, take
+from shardnet.apps.payments.terms import LOCKS_MAX, Lock, Signed, Terms, Voucher, sign, voucher_digest
+from tests.shardnet.apps.payments.world import ADDRESSES, KEYS
+
+NOW = 1_000
+TERMS = Terms((ADDRESSES[0], ADDRESSES[1]), (0, 1), 600, 1, 0, 735_700, b"c" * 20)
+PAYEE = Channel(TERMS, 1, deposits=(100, 20))
+SECRET = b"s" * 32
+LOCK = Lock(30, hashlib.sha256(SECRET).digest(), NOW + 90)
+
+
+def signed(voucher, key=KEYS[0]):
+    return Signed(voucher, sign(key, voucher_digest(TERMS, TERMS.id, voucher)))
+
+
+@pytest.mark.parametrize(("voucher", "why"), [
+    (Voucher(1, 1, 10), "version"), (Voucher(0, 0, 10), "version"), (Voucher(0, 2**64, 10), "version"),
+    (Voucher(0, 1, 101), "does not cover"), (Voucher(0, 1, 80, (LOCK,)), "does not cover"),
+    (Voucher(0, 1, 0, (Lock(1, b"short", NOW + 90),)), "a hash of its own"), (Voucher(0, 1, 0, (LOCK, LOCK)), "a hash of its own"),
+    (Voucher(0, 1, 0, (Lock(0, LOCK.hash, NOW + 90),)), "an amount"),
+    (Voucher(0, 1, 0, (Lock(1, LOCK.hash, NOW + 301),)), "a lock lasts"), (Voucher(0, 1, 0, (LOCK,) * (LOCKS_MAX + 1)), "locks"),
+])  # fmt: skip
+def test_a_voucher_that_could_cost_the_payee_is_refused(voucher, why):
+    with pytest.raises(Refused, match=why):
+        take(PAYEE, signed(voucher), {}, NOW)
+
+
+def test_somebody_elses_signature_is_refused():
+    with pytest.raises(Refused, match="has not signed"):
+        take(PAYEE, signed(Voucher(0, 1, 10), KEYS[1]), {}, NOW)
+
+
+def test_an_old_voucher_changes_nothing():
+    newer = take(PAYEE, signed(Voucher(0, 2, 50)), {}, NOW)
+    with pytest.raises(Refused, match="version 2"):
+        take(newer, signed(Voucher(0, 1, 60)), {}, NOW)
+    with pytest.raises(Refused, match="never falls"):
+        take(newer, signed(Voucher(0, 3, 49)), {}, NOW)
+    assert take(newer, newer.taken, {}, NOW) is newer
+
+
+def test_a_lock_ends_when_it_is_paid_or_over():
+    locked = take(PAYEE, signed(Voucher(0, 1, 0, (LOCK,))), {}, NOW)
+    with pytest.raises(Refused, match="can still be claimed"):
+        take(locked, signed(Voucher(0, 2, 30)), {}, NOW)
+    known = {LOCK.hash: LOCK.amount}
+    with pytest.raises(Refused, match="never falls"):
+        take(locked, signed(Voucher(0, 2, 29)), known, NOW)
+    assert take(locked, signed(Voucher(0, 2, 30)), known, NOW).balances() == (70, 50)
+    assert take(locked, signed(Voucher(0, 2, 0)), {}, LOCK.expiry).balances() == (100, 20)
+
+
+def test_terms_have_a_period_that_leaves_time():
+    with pytest.raises(Refused, match="the period is 1 s"):
+        check_terms(Terms(TERMS.parties, (0, 0), 1, 1, 0, 1, b"c" * 20))
+    with pytest.raises(Refused, match="two different accounts"):
+        check_terms(Terms((ADDRESSES[0],) * 2, (0, 0), 600, 1, 0, 1, b"c" * 20))
+
+
+@given(st.lists(st.tuples(st.booleans(), st.integers(1, 60)), max_size=12))
+def test_both_sides_always_know_the_same_and_pay_no_more_than_they_have(payments):
+    sides = [Channel(TERMS, 0, deposits=(100, 20)), PAYEE]
+    for is_back, amount in payments:
+        payer = int(is_back)
+        try:
+            voucher = signed(next_voucher(sides[payer], amount, NOW), KEYS[payer])
+        except Refused:
+            assert sides[payer].free(payer) < amount
+            continue
+        sides[1 - payer] = take(sides[1 - payer], voucher, {}, NOW)
+        sides[payer] = Channel(TERMS, payer, deposits=(100, 20), given=voucher, taken=sides[payer].taken)
+        assert sides[0].balances() == sides[1].balances()
+        assert min(sides[0].balances()) >= 0

@@ -1,0 +1,100 @@
+"""What strangers can make a party remember has an end, and what it needs is never forgotten."""
+
+import os
+import sqlite3
+import threading
+
+import pytest
+from msgspec.structs import replace
+
+from primitives.errors import StorageFailed
+from shardnet.apps.payments import store as store_module
+from shardnet.apps.payments.rules import Channel, Refused
+from shardnet.apps.payments.store import Store
+from shardnet.apps.payments.terms import Lock, Signed, Terms, Voucher
+from tests.shardnet.apps.payments.world import ADDRESSES
+
+TERMS = Terms((ADDRESSES[0], ADDRESSES[1]), (0, 1), 600, 0, 0, 735_700, b"c" * 20)
+
+
+@pytest.fixture
+def store(tmp_path):
+    found = Store(tmp_path / "payments" / "a.sqlite")
+    yield found
+    found.close()
+
+
+def offered(salt, **changes):
+    return Channel(replace(TERMS, salt=salt), 1, **changes)
+
+
+def test_offers_without_a_deposit_push_out_only_each_other(store, monkeypatch):
+    monkeypatch.setattr(store_module, "OFFERS_MAX", 3)
+    own, funded = offered(100, url="http://a"), offered(101, deposits=(5, 0))
+    for channel in (own, funded, *map(offered, range(10))):
+        store.add(channel)
+    assert [each.terms.salt for each in store.channels()] == [100, 101, 7, 8, 9]
+    assert store.add(replace(funded, deposits=(0, 0))) == funded
+
+
+def test_payment_channels_with_a_deposit_have_a_limit(store, monkeypatch):
+    monkeypatch.setattr(store_module, "CHANNELS_MAX", 3)
+    for salt in range(3):
+        store.add(offered(salt, deposits=(1, 0)))
+    with pytest.raises(Refused, match="ask its operator to close some"):
+        store.add(offered(9))
+    store.put(offered(0, deposits=(1, 0), is_over=True))
+    store.add(offered(9))
+
+
+def test_bills_push_out_no_secret_of_an_open_lock(store, monkeypatch):
+    monkeypatch.setattr(store_module, "SECRETS_MAX", 20)
+    hashes = [store.add_secret(bytes([i]) * 32, i) for i in range(2)]
+    store.put(offered(1, taken=Signed(Voucher(0, 1, 0, (Lock(0, hashes[0], 5),)), b"")))
+    for i in range(2, 200):
+        store.add_secret(bytes([i]) * 32, i)
+    assert store.secret(hashes[0]) == (bytes(32), 0)
+    assert store.secret(hashes[1]) is None
+    assert sqlite3.connect(store._path).execute("select count(*) from secrets").fetchone()[0] < 30
+
+
+def test_many_commands_can_begin_at_the_same_time(tmp_path):
+    failures = []
+
+    def begin():
+        try:
+            found = Store(tmp_path / "new.sqlite")
+            found.add_secret(os.urandom(32))
+            found.close()
+        except Exception as error:
+            failures.append(error)
+
+    threads = [threading.Thread(target=begin) for _ in range(12)]
+    for thread in threads:
+        thread.start()
+    for thread in threads:
+        thread.join()
+    assert failures == []
+
+
+def test_a_file_that_cannot_be_used_is_named(tmp_path, store):
+    (tmp_path / "bad.sqlite").write_bytes(b"not a database" * 100)
+    with pytest.raises(StorageFailed, match=r"payments in .*bad.sqlite cannot be read or written"):
+        Store(tmp_path / "bad.sqlite")
+    (tmp_path / "file").write_text("")
+    with pytest.raises(StorageFailed, match="cannot be read or written"):
+        Store(tmp_path / "file" / "a.sqlite")
+
+
+def test_what_fails_half_way_is_not_written(store):
+    store.put(offered(1))
+
+    def fail():
+        with store.changing():
+            store.put(offered(1, deposits=(5, 5)))
+            store.put(offered(2))
+            raise ZeroDivisionError
+
+    with pytest.raises(ZeroDivisionError):
+        fail()
+    assert store.channels() == [offered(1)]

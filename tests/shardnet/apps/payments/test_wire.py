@@ -1,0 +1,157 @@
+"""Messages of strangers: too long, too deep, too slow, too many. Each gets a sentence, or the end of its connection."""
+
+import socket
+import threading
+from contextlib import closing, contextmanager
+
+import pytest
+
+from primitives.errors import InvalidConfig
+from shardnet.apps.payments import wire
+from shardnet.apps.payments.rules import Refused
+from shardnet.apps.payments.wire import Bill, Held, Hello, Peer, Server, Unanswered
+
+
+@contextmanager
+def serving(answer=lambda question: question):
+    server = Server("127.0.0.1", 0, {"bill": (Bill, answer)})
+    thread = threading.Thread(target=server.serve_forever, args=(0.02,))
+    thread.start()
+    try:
+        yield server
+    finally:
+        server.shutdown()
+        server.server_close()
+        thread.join()
+
+
+@contextmanager
+def saying(*parts):
+    """A party that answers every connection with these bytes and then waits."""
+    with socket.create_server(("127.0.0.1", 0)) as server:
+        kept = []
+
+        def run():
+            while True:
+                try:
+                    connection, _ = server.accept()
+                except OSError:
+                    return
+                connection.recv(65_536)
+                for part in parts:
+                    connection.sendall(part)
+                kept.append(connection)
+
+        thread = threading.Thread(target=run)
+        thread.start()
+        try:
+            yield f"http://127.0.0.1:{server.getsockname()[1]}"
+        finally:
+            server.shutdown(socket.SHUT_RDWR)
+            thread.join()
+            for connection in kept:
+                connection.close()
+
+
+def talk(server, *parts):
+    """All that comes back until the connection ends."""
+    with socket.create_connection(server.server_address, timeout=20) as connection:
+        for part in parts:
+            connection.sendall(part)
+        found = b""
+        while part := connection.recv(65_536):
+            found += part
+    return found.decode()
+
+
+def ask(url, kind=Hello):
+    with closing(Peer(url)) as peer:
+        return peer.ask("hello", Hello(), kind)
+
+
+def post(body, length=None):
+    size = len(body) if length is None else length
+    return b"POST /bill HTTP/1.1\r\nConnection: close\r\nContent-Length: %s\r\n\r\n%s" % (str(size).encode(), body)
+
+
+@pytest.mark.parametrize(("message", "status", "sentence"), [
+    (post(b"", "9" * 5000), 413, "at most 256 KiB"), (post(b"", "-1"), 413, "at most 256 KiB"),
+    (post(b"", 300_000), 413, "at most 256 KiB"),
+    (post(b'{"x":' + b"[" * 100_000), 400, "nested too deeply"), (post(b"\xff"), 400, "malformed"), (post(b"{}"), 400, "missing required"),
+    (post(b'{"amount":' + b"9" * 5000 + b"}"), 400, "out of range"),
+])  # fmt: skip
+def test_a_message_that_makes_no_sense_gets_a_sentence(message, status, sentence):
+    with serving() as server:
+        found = talk(server, message)
+    assert found.startswith(f"HTTP/1.1 {status} ")
+    assert sentence in found
+
+
+def test_who_asks_too_slowly_is_cut_off(monkeypatch):
+    monkeypatch.setattr(wire, "REQUEST_SECONDS_MAX", 0.1)
+    with serving() as server:
+        assert talk(server, b"POST /bill HTT") == ""
+        assert talk(server, post(b"{", 100)) == ""
+
+
+def test_an_answer_may_take_longer_than_a_request(monkeypatch):
+    monkeypatch.setattr(wire, "REQUEST_SECONDS_MAX", 0.1)
+    came = threading.Event()
+
+    def answer(question):
+        came.wait(0.5)  # longer than a request may take
+        return question
+
+    with serving(answer) as server:
+        assert '{"amount":5}' in talk(server, post(b'{"amount":5}'))
+
+
+def test_who_answers_drop_by_drop_is_given_up(monkeypatch):
+    monkeypatch.setattr(wire, "ANSWER_SECONDS_MAX", 0.2)
+    with saying(b"HTTP/1.1 200 OK\r\n", b"Content-Length: 50\r\n\r\n{") as url, pytest.raises(Unanswered, match="does not answer"):
+        ask(url)
+
+
+def test_a_reason_is_short_and_cannot_write_on_the_screen():
+    reason = b"\x1b[2J" + b"no " * 10_000
+    with saying(b"HTTP/1.1 409 Conflict\r\nContent-Length: %d\r\n\r\n%s" % (len(reason), reason)) as url:
+        with pytest.raises(Refused, match="refuses: ") as refusal:
+            ask(url)
+    assert str(refusal.value).isprintable()
+    assert len(str(refusal.value)) < 400
+
+
+def test_an_answer_in_another_form_is_refused():
+    with saying(b"HTTP/1.1 200 OK\r\nContent-Length: 100001\r\n\r\n[" + b"[" * 100_000) as url:
+        with pytest.raises(Refused, match="not as a party of payment channels does"):
+            ask(url, Held)
+
+
+@pytest.mark.parametrize("url", ["", "ftp://a", "https://a", "http://a:99999", "http://:5", "http://[::1"])
+def test_an_address_that_is_none(url):
+    with pytest.raises(InvalidConfig, match=r"^\S* is not an address of a party: write http://HOST:PORT"):
+        Peer(url)
+
+
+def test_a_name_that_cannot_be_looked_up_is_told():
+    with pytest.raises(Unanswered, match="does not answer"):
+        ask("http://" + "a" * 100)
+
+
+def test_nobody_waits_behind_many_others(monkeypatch):
+    monkeypatch.setattr(wire, "WAITING_MAX", 1)
+    asked, goes_on = threading.Event(), threading.Event()
+
+    def answer(question):
+        asked.set()
+        goes_on.wait(20)
+        return question
+
+    with serving(answer) as server, closing(Peer(server.url)) as peer:
+        thread = threading.Thread(target=peer.ask, args=("bill", Bill(1), Bill))
+        thread.start()
+        asked.wait(20)
+        with pytest.raises(Refused, match="1 questions to answer"):
+            peer.ask("bill", Bill(1), Bill)
+        goes_on.set()
+        thread.join()

@@ -1,0 +1,67 @@
+"""Parties that talk over real sockets, and a contract that says what the test wants."""
+
+import threading
+from contextlib import contextmanager
+
+import coincurve
+
+from shardnet.apps.payments.home import State
+from shardnet.apps.payments.party import Party
+from shardnet.apps.payments.store import Store
+from shardnet.apps.payments.terms import address_of
+from shardnet.apps.payments.wire import Server
+
+OPEN = State((100, 0), (0, 0), 0, 0, False)
+KEYS = [coincurve.PrivateKey(bytes([i]) * 32) for i in (1, 2, 3)]
+ADDRESSES = [address_of(key.public_key) for key in KEYS]
+
+
+class FakeHome:
+    """The contract as a node would show it."""
+
+    shard, chain_id, address = 0, 735_700, b"c" * 20
+
+    def __init__(self):
+        self.states = {}
+
+    def state(self, id, tag="latest"):
+        return self.states.get(id, OPEN)
+
+
+class Members:
+    """Alice, a hub and Bob, each listening."""
+
+    def __init__(self, folder, home, **options):
+        self.home = home
+        self.parties = [
+            Party(key, 0, Store(folder / f"{i}.sqlite"), lambda shard: home, **options.get(str(i), {}))
+            for i, key in enumerate(KEYS)
+        ]
+        self.servers = [Server("127.0.0.1", 0, party.handlers) for party in self.parties]
+
+    def open(self, payer, payee, period=600):
+        channel = self.parties[payer].open(self.servers[payee].url, 0, period)
+        for each in (payer, payee):
+            self.parties[each].refresh(channel.terms.id)
+        return channel.terms.id
+
+    def balances(self, party, id):
+        return self.parties[party].store.channel(id).balances()
+
+
+@contextmanager
+def members(folder, home=None, **options):
+    found = Members(folder, home or FakeHome(), **options)
+    threads = [threading.Thread(target=server.serve_forever) for server in found.servers]
+    try:
+        for thread in threads:
+            thread.start()
+        yield found
+    finally:
+        for server in found.servers:
+            server.shutdown()
+            server.server_close()
+        for thread in threads:
+            thread.join()
+        for party in found.parties:
+            party.close()

@@ -1,0 +1,154 @@
+"""The chain of a sequencer: blocks that a shard could not judge are never promised, and a restart goes on where the ledger is."""
+
+import time
+from contextlib import asynccontextmanager
+
+import trio
+
+from node.executors.inline import InlineExecutor
+from node.executors.requests.reads import Account
+from primitives.receipts import CrossShardReceipt
+from shard.database import MemoryDatabase
+from shard.engine.engines import ROLLUP_ENGINE
+from shard.rollup.rules import CONTRACT, ROLLUP, PostedBlock
+from shard.transactions.rlp import creation_address
+from shardnet.apps.rollup.chain import Chain
+from shardnet.apps.rollup.ledger import Ledger
+from tests.shard.engine.support import COINBASE, address
+from tests.shardnet.apps.rollup.lab import CHAIN_ID, GAS, Lab
+
+COIN = 10**18
+DEPOSITS = (CrossShardReceipt(CONTRACT, ROLLUP, 0, 0, address(0), address(0), 5 * COIN, 0, 0, bytes(20), b""),)
+CODE_BYTES = 24_000
+
+
+@asynccontextmanager
+async def opened(database):
+    ledger = Ledger(database, CHAIN_ID, GAS)
+    executor = InlineExecutor(ledger.genesis, ROLLUP, database, engine=ROLLUP_ENGINE)
+    chain = Chain(ledger, executor, COINBASE, lambda event: None)
+    chain.deposits = DEPOSITS
+    async with trio.open_nursery() as nursery:
+        await chain.open((await executor.start(nursery)).result)
+        try:
+            yield chain, ledger, executor
+        finally:
+            await executor.stop()
+
+
+def large(i):
+    """Init code of a contract that stops at once, and is long."""
+    return bytes([0x60, i, 0x61]) + (CODE_BYTES - 1).to_bytes(2, "big") + b"\x53\x61" + CODE_BYTES.to_bytes(2, "big") + b"\x5f\xf3"
+
+
+def touching(targets):
+    """Init code that calls others."""
+    return b"".join(b"\x5f\x5f\x5f\x5f\x5f\x73" + target + b"\x5a\xf1\x50" for target in targets) + b"\x00"
+
+
+async def test_what_reads_too_much_is_refused_and_the_others_go_on():
+    sign = Lab.__new__(Lab)
+    sign.nonces = {}
+    async with opened(MemoryDatabase()) as (chain, ledger, _):
+        assert await chain.make_block()
+        for i in range(1, 5):
+            await chain.submit(sign.transaction(0, None, data=large(i), gas=200_000))
+        while await chain.make_block():
+            pass
+        targets = [creation_address(address(0), nonce) for nonce in range(4)]
+        before = chain.heads.latest.number
+        refused = await chain.submit(sign.transaction(0, None, data=touching(targets), gas=200_000))
+        assert not await chain.make_block()
+        assert chain.heads.latest.number == ledger.head == before
+        assert chain.pool.get(refused) is None
+        sign.nonces[0] -= 1
+        await chain.submit(sign.transaction(0, None, data=touching(targets[:3]), gas=200_000))
+        assert await chain.make_block()
+
+
+def returning(code):
+    """Init code of a contract with this short code."""
+    return bytes([0x60, len(code), 0x80, 0x60, 9, 0x5F, 0x39, 0x5F, 0xF3]) + code
+
+
+async def test_calls_from_the_shard_that_read_much_stop_no_deposit_behind_them():
+    sign = Lab.__new__(Lab)
+    sign.nonces = {}
+    async with opened(MemoryDatabase()) as (chain, ledger, executor):
+        assert await chain.make_block()
+        targets = [creation_address(address(0), nonce) for nonce in range(4)]
+        calls = [[target] for target in targets] + [targets]
+        for init in [*map(large, range(1, 5)), *(returning(touching(each)) for each in calls)]:
+            await chain.submit(sign.transaction(0, None, data=init, gas=200_000))
+        while await chain.make_block():
+            pass
+        before = ledger.head
+        callers = [creation_address(address(0), nonce) for nonce in range(4, 9)]
+        chain.deposits += tuple(
+            CrossShardReceipt(CONTRACT, ROLLUP, nonce, 2, address(1), to, 0, 40_000, COIN, address(1), b"")
+            for nonce, to in enumerate(callers, 1)
+        )  # fmt: skip
+        chain.deposits += (CrossShardReceipt(CONTRACT, ROLLUP, 6, 0, address(2), address(2), COIN, 0, 0, bytes(20), b""),)
+        while await chain.make_block():
+            pass
+        assert ledger.head > before + 1
+        assert ledger.entry(ledger.head).output.taken == 7
+        assert int.from_bytes((await executor.ask(Account("latest", address(2)))).balance, "big") == COIN
+        # the one that reads all of them has failed, and its coins go back to the shard
+        assert [(each.to, each.amount) for each in ledger.withdrawals(0, 9)] == [(address(1), COIN)]
+
+
+async def test_an_empty_block_is_made_if_one_is_due():
+    async with opened(MemoryDatabase()) as (chain, ledger, _):
+        assert await chain.make_block()
+        assert not await chain.make_block()
+        chain.is_due = True
+        assert await chain.make_block()
+        assert not await chain.make_block()
+        assert ledger.head == 2
+
+
+async def test_a_restart_takes_up_blocks_that_the_executor_lacks():
+    database = MemoryDatabase()
+    async with opened(database) as (chain, _, _):
+        assert await chain.make_block()
+        latest = chain.heads.latest
+    state = MemoryDatabase({key: value for key, value in database.copy().items() if key[:1] in b"Yys"})
+    async with opened(state) as (chain, _, executor):
+        assert chain.heads.latest == latest
+        account = await executor.ask(Account("latest", address(0)))
+        assert int.from_bytes(account.balance, "big") == 5 * COIN
+        assert not await chain.make_block()
+
+
+async def test_a_full_pool_makes_no_more_blocks_than_may_wait_to_be_posted(monkeypatch):
+    """Each transaction names all gas of a block. A deposit behind all of them would be posted too late, which ends the sequencer."""
+    monkeypatch.setattr("shardnet.apps.rollup.chain.UNPOSTED_MAX", 3)
+    sign = Lab.__new__(Lab)
+    sign.nonces = {}
+    async with opened(MemoryDatabase()) as (chain, ledger, _):
+        assert await chain.make_block()
+        for _ in range(5):
+            await chain.submit(sign.transaction(0, address(9), 1, gas=GAS))
+        while await chain.make_block():
+            pass
+        assert ledger.head == 3
+        chain.deposits += (CrossShardReceipt(CONTRACT, ROLLUP, 1, 0, address(2), address(2), COIN, 0, 0, bytes(20), b""),)
+        assert await chain.make_block()
+        assert chain.taken == 2
+        chain.posted = ledger.head
+        while await chain.make_block():
+            pass
+        assert ledger.head == 7
+
+
+async def test_it_goes_on_from_any_valid_blocks_that_somebody_else_posted():
+    """They may have the time of their parent, or one in the future."""
+    database, later = MemoryDatabase(), int(time.time()) + 60
+    ledger = Ledger(database, CHAIN_ID, GAS)
+    for timestamp, deposits in ((0, ()), (later, DEPOSITS), (later, ())):
+        assert ledger.add(PostedBlock(timestamp, bytes(20), deposits, ()))
+    async with opened(database) as (chain, ledger, _):
+        chain.is_due = True
+        assert await chain.make_block()
+        assert chain.heads.latest.number == ledger.head == 4

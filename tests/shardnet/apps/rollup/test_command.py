@@ -1,0 +1,29 @@
+"""`shardnet rollup` without a rollup."""
+
+import socket
+from types import SimpleNamespace
+
+from click.testing import CliRunner
+
+from node.rpc.transport.server import require_free
+from shardnet.cli import rollup as command
+from shardnet.client.hints import Place
+
+
+def test_a_sequencer_that_does_not_answer_is_told_with_its_option(monkeypatch):
+    monkeypatch.setattr(command, "_settlement", lambda *_: SimpleNamespace(client=SimpleNamespace(place=Place())))
+    with socket.socket() as silent:
+        silent.bind(("127.0.0.1", 0))  # and does not listen
+        url = f"http://127.0.0.1:{silent.getsockname()[1]}"
+        done = CliRunner().invoke(command.rollup, ["withdraw", "0x" + "11" * 20, "--amount", "1", "--sequencer", url])
+    assert "give the URL that it prints as --sequencer" in str(done.exception)
+
+
+def test_a_busy_port_is_refused_before_the_network_is_asked(monkeypatch):
+    monkeypatch.setattr(command, "open_client", None)
+    with socket.create_server(("127.0.0.1", 0)) as busy:
+        port = busy.getsockname()[1]
+        done = CliRunner().invoke(command.rollup, ["start", "--port", str(port)])
+    assert str(done.exception).endswith("the port is in use; stop what holds it or choose another with --port")
+    for _ in range(2):  # a free port passes, and stays free
+        require_free("127.0.0.1", port, "--port")

@@ -1,0 +1,211 @@
+"""The contract of rollups: who gets what when a sequencer is honest, lies, stops or withholds."""
+
+from dataclasses import replace
+
+import pytest
+import rlp
+
+from shard.contracts import OUTBOX, OUTBOX_CONTRACT
+from shard.engine.fast import FastEngine
+from shard.engine.reference import ReferenceEngine
+from shard.rollup.rules import CONTRACT
+from shardnet.apps.rollup.follower import CHALLENGE_GAS
+from tests.shard.engine.support import address
+from tests.shardnet.apps.rollup.lab import BOND, SEQUENCER, USER, VERIFIER, Lab
+
+COIN = 10**18
+ENDLESS, NOTING = b"\xbb" * 20, b"\xbc" * 20
+RECEIVERS = {ENDLESS: b"\x5b\x5f\x56", NOTING: b"\x60\x01\x5f\x55\x00"}
+"""One uses all gas that it gets, and one more than comes with coins."""
+
+
+@pytest.fixture
+def lab():
+    made = Lab()
+    made.deposit(USER, 5 * COIN)
+    return made
+
+
+def test_a_hundred_transfers_cost_a_third_of_what_they_do_on_the_shard(lab):
+    blocks = [lab.block(deposits=lab.queue)]
+    blocks += [lab.block(*(lab.transaction(USER, address(9), 10**15) for _ in range(10))) for _ in range(10)]
+    outcome = lab.post(*blocks)
+    assert outcome.status == 1
+    assert outcome.gas_used < 100 * 21_000 / 3
+
+
+@pytest.mark.parametrize("engine", [ReferenceEngine, FastEngine])
+def test_a_false_output_falls_and_its_bond_is_shared(engine):
+    lab = Lab(engine=engine)
+    lab.deposit(USER, 5 * COIN)
+    assert lab.post(lab.block(deposits=lab.queue)).status == 1
+    blocks = [lab.block(lab.transaction(USER, address(9), 10**15 + i)) for i in range(3)]
+    assert lab.post(*blocks, lie_at=1).status == 1
+    assert lab.challenge(0, 0).status == 0  # a true one
+    assert lab.challenge(1, 0).status == 0
+    before = lab.world.balance(address(VERIFIER))
+    assert lab.challenge(1, 1).status == 1
+    assert BOND // 2 - COIN // 10 < lab.world.balance(address(VERIFIER)) - before < BOND // 2
+    assert lab.contract.ask("count") == 1
+    assert lab.world.balance(b"\0" * 20) == BOND - BOND // 2
+
+
+def test_a_withdrawal_is_paid_after_the_window_and_all_coins_are_accounted_for(lab):
+    first = lab.block(deposits=lab.queue)
+    second = lab.block(lab.withdrawal(USER, COIN, address(9)), lab.withdrawal(USER, 2 * COIN, address(9)))
+    assert lab.post(first, second).status == 1
+    assert lab.settle(0, 0, 2, 2).status == 0  # the window is open
+    lab.wait()
+    poster, before = lab.world.balance(address(SEQUENCER)), lab.world.balance(address(9))
+    assert lab.settle(0, 0, 1, 2).status == 1  # one now, one later
+    assert lab.world.balance(address(9)) - before == COIN
+    assert lab.contract.ask("settled") == 0
+    assert lab.settle(0, 1, 2, 2).status == 1
+    assert lab.world.balance(address(9)) - before == 3 * COIN
+    # the bond and the base fees of the rollup
+    burned = second.output[-1]
+    assert lab.world.balance(address(SEQUENCER)) - poster == BOND + burned > BOND
+    left = lab.ledger.judge(2, second.data).result
+    held = 5 * COIN - 3 * COIN - burned
+    assert lab.world.balance(lab.contract) == held
+    assert sum(account.balance for account in left.accounts.values()) == held
+
+
+def test_when_a_batch_falls_later_ones_are_void_and_their_bonds_return(lab):
+    assert lab.post(lab.block(deposits=lab.queue), lie_at=0).status == 1
+    before = lab.world.balance(address(SEQUENCER))
+    lab.ledger.truncate(0)
+    true = lab.block(deposits=lab.queue)
+    lie = lab.last
+    later = lab.block(lab.transaction(USER, address(9), COIN))
+    assert lab.post(later).status == 1
+    assert lab.challenge(0, 0).status == 1
+    assert lab.contract.ask("count") == 0
+    assert before - COIN // 100 < lab.world.balance(address(SEQUENCER)) < before
+    # the blocks are posted again, now with true outputs
+    assert lie.id != true.id
+    lab.last, lab.batches = lab.ledger.entry(0).output, []
+    assert lab.post(true, later).status == 1
+
+
+def test_a_sequencer_that_stops_is_replaced_after_an_hour(lab):
+    block = lab.block(deposits=lab.queue)
+    assert lab.post(block, i=USER).status == 0
+    lab.skip(3601)
+    before = lab.world.balance(address(USER))
+    assert lab.post(block, i=USER).status == 1
+    assert lab.post(lab.block(lab.transaction(USER, address(9), 1)), i=VERIFIER).status == 0  # now it is the sequencer's turn again
+    lab.wait()
+    assert lab.settle(0, 0, 0, 0, i=VERIFIER).status == 1
+    assert before - COIN // 100 < lab.world.balance(address(USER)) < before  # with its bond
+
+
+def test_only_the_first_challenge_is_paid(lab):
+    assert lab.post(lab.block(deposits=lab.queue), lie_at=0).status == 1
+    assert lab.challenge(0, 0, i=USER).status == 1
+    before = lab.world.balance(address(VERIFIER))
+    assert lab.challenge(0, 0).status == 0
+    assert before - COIN // 10 < lab.world.balance(address(VERIFIER)) < before
+    assert lab.world.balance(b"\0" * 20) == BOND - BOND // 2
+
+
+def test_a_lie_stands_after_its_window(lab):
+    assert lab.post(lab.block(deposits=lab.queue), lie_at=0).status == 1
+    lab.wait()
+    assert lab.challenge(0, 0).status == 0
+    assert lab.settle(0, 0, 0, 0).status == 1
+    assert lab.challenge(0, 0).status == 0
+
+
+def test_no_withdrawal_is_paid_twice_or_without_having_left(lab):
+    made = lab.block(deposits=lab.queue), lab.block(lab.withdrawal(USER, COIN, address(9)), lab.withdrawal(USER, 2 * COIN, address(9)))
+    assert lab.post(*made).status == 1
+    lab.wait()
+    batch, (first, second) = lab.arguments(0)[0], lab.ledger.withdrawals(0, 2)
+    form = lab.ledger.genesis.parameters.receipt_form
+
+    def settle(paid, following):
+        fields = [(r.kind, r.sender, r.to, r.amount, r.gas_limit, r.fee, r.refund_to, r.data) for r in paid]
+        return lab.world.act(USER, lab.contract, "settle", batch, fields, [each.identity(form) for each in following]).status
+
+    assert not settle([replace(first, amount=3 * COIN)], [second])
+    assert not settle([second], [first])
+    assert not settle([second], [])
+    assert settle([first], [second])
+    assert not settle([first], [second])
+    assert settle([second], [])
+    assert not settle([second], [])
+    assert lab.world.balance(address(9)) == 3 * COIN
+
+
+def test_a_sequencer_cannot_withhold_a_deposit_for_more_than_ten_minutes(lab):
+    first = lab.block(deposits=lab.queue)
+    lab.deposit(VERIFIER, COIN)
+    assert lab.post(first).status == 1
+    without = lab.block(lab.transaction(USER, address(9), 1))
+    lab.skip(601)
+    assert lab.post(without).status == 0
+    assert lab.post(without, lab.block(deposits=lab.queue[1:])).status == 1
+
+
+def test_a_call_from_the_shard_runs_as_the_alias_of_its_sender(lab):
+    lab.call(USER, address(8), COIN, 50_000, 10**15, b"\1\2")
+    entry = lab.block(deposits=lab.queue)
+    assert lab.post(entry).status == 1
+    outcome = lab.ledger.judge(1, entry.data).result.outcomes[1]
+    assert outcome.status == 1
+    assert outcome.sender != address(USER)
+
+
+def test_code_of_receivers_cannot_stop_withdrawals():
+    lab = Lab(codes=RECEIVERS)
+    lab.deposit(USER, 5 * COIN)
+    withdrawals = [lab.withdrawal(USER, COIN, to) for to in (ENDLESS, NOTING, address(9))]
+    assert lab.post(lab.block(deposits=lab.queue), lab.block(*withdrawals[:2]), lab.block(withdrawals[2])).status == 1
+    lab.wait()
+    settled = lab.settle(0, 0, 3, 3)
+    assert settled.status == 1
+    assert settled.gas_used < 300_000
+    assert lab.world.balance(address(9)) == COIN
+    assert [lab.contract.ask("owed", to) for to in (ENDLESS, NOTING)] == [COIN, COIN]
+    assert lab.world.act(VERIFIER, lab.contract, "retry", ENDLESS).status == 0
+    assert lab.world.act(VERIFIER, lab.contract, "retry", NOTING).status == 1
+    assert lab.world.balance(NOTING) == COIN
+    assert [lab.contract.ask("owed", to) for to in (ENDLESS, NOTING)] == [COIN, 0]
+
+
+def test_a_window_begins_when_a_verifier_can_have_executed_what_was_posted(lab):
+    """Or who posts much could hide a lie at its end."""
+    lab.block(deposits=lab.queue)
+    ends = []
+    for _ in range(4):
+        made = [lab.ledger.entry(1)] if lab.ledger.head == 1 else []
+        made += [lab.block(lab.transaction(USER, address(9), 1)) for _ in range(16 - len(made))]
+        assert lab.post(*made).status == 1
+        ends.append(lab.contract.ask("window", len(ends))[1] - lab.world.time + 1)
+    assert ends == [9 + 8, 9 + 15, 9 + 22, 9 + 29]
+
+
+def test_the_dearest_challenge_fits_its_gas():
+    """As many later batches as there can be, and the longest witness."""
+    lab = Lab(window_seconds=99, window_blocks=99)
+    lab.deposit(USER, 5 * COIN)
+    lies = [lab.block(deposits=lab.queue), *(lab.block(lab.transaction(USER, address(9), 1)) for _ in range(63))]
+    for index, block in enumerate(lies):
+        assert lab.post(block, lie_at=0 if index == 0 else None).status == 1
+    assert lab.post(lab.block(lab.transaction(USER, address(9), 1))).status == 0  # settle first
+    data = lab.batches[0][1][0]
+    header, nodes = rlp.decode(lab.ledger.witness(1, data))
+    before = lab.world.balance(address(SEQUENCER))
+    fallen = lab.challenge(0, 0, witness=rlp.encode([header, [*nodes, b"\1" * (118_000 - sum(map(len, nodes)))]]))
+    assert fallen.status == 1
+    assert fallen.gas_used < CHALLENGE_GAS
+    assert lab.world.balance(address(SEQUENCER)) - before == 63 * BOND
+
+
+def test_a_rollup_sends_no_calls_to_the_shard(lab):
+    """Its contract pays coins alone: those of a call would go to an address that its sender may not own there."""
+    call = OUTBOX_CONTRACT.encode_call("send", CONTRACT, address(9), 1, 50_000, address(USER), b"")
+    entry = lab.block(lab.transaction(USER, OUTBOX, COIN, call, 200_000), deposits=lab.queue)
+    assert entry.sent == 0
+    assert lab.ledger.judge(1, entry.data).result.outcomes[-1].status == 0

@@ -1,0 +1,171 @@
+"""A verifier with the contract: what it finds, what it gets, and what it keeps in memory."""
+
+import pytest
+
+from primitives.receipts import CrossShardReceipt, ReceiptKind
+from shard.database import MemoryDatabase
+from shardnet.apps.rollup import follower as module
+from shardnet.apps.rollup import urgent
+from shardnet.apps.rollup.follower import Follower, follow
+from shardnet.apps.rollup.ledger import Ledger
+from shardnet.apps.rollup.posted import read_post
+from tests.shard.engine.support import address
+from tests.shardnet.apps.rollup.lab import BOND, CHAIN_ID, GAS, SEQUENCER, USER, VERIFIER
+from tests.shardnet.apps.rollup.node import DirectSettlement, secret
+
+COIN = 10**18
+
+
+class Verifier:
+    def __init__(self, lab, node, database=None):
+        self.ledger = Ledger(database or MemoryDatabase(), CHAIN_ID, GAS)
+        self.follower = Follower(DirectSettlement(node, lab.contract), self.ledger, secret(VERIFIER))
+        self.told = []
+
+    def look(self):
+        follow(self.follower, self.ledger, self.told.append)
+
+
+def lie(lab):
+    """Posts a true batch, and one with a false output."""
+    assert lab.post(lab.block(deposits=lab.queue)).status == 1
+    assert lab.post(*(lab.block(lab.transaction(USER, address(9), 10**15 + i)) for i in range(3)), lie_at=1).status == 1
+
+
+def test_it_finds_a_lie_and_gets_half_of_the_bond(lab):
+    lie(lab)
+    verifier, before = Verifier(lab, lab.node), lab.world.balance(address(VERIFIER))
+    verifier.look()
+    assert lab.contract.ask("count") == 1
+    assert BOND // 2 - COIN // 10 < lab.world.balance(address(VERIFIER)) - before < BOND // 2
+    assert verifier.follower.safe == 1
+    assert "the output of block 3 is false (batch 1)" in verifier.told
+
+
+def test_unusual_call_data_hides_no_lie(lab):
+    """The contract reads what lies behind a text, and the places of texts, as nobody else writes them."""
+    data = lab.contract.data
+
+    def unusual(method, *arguments):
+        found = data(method, *arguments)
+        if method != "post":
+            return found
+        # The last word ends with the padding of a text or is an output; a text is moved to the end, with other bytes behind it.
+        lists = 4 + 7 * 32
+        blocks = 4 + int.from_bytes(found[lists : lists + 32], "big")
+        place = blocks + 32 + int.from_bytes(found[blocks + 32 : blocks + 64], "big")
+        size = int.from_bytes(found[place : place + 32], "big")
+        text = found[place : place + 32 + size] + b"\xff" * 7
+        moved = found[: blocks + 32] + (len(found) - blocks - 32).to_bytes(32, "big") + found[blocks + 64 :]
+        return moved + text
+
+    lab.contract.data = unusual
+    lie(lab)
+    verifier = Verifier(lab, lab.node)
+    verifier.look()
+    assert lab.contract.ask("count") == 1
+    assert verifier.follower.safe == 1
+
+
+@pytest.mark.parametrize("method", ["block_number", "get_logs", "get_transaction_by_hash"])
+def test_a_batch_that_comes_during_a_look_is_checked_by_the_next_one(lab, method):
+    first, second = lab.block(deposits=lab.queue), lab.block(lab.transaction(USER, address(9), 1))
+    assert lab.post(first).status == 1
+    verifier = Verifier(lab, lab.node)
+    lab.node.meanwhile(method, lambda: lab.post(second))
+    verifier.look()
+    assert verifier.follower.safe == 1
+    verifier.look()
+    assert verifier.follower.safe == 2
+
+
+def test_a_challenge_pays_more_until_it_is_in_a_block(lab, monkeypatch):
+    """Who lied can fill the one place that a block has for it."""
+    monkeypatch.setattr(urgent, "TRY_SECONDS", 0.01)
+    lie(lab)
+    lab.node.tip_min = 10 * urgent.TIP_WEI
+    Verifier(lab, lab.node).look()
+    assert lab.contract.ask("count") == 1
+
+
+def test_a_payment_that_waited_cannot_hold_up_a_challenge(lab, monkeypatch):
+    """It comes into a block at the last moment, and takes the number that the challenge was to have."""
+    monkeypatch.setattr(urgent, "TRY_SECONDS", 0.01)
+    lie(lab)
+    lab.node.meanwhile("send_raw_transaction", lambda: lab.world.pay(VERIFIER, address(9), 1))
+    Verifier(lab, lab.node).look()
+    assert lab.contract.ask("count") == 1
+
+
+def test_a_new_one_reads_history_in_parts_and_an_old_one_only_what_it_lacks(lab, monkeypatch):
+    monkeypatch.setattr(module, "BATCHES_MAX", 2)
+    blocks = [lab.block(deposits=lab.queue), *(lab.block(lab.transaction(USER, address(9), 1 + i)) for i in range(6))]
+    for index, block in enumerate(blocks):
+        assert lab.post(block).status == 1
+        if index == 4:
+            lab.wait(30)
+            for settled in range(5):
+                assert lab.settle(settled, 0, 0, 0).status == 1
+    database, looks = MemoryDatabase(), []
+    verifier = Verifier(lab, lab.node, database)
+    while verifier.follower.is_behind:
+        lab.node.asked.clear()
+        verifier.look()
+        looks.append((lab.node.asked.count("eth_getTransactionByHash"), verifier.follower.safe))
+    assert looks == [(2, 2), (2, 4), (2, 6), (1, 7)]
+    assert verifier.follower.finalized == 5
+    again = Verifier(lab, lab.node, database)
+    lab.node.asked.clear()
+    again.look()
+    assert (again.follower.safe, again.follower.finalized) == (7, 5)
+    assert lab.node.asked.count("eth_getTransactionByHash") < 7
+
+
+def test_more_deposits_than_fit_into_an_answer(lab):
+    for amount in range(1, 8):
+        lab.deposit(SEQUENCER, amount)
+    lab.node.logs_max = 2
+    settlement = DirectSettlement(lab.node, lab.contract)
+    assert list(settlement.deposits()) == lab.queue
+    lab.deposit(USER, 9)
+    assert list(settlement.deposits(6)) == lab.queue[6:]
+
+
+@pytest.mark.parametrize(("kind", "head"), [(ReceiptKind.CALL, b""), (ReceiptKind.CALL_WITH_CALLBACK, (50_000).to_bytes(8, "big"))])
+def test_a_lie_that_is_posted_from_another_shard_is_found(lab, monkeypatch, kind, head):
+    """After an hour of silence anybody can post. The input of a call with a callback begins with the callback's gas."""
+    lab.skip(3601)
+    entry = lab.block(deposits=lab.queue)
+    false = entry.output._replace(hash=b"\x66" * 32)
+    data = head + lab.contract.data("post", tuple(lab.last), [entry.data], [false.id], tuple(false))
+    shard, user = lab.world.shard, address(USER)
+    block = shard.begin()
+    block.deliver(CrossShardReceipt(1, 0, 0, kind, user, lab.contract.at, BOND, shard.parameters.receipt_gas_max, COIN, user, data))
+    shard.finish(block)
+    assert lab.contract.ask("count") == 1
+
+    def read(place, poster, found):
+        assert head + found == data, "reading shifted data would use all memory"
+        return read_post(place, poster, found)
+
+    monkeypatch.setattr("shardnet.apps.rollup.contract.read_post", read)
+    Verifier(lab, lab.node).look()
+    assert lab.contract.ask("count") == 0
+
+
+def test_a_batch_that_is_replaced_during_a_look_voids_those_after_it(lab):
+    """The sequencer challenges its own batch and posts a shorter one, after the verifier has read how many there are."""
+    genesis, first = lab.last, lab.block(deposits=lab.queue)
+    later = [lab.block(lab.transaction(USER, address(9), 1)) for _ in range(3)]
+    assert lab.post(first, *later[:2], lie_at=0).status == lab.post(later[2]).status == 1
+
+    def replace():
+        assert lab.challenge(0, 0, i=SEQUENCER).status == lab.post(first, previous=genesis).status == 1
+
+    verifier = Verifier(lab, lab.node)
+    lab.node.meanwhile("block_number", replace)
+    verifier.look()
+    assert (verifier.follower.safe, verifier.told) == (1, [])
+    assert lab.post(later[0], lie_at=0).status == 1
+    verifier.look()
+    assert lab.contract.ask("count") == 1

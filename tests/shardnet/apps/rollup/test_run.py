@@ -1,0 +1,97 @@
+"""A sequencer as a whole, stopped and started again."""
+
+import time
+
+import pytest
+import trio
+
+from shardnet.apps.rollup import sequencer
+from shardnet.client.rpc import Client
+from tests.shard.engine.support import address
+from tests.shardnet.apps.rollup.lab import SEQUENCER, USER, VERIFIER, Lab
+from tests.shardnet.apps.rollup.node import DirectSettlement, Node, secret
+
+COIN = 10**18
+SECONDS_MAX = 120
+
+
+class Running:
+    """One run, with a client of its JSON-RPC."""
+
+    def __init__(self, lab, folder):
+        self.lab, self.folder, self.told = lab, folder, []
+
+    async def __aenter__(self):
+        opened, ports = trio.Event(), []
+
+        def started(port, chain_id):
+            ports.append(port)
+            opened.set()
+
+        self._nursery = trio.open_nursery()
+        nursery = await self._nursery.__aenter__()
+        self._scope = nursery.cancel_scope
+        settlement = DirectSettlement(self.lab.node, self.lab.contract)
+        nursery.start_soon(
+            sequencer.run, settlement, self.folder, secret(SEQUENCER), address(SEQUENCER), "127.0.0.1", 0, None, self.told.append, started
+        )
+        await opened.wait()
+        self.client = Client(f"http://127.0.0.1:{ports[0]}")
+        return self
+
+    async def __aexit__(self, *error):
+        self.client.close()
+        self._scope.cancel()
+        return await self._nursery.__aexit__(*error)
+
+    async def ask(self, method, *arguments):
+        return await trio.to_thread.run_sync(self.client.call, method, *arguments)
+
+    async def until(self, found, method, *arguments):
+        with trio.fail_after(SECONDS_MAX):
+            while not found(answer := await self.ask(method, *arguments)):  # noqa: ASYNC110 - no event crosses JSON-RPC
+                await trio.sleep(0.05)
+        return answer
+
+
+@pytest.fixture
+def lab():
+    made = Lab()
+    made.skip(int(time.time()) - made.world.time)
+    made.node = Node(made.world)
+    made.deposit(USER, 5 * COIN)
+    return made
+
+
+@pytest.mark.parametrize("leaves_out", [False, True])
+async def test_what_was_promised_is_posted_after_a_restart(lab, tmp_path, monkeypatch, leaves_out):
+    """Also if it leaves out a deposit that has waited for too long, which has to come first then."""
+    monkeypatch.setattr(sequencer, "POST_SECONDS", 1000)
+    async with Running(lab, tmp_path) as first:
+        await first.until(lambda balance: int(balance, 16) == 5 * COIN, "eth_getBalance", "0x" + address(USER).hex(), "latest")
+        sent = await first.ask("eth_sendRawTransaction", "0x" + lab.transaction(USER, address(9), COIN).hex())
+        promised = await first.until(bool, "eth_getTransactionReceipt", sent)
+    assert lab.contract.ask("count") in (0, 1)
+    if leaves_out:
+        lab.deposit(VERIFIER, COIN)
+        lab.skip(700)
+    monkeypatch.setattr(sequencer, "POST_SECONDS", 0.1)
+    async with Running(lab, tmp_path) as second:
+        receipt = await second.until(bool, "eth_getTransactionReceipt", sent)
+        assert (receipt["blockHash"] == promised["blockHash"]) != leaves_out
+        await second.until(lambda block: int(block["number"], 16) >= int(receipt["blockNumber"], 16), "eth_getBlockByNumber", "safe", False)
+        assert int(await second.ask("eth_getBalance", "0x" + address(9).hex(), "safe"), 16) == COIN
+        assert int(await second.ask("eth_getBalance", "0x" + address(VERIFIER).hex(), "latest"), 16) == leaves_out * COIN
+    assert any("again" in sentence for sentence in second.told) == leaves_out
+
+
+async def test_a_deposit_does_not_have_the_nonce_of_a_transaction_of_its_sender(lab, tmp_path):
+    """ethers would report the sender's first transaction as replaced by it."""
+    async with Running(lab, tmp_path) as running:
+        block = await running.until(lambda block: block and block["transactions"], "eth_getBlockByNumber", "0x1", True)
+        (deposit,) = block["transactions"]
+        assert (deposit["from"], deposit["nonce"]) == ("0x" + address(USER).hex(), "0x10000000000000")
+        assert await running.ask("eth_getTransactionByHash", deposit["hash"]) == deposit
+        assert await running.ask("eth_getTransactionByBlockNumberAndIndex", "0x1", "0x0") == deposit
+        assert await running.ask("eth_getTransactionByBlockHashAndIndex", block["hash"], "0x0") == deposit
+        assert (await running.ask("ots_getBlockTransactions", 1, 0, 10))["fullblock"]["transactions"] == [deposit]

@@ -1,0 +1,142 @@
+"""A sequencer that was away, or had nothing to do, goes on."""
+
+import pytest
+from msgspec.structs import replace
+
+from primitives.errors import UserError
+from shardnet.apps.rollup.sequencer import Poster, Replaced
+from tests.shard.engine.support import address
+from tests.shardnet.apps.rollup.lab import SEQUENCER, USER, VERIFIER
+from tests.shardnet.apps.rollup.node import DirectSettlement, secret
+
+COIN = 10**18
+
+
+def poster_of(lab):
+    return Poster(DirectSettlement(lab.node, lab.contract), lab.ledger, secret(SEQUENCER), None, lambda _: None)
+
+
+def transfers(lab, count):
+    return [lab.transaction(USER, address(9), 1) for _ in range(count)]
+
+
+def test_promised_blocks_that_leave_out_a_deposit_are_made_again(lab):
+    """It stopped before it posted them, and somebody deposited coins meanwhile. The contract would never take them."""
+    poster = poster_of(lab)
+    lab.block(deposits=lab.queue)
+    poster.step()
+    promised = transfers(lab, 2)
+    for transaction in promised:
+        lab.block(transaction)
+    lab.deposit(VERIFIER, COIN)
+    lab.skip(601)
+    poster = poster_of(lab)
+    assert poster.catch_up() == promised
+    assert lab.ledger.head == poster.posted == 1
+    lab.block(*promised, deposits=lab.queue[1:])
+    poster.step()
+    assert poster.posted == 2
+
+
+def test_promised_blocks_stay_if_there_is_time_to_post_them(lab):
+    lab.block(deposits=lab.queue)
+    lab.deposit(VERIFIER, COIN)
+    lab.skip(200)
+    poster = poster_of(lab)
+    assert poster.catch_up() == []
+    poster.step()
+    assert poster.posted == 1
+
+
+def test_a_batch_waits_for_a_block_with_an_old_deposit_but_not_for_ever(lab):
+    poster = poster_of(lab)
+    lab.block(deposits=lab.queue)
+    poster.step()
+    lab.deposit(VERIFIER, COIN)
+    lab.skip(601)
+    for transaction in transfers(lab, 15):
+        lab.block(transaction)
+    poster.step()
+    assert poster.posted == 1
+    lab.block(*transfers(lab, 1))
+    with pytest.raises(Replaced, match="start again"):
+        poster.step()
+
+
+def test_it_posts_before_others_may(lab):
+    poster = poster_of(lab)
+    lab.block(deposits=lab.queue)
+    poster.step()
+    assert not poster.is_silent
+    lab.skip(3001)
+    poster.step()
+    assert poster.is_silent
+    lab.block()
+    poster.step()
+    assert not poster.is_silent
+    lab.skip(1000)
+    assert lab.post(lab.block(), i=USER, previous=lab.ledger.entry(2).output).status == 0
+
+
+def test_it_pays_all_that_is_due_between_batches(lab):
+    poster = poster_of(lab)
+    made = [lab.block(deposits=lab.queue), *(lab.block(lab.withdrawal(USER, COIN, address(9))) for _ in range(3))]
+    for block in made:
+        assert lab.post(block).status == 1
+    lab.wait(30)
+    poster.step()
+    assert lab.world.balance(address(9)) == 3 * COIN
+    assert lab.contract.ask("settled") == poster.follower.finalized == 4
+
+
+def test_somebody_else_posts(lab):
+    poster = poster_of(lab)
+    mine = lab.block(deposits=lab.queue)
+    lab.ledger.truncate(0)
+    lab.skip(3601)
+    other = lab.block(lab.transaction(USER, address(9), 1), deposits=lab.queue)
+    assert lab.post(other, i=VERIFIER).status == 1
+    lab.ledger.truncate(0)
+    assert lab.ledger.add_posted(mine.data) == mine
+    with pytest.raises(Replaced, match="somebody else"):
+        poster.step()
+    poster = poster_of(lab)
+    poster.catch_up()
+    assert lab.ledger.entry(1).data == other.data
+
+
+def test_it_risks_no_bond_on_the_false_output_of_somebody_else(lab):
+    """That output is of a state that its poster chose, so the poster could prove each batch on top of it false."""
+    first = lab.block(deposits=lab.queue)
+    lab.block(*transfers(lab, 1))
+    lab.skip(3601)
+    assert lab.post(first, i=USER, lie_at=0).status == 1
+    poster = poster_of(lab)
+    poster.catch_up()
+    with pytest.raises(UserError, match="rollup watch"):
+        poster.step()
+    assert lab.contract.ask("count") == 1
+    assert lab.challenge(0, 0).status == 1
+    poster.step()
+    assert lab.contract.ask("head") == lab.ledger.entry(2).id
+
+
+def test_an_invalid_block_of_somebody_else_leaves_no_gap_in_the_ledger(lab):
+    first = lab.block(deposits=lab.queue)
+    lab.ledger.truncate(0)
+    lab.skip(3601)
+    assert lab.post(replace(first, data=b"no block"), i=USER).status == 1
+    lab.deposit(VERIFIER, COIN)
+    lab.skip(400)
+    poster = poster_of(lab)
+    assert poster.catch_up() == []
+    assert lab.ledger.head == poster.posted == 0
+
+
+def test_it_posts_on_top_of_its_own_lie(lab):
+    poster = Poster(DirectSettlement(lab.node, lab.contract), lab.ledger, secret(SEQUENCER), 1, lambda _: None)
+    lab.block(deposits=lab.queue)
+    poster.step()
+    lab.block(*transfers(lab, 1))
+    poster.step()
+    assert lab.contract.ask("count") == 2

@@ -1,0 +1,85 @@
+"""`shardnet scenario run`, on networks in this process: what it says at its end, and its exit code."""
+
+import json
+
+import click
+import pytest
+
+from shard.contracts import build
+from shard.contracts.artefacts import artefact
+from shardnet.apps.scenarios import crowd, packs, playing
+from shardnet.cli import scenario
+from shardnet.cli.main import cli
+from tests.shardnet.apps.scenarios.network import PAYER, Network
+from tests.shardnet.cli.test_commands import run
+
+
+@pytest.fixture
+def network(monkeypatch):
+    found = Network(2)
+    monkeypatch.setattr(scenario, "open_client", lambda *place: found)
+    return found
+
+
+@pytest.fixture
+def greedy_split(monkeypatch, tmp_path):
+    """Splits keep a wei of each payment."""
+    compiler = build.find_compiler()
+    if compiler is None:
+        pytest.skip("no Vyper compiler: make setup-checks installs it")
+    source, paying = (build.KIT / "split.vy").read_text(), "purse._give(token, to, amount)"
+    assert source.count(paying) == 1
+    (tmp_path / "split.vy").write_text(source.replace(paying, "purse._give(token, to, amount - 1)"))
+    monkeypatch.setattr(build, "_search_path", lambda folder: (build.HERE, build.KIT, folder))
+    greedy = json.loads(build.compile_for_users(compiler, tmp_path, "split"))
+    monkeypatch.setattr(artefact("kit/split"), "bytecode", bytes.fromhex(greedy["bytecode"][2:]))
+
+
+def test_money_that_adds_up_is_the_last_line(network, capsys):
+    assert run("scenario", "run", "art", "--from", PAYER) == 0
+    assert capsys.readouterr().out.splitlines()[-1] == "adds up: yes"
+
+
+@pytest.mark.usefixtures("network", "greedy_split")
+def test_one_wei_taken_from_a_split_is_exit_code_1(capsys):
+    assert run("scenario", "run", "art", "--from", PAYER) == 1
+    assert capsys.readouterr().out.splitlines()[-4:] == [
+        "artist Ida has 1 wei less of coins than the payments say", "artist Jon has 1 wei less of coins than the payments say",
+        "split has 2 wei more of coins than the payments say", "adds up: no",
+    ]  # fmt: skip
+    assert run("scenario", "run", "art", "--from", PAYER, "--json") == 1
+    assert json.loads(capsys.readouterr().out)["ok"] is False
+
+
+SMALL = {"rulesVersion": "0x2", "gasLimit": hex(2_000_000), "epochLength": "0x4", "idleBlockTimeMs": hex(250)}
+
+
+@pytest.mark.parametrize(("name", "rules", "start"), [
+    *((name, None, crowd.START) for name in packs.OF_NETWORK), *((name, SMALL, playing.START) for name in packs.OF_CONTRACTS),
+])  # fmt: skip
+def test_on_the_wrong_network_it_says_what_to_start_instead(network, capsys, name, rules, start):
+    if rules:
+        network.beacon_getParameters = lambda chain: rules
+    assert run("scenario", "run", name, "--from", PAYER) == 1
+    said = capsys.readouterr()
+    assert (said.out, said.err.rstrip().endswith(f": start another network with {start}")) == ("", True), said.err
+
+
+@pytest.mark.parametrize("start", [crowd.START, playing.START])
+def test_what_is_to_be_started_can_be_started(start):
+    """The command line, without starting anything."""
+    program, name, *options = start.split()
+    command = cli.get_command(click.Context(cli), name)
+    assert (program, command is None) == ("shardnet", False)
+    command.make_context(name, options)
+
+
+def test_all_leaves_out_what_the_network_cannot_play(network, capsys, monkeypatch):
+    monkeypatch.setattr(packs, "NAMES", {"fees": "", "art": "Royalties."})
+    assert run("scenario", "run", "all", "--from", PAYER) == 0
+    said = capsys.readouterr()
+    assert said.err.startswith("left out (fees): this scenario needs small blocks and short epochs")
+    assert said.out.splitlines()[0] == "== art: Royalties."
+    assert said.out.splitlines()[-1] == "adds up: yes"
+    monkeypatch.setattr(packs, "NAMES", {"fees": ""})
+    assert run("scenario", "run", "all", "--from", PAYER) == 1

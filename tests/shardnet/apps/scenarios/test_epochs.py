@@ -1,0 +1,40 @@
+"""The accounts of the beacon chain, as scenarios about the network show them."""
+
+from types import SimpleNamespace
+
+import pytest
+
+from shardnet.apps.scenarios.epochs import Fee, Period
+
+TERMS = ("shards", "inFlight", "stakes", "delegated", "queued", "unbonding", "unclaimed", "feePool", "treasury")
+FLOWS = (
+    ("fees", "shards", "feePool", 100), ("feesBurned", "feePool", None, 50), ("feesToTreasury", "feePool", "treasury", 10),
+    ("feesToOwners", "feePool", "stakes", 40), ("issuedToOwners", None, "stakes", 7), ("slashedOwners", "stakes", None, 3),
+    ("leftByOwners", "stakes", "unbonding", 20),
+)  # fmt: skip
+OPENING = dict.fromkeys(TERMS, 1_000)
+CLOSING = OPENING | {"shards": 900, "stakes": 1_024, "unbonding": 1_020, "treasury": 1_010}
+PAYER = "0x" + "11" * 20
+STAGE = SimpleNamespace(actors=[SimpleNamespace(address=PAYER, income=0)])
+
+
+def period(**closing):
+    flows = [{"name": name, "from": source, "to": target, "value": hex(wei)} for name, source, target, wei in FLOWS]
+    epoch = {"epoch": "0x5", "opening": {term: hex(wei) for term, wei in OPENING.items()}, "flows": flows}
+    fees = [Fee("0xaa", PAYER, 0, 3, 10, 11, 9, "0xbb"), Fee("0xab", "0x" + "22" * 20, 0, 3, 1, 10, 10, "0xbb")]
+    return Period([epoch], CLOSING | closing, fees, 0)
+
+
+def test_everybody_gets_what_the_flows_say():
+    accounts = period().accounts(STAGE)
+    assert {who: (account.earned, account.spent, account.change) for who, account in accounts.items()} == {
+        "everybody else": (0, 10, -10), "new coins": (0, 7, -7), "burned": (53, 0, 53), "treasury": (10, 0, 10),
+        "stakers": (47, 3, 44), "proposers' tips": (20, 0, 20),
+    }  # fmt: skip
+    assert not any(account.error for account in accounts.values())
+
+
+@pytest.mark.parametrize(("term", "who"), [("treasury", "treasury"), ("stakes", "stakers"), ("unbonding", "stakers")])
+def test_a_wei_that_is_missing_is_noticed(term, who):
+    accounts = period(**{term: CLOSING[term] - 1}).accounts(STAGE)
+    assert accounts[who].error == -1

@@ -1,0 +1,42 @@
+"""The scenario `inflation` after a run that was stopped."""
+
+from types import SimpleNamespace
+
+import pytest
+
+from shardnet.apps.scenarios.packs import inflation
+
+
+class Proposed(Exception):
+    """The scenario has come to its vote."""
+
+
+@pytest.mark.parametrize(("over", "waits"), [(0, False), (13, True), (23, True)])
+def test_it_waits_for_an_earlier_proposal_and_starts_from_the_policy_after_it(monkeypatch, over, waits):
+    """The earlier proposal is absent, fails in epoch 13, or raises the burned share in epoch 23."""
+    told, opened = [], []
+
+    class Epochs:
+        now = 5
+
+        def __init__(self, stage):
+            opened.append(self.now)
+
+        def wait_for(self, epoch):
+            Epochs.now = epoch
+
+    def proposals(method):
+        return [{"validator": "0x1"}] + [{"validator": "0x0", "takesEffect": hex(22)}] * (Epochs.now < over)
+
+    def propose(stage, validator, kind, target, value):
+        raise Proposed(Epochs.now, value)
+
+    monkeypatch.setattr(inflation, "Epochs", Epochs)
+    monkeypatch.setattr(inflation, "Crowd", lambda stage: None)
+    monkeypatch.setattr(inflation, "instruct", propose)
+    monkeypatch.setattr(inflation, "stakes", lambda stage: {"policy": {"burn_bp": hex(9000 if Epochs.now >= 23 else 5000)}})
+    with pytest.raises(Proposed) as vote:
+        inflation.play(SimpleNamespace(chains=[SimpleNamespace(ask=proposals)], tell=told.append), {})
+    assert vote.value.args == (max(5, over), 5000 if over == 23 else 9000)
+    assert opened[-1] == max(5, over), "the epochs of waiting are not compared"
+    assert ("Waiting until it is over, in epoch 23 at the latest" in told[0]) == waits

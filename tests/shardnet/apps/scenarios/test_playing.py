@@ -1,0 +1,152 @@
+"""Every scenario adds up on every number of shards; whoever breaks something on purpose is noticed."""
+
+import json
+
+import pytest
+
+from shardnet.apps.scenarios.chain import NotPlayed, WrongNetwork
+from shardnet.apps.scenarios.packs import OF_CONTRACTS, OF_NETWORK
+from shardnet.apps.scenarios.playing import Wanted, perform
+from shardnet.client.rpc import CallRefused, Unreachable
+from tests.shardnet.apps.scenarios.network import PAYER, Network
+
+INTEREST_MAX = {"lending": 10**16}
+
+
+def play(name, network, tell=lambda sentence: None, **options):
+    return perform(lambda: network, Wanted(name, PAYER, **options), tell)
+
+
+def figures(outcome):
+    """What everybody earned, spent and moved, of each kind of money."""
+    accounts = [(money, who, account) for money, accounts in outcome.accounts.items() for who, account in accounts.items()]
+    return {(money, who): (account.earned, account.spent, account.moved) for money, who, account in accounts}
+
+
+def is_near(name, a, b):
+    """Interest depends on how long a play takes."""
+    return abs(a - b) <= INTEREST_MAX.get(name, 0)
+
+
+@pytest.mark.parametrize("name", OF_CONTRACTS)
+def test_earnings_are_the_same_on_any_number_of_shards(name):
+    earned = []
+    for shards in (1, 2, 4):
+        network = Network(shards)
+        outcome = play(name, network)
+        for chain in network.chains:
+            chain.shard.audit()
+        assert outcome.adds_up, outcome.lines()
+        assert outcome.lines()[-1] == "adds up: yes"
+        earned.append(figures(outcome))
+    for others in earned[1:]:
+        assert earned[0].keys() == others.keys()
+        assert all(is_near(name, a, b) for key in others for a, b in zip(earned[0][key], others[key], strict=True))
+    assert any(account[0] for account in earned[0].values())
+
+
+def test_many_plays_at_once_and_one_after_another():
+    network = Network(2)
+    one = play("art", network)
+    again = play("art", network)
+    many = play("art", network, load=2)
+    assert one.accounts["coins"]["collector"].earned == again.accounts["coins"]["collector"].earned
+    assert (many.plays, many.adds_up) == (4, True)
+    assert many.accounts["coins"]["collector"].earned == 4 * one.accounts["coins"]["collector"].earned
+
+
+def test_the_result_is_json_with_exact_amounts():
+    answer = json.loads(json.dumps(play("art", Network(2)).as_json()))
+    rows = {row[0]: row for row in answer["accounts"]["coins"]["rows"]}
+    assert (answer["ok"], rows["artist Ida"][1]) == (True, str(8225 * 10**15))
+
+
+@pytest.mark.parametrize("name", OF_CONTRACTS)
+def test_one_that_is_stopped_half_way_can_be_played_again(name):
+    network, told = Network(2), []
+
+    def stop(sentence):
+        told.append(sentence)
+        if len(told) == 4:
+            raise KeyboardInterrupt
+
+    with pytest.raises(KeyboardInterrupt):
+        play(name, network, stop)
+    assert play(name, network).adds_up
+
+
+def test_a_shard_that_halts_in_the_middle_of_a_sale_and_a_second_try():
+    network = Network(2)
+
+    def halt(sentence):
+        if "other shard" in sentence:
+            network.halted.add(1)
+
+    with pytest.raises(NotPlayed, match=r"shard 1 takes no transactions for 0\.3 s: see shardnet status, and run the scenario again"):
+        play("art", network, halt, seconds_max=0.3)
+    network.halted.clear()
+    assert play("art", network).adds_up
+
+
+def test_networks_and_payers_that_cannot_play_are_told_what_to_do():
+    network = Network(1)
+    network.eth_getCode = lambda chain, address, tag: "0x"
+    with pytest.raises(NotPlayed, match="start a new one with shardnet up"):
+        play("art", network)
+    poor = Wanted("art", "0x" + "11" * 32, seconds_max=0.3)
+    with pytest.raises(NotPlayed, match="coins on shard 0: name a richer account with --from"):
+        perform(lambda: Network(1), poor, lambda sentence: None)
+
+
+@pytest.mark.parametrize("name", OF_NETWORK)
+def test_networks_whose_blocks_nobody_can_fill_are_refused(name):
+    with pytest.raises(WrongNetwork, match=r"start another network with shardnet up --data-dir .* --gas-limit 2000000$"):
+        play(name, Network(2))
+    with pytest.raises(NotPlayed, match="leave out --load"):
+        play(name, Network(2), load=1)
+
+
+def test_a_busy_node_gets_transactions_again_in_smaller_parts():
+    network = Network(2)
+    answer = network.batch
+
+    def hurried(calls, path=None):
+        """Comes to three calls of each request."""
+        found = answer(calls[:3], path)
+        if len(calls) > 3:
+            raise CallRefused(calls[3][0], -32002, "batch too slow")
+        return found
+
+    def once(chain, raw):
+        if raw in taken:
+            raise CallRefused("eth_sendRawTransaction", -32000, "already known")
+        taken.add(raw)
+        return send(chain, raw)
+
+    taken, send = set(), network.eth_sendRawTransaction
+    network.batch, network.eth_sendRawTransaction = hurried, once
+    assert play("art", network).adds_up
+
+
+def test_a_node_that_does_not_answer_for_a_moment_is_asked_again():
+    network = Network(2)
+    answer, lost = network.batch, set()
+
+    def flaky(calls, path=None):
+        """Does what the first request of a kind wants, but its answer is lost."""
+        found = answer(calls, path)
+        if path and calls[0][0] not in lost:
+            lost.add(calls[0][0])
+            raise Unreachable("timed out")
+        return found
+
+    def once(chain, raw):
+        if raw in taken:
+            raise CallRefused("eth_sendRawTransaction", -32000, "already known")
+        taken.add(raw)
+        return send(chain, raw)
+
+    taken, send = set(), network.eth_sendRawTransaction
+    network.batch, network.eth_sendRawTransaction = flaky, once
+    assert play("art", network).adds_up
+    assert "eth_sendRawTransaction" in lost

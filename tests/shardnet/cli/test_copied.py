@@ -1,0 +1,106 @@
+"""Commands in a folder that was copied to another machine, and about nodes that are known by address alone."""
+
+import json
+import shutil
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+
+from shardnet.cluster.layout import Layout, read_options
+from shardnet.cluster.status import Watcher
+from tests.e2e.harness import make_options
+from tests.shardnet.cli.test_commands import Captured, run
+from tests.shardnet.cluster.support import make_start
+
+
+@pytest.fixture
+def copied(tmp_path: Path, capsys: Captured) -> Path:
+    """A genesis file and node 1 of four, as a new user copies them."""
+    free = make_options(4, shards=1)
+    ports = ("--rpc-port", free.rpc_port, "--p2p-port", free.p2p_port, "--metrics-port", free.metrics_port)
+    made = ("--out", tmp_path / "made", "--shards", 1)
+    assert run("genesis", *made, *ports, "--hosts", "a,b,b,c", "--listen-host", "0.0.0.0", "--json") == 0
+    told = json.loads(capsys.readouterr().out)
+    assert [(host["host"], host["nodes"]) for host in told["hosts"]] == [("a", [0]), ("b", [1, 2]), ("c", [3])]
+    assert told["hosts"][1]["command"] == "shardnet up --detach --data-dir b"
+    folder = tmp_path / "copied"
+    folder.mkdir()
+    shutil.copy(tmp_path / "made" / "genesis.json", folder)
+    shutil.copytree(tmp_path / "made" / "node-1", folder / "node-1")
+    return folder
+
+
+@pytest.fixture
+def url(copied: Path) -> Iterator[str]:
+    """Where node 1 answers."""
+    options = read_options(Layout(copied))
+    assert options is not None
+    process, watcher = make_start(options, {})(Layout(copied), 1), Watcher(options)
+    try:
+        while watcher.ask(1) is None:
+            assert process.poll() is None
+        yield options.url(1)
+    finally:
+        watcher.close()
+        process.kill()
+        process.wait()
+
+
+@pytest.mark.network
+def test_commands_act_on_the_node_that_was_copied(copied: Path, url: str, capsys: Captured) -> None:
+    assert run("status", "--data-dir", copied, "--json") == 0
+    (node,) = json.loads(capsys.readouterr().out)["nodes"]
+    assert (node["index"], node["rpc"], node["answers"]) == (1, url, True)
+    assert run("status", "--data-dir", copied) == 0
+    assert f"{url}  shard 0 epoch 4 view 9" in capsys.readouterr().out
+    assert run("logs", "--data-dir", copied, "--node", 0) == 2
+    assert "has only node 1" in capsys.readouterr().err
+    assert run("balance", 0, "--data-dir", copied, "--node", 2) == 2
+    assert "has only node 1" in capsys.readouterr().err
+    assert run("chaos", "kill", 1, "--data-dir", copied) == 1
+    assert "only where one machine runs all" in capsys.readouterr().err
+
+
+def test_nothing_deletes_the_keys_that_were_copied(copied: Path, tmp_path: Path, capsys: Captured) -> None:
+    before = {path: path.read_bytes() for path in copied.rglob("*") if path.is_file()}
+    assert run("status", "--data-dir", copied) == 1
+    assert "--fresh" not in capsys.readouterr().err
+    assert run("up", "--fresh", "--yes", "--data-dir", copied) == 2
+    error = capsys.readouterr().err
+    assert error.count("\n") == 1
+    assert "choose another --data-dir for a new network" in error
+    assert {path: path.read_bytes() for path in before} == before
+    for words in (("up",), ("up", "--fresh", "--yes")):
+        assert run(*words, "--data-dir", tmp_path / "made") == 2
+        assert "belong on several machines" in capsys.readouterr().err
+
+
+@pytest.mark.network
+def test_status_of_any_node_by_its_address(url: str, capsys: Captured) -> None:
+    assert run("status", "--rpc", url) == 0
+    assert f"{url}  shard 0 epoch 4 view 9" in capsys.readouterr().out
+    assert run("status", "--rpc", url, "--json") == 0
+    (node,) = json.loads(capsys.readouterr().out)["nodes"]
+    assert (node["rpc"], node["answers"], [chain["name"] for chain in node["chains"]]) == (url, True, ["shard 0", "beacon"])
+    assert run("status", "--rpc", "nowhere") == 2
+    assert "option --rpc: nowhere" in capsys.readouterr().err
+    assert run("status", "--rpc", url, "--observer", url) == 2
+    assert "leave out --observer" in capsys.readouterr().err
+
+
+@pytest.mark.network
+def test_status_of_an_address_where_nobody_answers(capsys: Captured) -> None:
+    url = make_options(1).url(0)
+    assert run("status", "--rpc", url) == 1
+    assert "start the node, or correct the address" in capsys.readouterr().err
+    assert run("status", "--rpc", url, "--json") == 1
+    told = json.loads(capsys.readouterr().out)
+    assert (told["nodes"][0]["answers"], "correct the address" in told["error"]) == (False, True)
+
+
+def test_nodes_that_other_machines_cannot_reach_are_a_warning(tmp_path: Path, capsys: Captured) -> None:
+    assert run("genesis", "--out", tmp_path / "deaf", "--nodes", 1, "--hosts", "a") == 0
+    assert "add --listen-host 0.0.0.0" in capsys.readouterr().err
+    assert run("genesis", "--out", tmp_path / "near", "--nodes", 1, "--hosts", "127.0.0.1") == 0
+    assert "warning" not in capsys.readouterr().err

@@ -1,0 +1,80 @@
+"""Commands whose folder holds another network than the one that answers at its ports."""
+
+import re
+import subprocess
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+
+from node.hosting.genesis import load_genesis
+from shardnet.client.rpc import Client, Unreachable
+from shardnet.cluster.files import write_network
+from shardnet.cluster.layout import Layout, Options
+from shardnet.cluster.ownership import is_genesis_of
+from tests.shardnet.cli.test_commands import run
+from tests.shardnet.cluster.support import free_port_base, make_start
+
+Captured = pytest.CaptureFixture[str]
+TOKEN = "0x" + "5a" * 20
+COMMANDS = (
+    "status", "balance 0", "faucet 0", "send --from 0 --to 1 --value 1", "audit", "token deploy --from 0", f"token balance {TOKEN} 0",
+    f"token mint {TOKEN} --from 0 --to 1", f"token send {TOKEN} --from 0 --to 1 --amount 1 --to-shard 1", "chaos kill 0",
+    "fault drop --channel 0:1",
+)  # fmt: skip
+
+
+@pytest.fixture(scope="module")
+def networks(tmp_path_factory: pytest.TempPathFactory) -> Iterator[tuple[Layout, Layout, str]]:
+    """One that is stopped, one that answers at the same ports, and its address."""
+    folder = tmp_path_factory.mktemp("networks")
+    options = Options(nodes=1, rpc_port=free_port_base(1, 2))
+    for name in ("stopped", "running"):
+        write_network(folder / name, options)
+    process = make_start(options, {})(Layout(folder / "running"), 0)
+    client = Client(options.url(0))
+    while not answers(client, process):
+        pass
+    client.close()
+    yield Layout(folder / "stopped"), Layout(folder / "running"), options.url(0)
+    process.kill()
+    process.wait()
+
+
+def answers(client: Client, process: subprocess.Popen[bytes]) -> bool:
+    assert process.poll() is None
+    try:
+        return bool(client.call("shard_getNetwork"))
+    except Unreachable:
+        return False
+
+
+@pytest.mark.network
+@pytest.mark.parametrize("command", COMMANDS)
+def test_no_command_acts_on_another_network(command: str, networks: tuple[Layout, Layout, str], capsys: Captured) -> None:
+    stopped, _, url = networks
+    assert run(*command.split(), "--data-dir", stopped.folder) == 2
+    told = f"error: option --data-dir: {url} answers for another network than the one in {stopped.folder}: "
+    advice = r"name the folder of that network, or stop .* and start this one with \S*shardnet up --data-dir \S+\n"
+    assert re.fullmatch(re.escape(told) + advice, capsys.readouterr().err)
+
+
+@pytest.mark.network
+def test_its_own_folder_and_an_address_alone_go_on_working(networks: tuple[Layout, Layout, str], tmp_path: Path, capsys: Captured) -> None:
+    stopped, running, url = networks
+    assert run("status", "--data-dir", running.folder) == 0
+    assert run("status", "--data-dir", running.folder, "--observer", url) == 0
+    for place in (("--data-dir", running.folder), ("--data-dir", stopped.folder, "--rpc", url), ("--data-dir", tmp_path, "--rpc", url)):
+        capsys.readouterr()
+        assert run("balance", "0", *place) == 0
+        assert capsys.readouterr().out == "total: 5 coins\n"
+
+
+def test_a_genesis_file_in_another_form_is_the_same(tmp_path: Path) -> None:
+    write_network(tmp_path, Options(nodes=1))
+    layout = Layout(tmp_path)
+    root = "0x" + load_genesis(layout.genesis).root.hex()
+    assert is_genesis_of(layout, root)
+    layout.genesis.write_text(layout.genesis.read_text().replace('"accounts": [', '"accounts": [\n').replace('      "storage": {},\n', ""))
+    assert is_genesis_of(layout, root)
+    assert not is_genesis_of(layout, "0x" + "00" * 32)

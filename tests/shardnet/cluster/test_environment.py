@@ -1,0 +1,52 @@
+"""What of the environment reaches the nodes of a local network, and what is told about the rest."""
+
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from node.config import NodeConfig
+from shardnet.cli.up import up
+from shardnet.cluster.environment import OF_ONE_NODE, OPTION_OF_UP, SHARED, explain_ignored, node_environment
+from shardnet.cluster.layout import Layout
+from shardnet.cluster.processes import environment_of, start_node
+
+
+def test_every_setting_is_of_all_nodes_or_of_one() -> None:
+    assert sorted([*SHARED, *OF_ONE_NODE, OPTION_OF_UP]) == sorted(NodeConfig.model_fields)
+
+
+def test_what_holds_for_all_nodes_reaches_them() -> None:
+    shared = {f"SHARDNET_{name.upper()}": "x" for name in SHARED}
+    own = {f"SHARDNET_{name.upper()}": "x" for name in OF_ONE_NODE}
+    assert node_environment(shared | own | {"HOME": "/root", "SHARDNET_VYPER": "x"}) == shared | {"HOME": "/root"}
+    assert explain_ignored(shared | {"SHARDNET_VYPER": "x", "SHARDNET_LISTEN_HOST": "::1"}) == []
+
+
+def test_what_no_node_gets_is_told_with_what_to_do() -> None:
+    own, unknown = explain_ignored({"SHARDNET_RPC_PORT": "1", "SHARDNET_PEERS": "[]", "SHARDNET_ALOWED_HOSTS": "a"})
+    assert own.startswith("SHARDNET_PEERS, SHARDNET_RPC_PORT ignored: each node needs its own value, use the options of shardnet up")
+    assert unknown == "SHARDNET_ALOWED_HOSTS ignored: there is no such setting, correct the name or unset it"
+
+
+def test_up_takes_its_host_from_the_environment(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("SHARDNET_LISTEN_HOST", "127.0.0.2")
+    assert up.make_context("up", []).params["listen_host"] == "127.0.0.2"
+
+
+def test_a_node_that_is_started_again_has_the_environment_it_had(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    layout = Layout(tmp_path)
+    layout.node(0).mkdir()
+    monkeypatch.setenv("SHARDNET_ALLOWED_HOSTS", "a.example")
+    with subprocess.Popen([sys.executable, "-c", "print(flush=True); input()"], stdin=subprocess.PIPE, stdout=subprocess.PIPE) as first:
+        assert first.stdout is not None
+        first.stdout.readline()  # a process that was just started may not have its environment yet
+        before = environment_of(first.pid)
+    monkeypatch.delenv("SHARDNET_ALLOWED_HOSTS")
+    assert before is not None
+    given: list[dict[str, str]] = []
+    monkeypatch.setattr(subprocess, "Popen", lambda *words, env, **options: given.append(env))
+    start_node(layout, 0, before)
+    start_node(layout, 0)
+    assert [environment.get("SHARDNET_ALLOWED_HOSTS") for environment in given] == ["a.example", None]

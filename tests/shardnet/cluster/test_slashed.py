@@ -1,0 +1,36 @@
+"""A network that goes on with one validator less can bear fewer personas."""
+
+import json
+from dataclasses import replace
+
+import pytest
+
+from node.core.records import beacon_state_key
+from node.faults.personas.names import check_personas
+from primitives.errors import InvalidConfig
+from shard.database import LevelDatabase
+from shardnet.cluster.layout import Layout, Options
+from shardnet.cluster.slashed import slashed_nodes
+from tests.node.support import make_core
+from tests.released import genesis
+
+
+def test_who_was_slashed_is_read_from_what_the_nodes_stored(tmp_path):
+    state = make_core().beacon.tree.head.outcome
+    (validator,) = state.validators
+    state = replace(state, validators=(validator, validator, replace(validator, slashed_at=9), validator))
+    options, layout = Options(nodes=4, shards=2), Layout(tmp_path)
+    layout.genesis.write_text(json.dumps(genesis.sample()))
+    assert slashed_nodes(layout, options) == frozenset()
+    database = LevelDatabase(layout.node(1) / "node")
+    database.write_batch([(beacon_state_key(2), state.encode())], sync=True)
+    database.close()
+    assert slashed_nodes(layout, options) == {2}
+
+
+def test_the_slashed_are_no_voters():
+    check_personas({1: "lagger"}, 4)
+    check_personas({2: "lagger"}, 4, {2})
+    check_personas({1: "lagger"}, 5, {2})
+    with pytest.raises(InvalidConfig, match=r"1 of 3 nodes cannot .* node 2 were slashed: name at most 0, or start again with --fresh"):
+        check_personas({1: "lagger"}, 4, {2})

@@ -1,0 +1,253 @@
+import os
+import shutil
+import signal
+import subprocess
+from contextlib import ExitStack
+from pathlib import Path
+
+import pytest
+
+from primitives.errors import StartupRefused
+from shardnet.client.hints import node_command
+from shardnet.cluster import fleet
+from shardnet.cluster.layout import Layout, Options
+from shardnet.cluster.logfiles import read_lines
+from shardnet.cluster.restart_lock import promised
+from shardnet.cluster.status import Slashed, Watcher
+from shardnet.cluster.supervisor import NetworkFailed, Statuses, Supervisor, find_supervisor, hold_folder, read_state
+from tests.shardnet.cluster.support import free_port_base, make_start
+
+pytestmark = pytest.mark.network
+
+
+class Recorder:
+    """Asks for the stop once it has seen enough."""
+
+    poll_seconds = 0.1
+
+    def __init__(self, stop_when_ready: bool = True) -> None:
+        self.statuses: Statuses = ()
+        self.notes: list[str] = []
+        self.is_ready = False
+        self._stop_when_ready = stop_when_ready
+
+    def polled(self, statuses: Statuses) -> None:
+        self.statuses = statuses
+
+    def ready(self, seconds: float) -> None:
+        self.is_ready = True
+        if self._stop_when_ready:
+            os.kill(os.getpid(), signal.SIGTERM)
+
+    def note(self, sentence: str) -> None:
+        self.notes.append(sentence)
+
+
+@pytest.fixture
+def options() -> Options:
+    return Options(nodes=2, shards=2, rpc_port=free_port_base(2, 2))
+
+
+@pytest.fixture
+def layout(tmp_path: Path) -> Layout:
+    return Layout(tmp_path)
+
+
+def start(monkeypatch: pytest.MonkeyPatch, options: Options, behaviours: dict[int, str]) -> list[int]:
+    """Makes the supervisor start fake nodes; their process ids."""
+    pids: list[int] = []
+    make = make_start(options, behaviours)
+
+    def remember(layout: Layout, index: int) -> subprocess.Popen[bytes]:
+        layout.config(index).parent.mkdir(exist_ok=True)
+        layout.config(index).touch()
+        process = make(layout, index)
+        pids.append(process.pid)
+        return process
+
+    monkeypatch.setattr(fleet, "start_node", remember)
+    return pids
+
+
+def is_alive(pid: int) -> bool:
+    try:
+        os.kill(pid, 0)
+    except ProcessLookupError:
+        return False
+    return True
+
+
+def test_ready_then_stopped(monkeypatch: pytest.MonkeyPatch, layout: Layout, options: Options) -> None:
+    pids, seen = start(monkeypatch, options, {}), Recorder()
+    Supervisor(layout, options, seen).run()
+    assert seen.is_ready
+    assert [status.peers for status in seen.statuses if status] == [3, 3]
+    assert [chain.name for chain in seen.statuses[0].chains] == ["shard 0", "shard 1", "beacon"]
+    assert len(pids) == 2
+    assert not any(is_alive(pid) for pid in pids)
+    assert read_state(layout)["state"] == "stopped"
+
+
+def test_a_node_that_cannot_start_ends_the_network_and_says_why(monkeypatch: pytest.MonkeyPatch, layout: Layout, options: Options) -> None:
+    pids = start(monkeypatch, options, {1: "breaks"})
+    with pytest.raises(NetworkFailed, match=r"(?s)node 1 ended with exit code 2.*genesis field 'seed'") as caught:
+        Supervisor(layout, options, Recorder(stop_when_ready=False)).run()
+    assert caught.value.exit_code == 1
+    assert not any(is_alive(pid) for pid in pids)
+    assert read_state(layout)["state"] == "failed"
+
+
+def test_a_node_killed_from_outside_is_reported_and_the_rest_goes_on(
+    monkeypatch: pytest.MonkeyPatch, layout: Layout, options: Options
+) -> None:
+    start(monkeypatch, options, {1: "killed"})
+    seen = Recorder()
+    seen.polled = lambda statuses: os.kill(os.getpid(), signal.SIGTERM) if seen.notes and statuses[0] else None  # type: ignore[method-assign]
+    Supervisor(layout, options, seen).run()
+    assert [note for note in seen.notes if "node 1 was ended by SIGKILL" in note and str(layout.config(1)) in note]
+    assert "with 1 of 2 nodes down, a third or more, the chains wait" in seen.notes[0]
+    assert [line.text for line in read_lines(layout, [1], 9)][-1] == seen.notes[0]
+
+
+def test_the_others_go_on_while_more_than_two_thirds_are_there(monkeypatch: pytest.MonkeyPatch, layout: Layout) -> None:
+    options = Options(nodes=4, shards=1, rpc_port=free_port_base(4, 1))
+    start(monkeypatch, options, {2: "killed"})
+    seen = Recorder()
+    seen.polled = lambda statuses: os.kill(os.getpid(), signal.SIGTERM) if seen.notes else None  # type: ignore[method-assign]
+    Supervisor(layout, options, seen).run()
+    assert "node 2 was ended by SIGKILL; the others go on." in seen.notes[0]
+
+
+def test_the_others_go_on_when_the_folder_of_a_node_was_deleted(monkeypatch: pytest.MonkeyPatch, layout: Layout) -> None:
+    options = Options(nodes=4, shards=1, rpc_port=free_port_base(4, 1))
+    pids = start(monkeypatch, options, {})
+    seen = Recorder(stop_when_ready=False)
+
+    def ready(seconds: float) -> None:
+        shutil.rmtree(layout.node(1))
+        os.kill(pids[1], signal.SIGKILL)
+
+    seen.ready = ready  # type: ignore[method-assign]
+    seen.polled = lambda statuses: os.kill(os.getpid(), signal.SIGTERM) if seen.notes else None  # type: ignore[method-assign]
+    Supervisor(layout, options, seen).run()
+    assert seen.notes[0].startswith("node 1 was ended by SIGKILL; the others go on. Its files were deleted; to write")
+
+
+def test_no_node_left(monkeypatch: pytest.MonkeyPatch, layout: Layout, options: Options) -> None:
+    start(monkeypatch, options, {0: "killed", 1: "killed"})
+    with pytest.raises(NetworkFailed, match=r"node [01] was ended by SIGKILL; no node is left: start again with .* up --data-dir"):
+        Supervisor(layout, options, Recorder()).run()
+
+
+@pytest.mark.parametrize(
+    ("number", "told"),
+    [
+        (signal.SIGTERM, "node 1 was stopped; the others go on."),
+        (signal.SIGUSR1, "node 1 ended with exit code 1 (error: no room on the disk); the others go on."),
+    ],
+)
+def test_a_ready_network_goes_on_when_a_node_ends(number: int, told: str, monkeypatch: pytest.MonkeyPatch, layout: Layout) -> None:
+    options = Options(nodes=4, shards=1, rpc_port=free_port_base(4, 1))
+    pids = start(monkeypatch, options, {})
+    seen = Recorder(stop_when_ready=False)
+    answering: list[list[bool]] = []
+
+    def polled(statuses: Statuses) -> None:
+        if seen.notes:
+            answering.append([status is not None for status in statuses])
+            os.kill(os.getpid(), signal.SIGTERM)
+
+    seen.ready = lambda seconds: os.kill(pids[1], number)  # type: ignore[method-assign]
+    seen.polled = polled  # type: ignore[method-assign]
+    Supervisor(layout, options, seen).run()
+    assert seen.notes[0].startswith(told)
+    assert f"Start it again with: {node_command(layout.config(1))}" in seen.notes[0]
+    assert answering[0] == [True, False, True, True]
+
+
+def test_the_only_node_is_awaited_while_somebody_will_start_it_again(monkeypatch: pytest.MonkeyPatch, layout: Layout) -> None:
+    options = Options(nodes=1, shards=1, rpc_port=free_port_base(1, 1))
+    pids, running = start(monkeypatch, options, {}), dict[int, int]()
+    monkeypatch.setattr(fleet, "find_nodes", lambda layout, options: dict(running))
+    promise, again = ExitStack(), list[subprocess.Popen[bytes]]()
+
+    def note(sentence: str) -> None:
+        seen.notes.append(sentence)
+        if len(seen.notes) == 1:
+            again.append(make_start(options, {})(layout, 0))
+            running[0] = again[0].pid
+            promise.close()
+        else:
+            running.clear()
+            again[0].kill()
+
+    def ready(seconds: float) -> None:
+        promise.enter_context(promised(layout, 0))
+        os.kill(pids[0], signal.SIGKILL)
+
+    seen = Recorder()
+    seen.note, seen.ready = note, ready  # type: ignore[method-assign]
+    with pytest.raises(NetworkFailed, match="node 0 ended; no node is left"):
+        Supervisor(layout, options, seen).run()
+    again[0].wait()
+    assert seen.notes[0].startswith("node 0 was ended by SIGKILL; with 1 of 1 nodes down, a third or more, the chains wait.")
+    assert seen.notes[0].endswith("It will be started again")
+    assert seen.notes[1:] == [f"node 0 runs again (process {again[0].pid})"]
+
+
+def test_not_ready_in_time(monkeypatch: pytest.MonkeyPatch, layout: Layout, options: Options) -> None:
+    start(monkeypatch, options, {0: "never-final"})
+    with pytest.raises(NetworkFailed, match="not ready after 0 s"):
+        Supervisor(layout, options, Recorder(), ready_seconds_max=0.0).run()
+
+
+def test_a_long_wait_is_explained_once(monkeypatch: pytest.MonkeyPatch, layout: Layout, options: Options) -> None:
+    start(monkeypatch, options, {0: "never-final"})
+    monkeypatch.setattr("shardnet.cluster.supervisor.EXPLAIN_SECONDS", 0)
+    monkeypatch.setattr("shardnet.cluster.supervisor.ask_health", lambda _, node: {"problems": ["chain 0 stands still"] * node})
+    recorder = Recorder()
+    with pytest.raises(NetworkFailed, match="not ready"):
+        Supervisor(layout, options, recorder, ready_seconds_max=2.0).run()
+    assert recorder.notes == ["still waiting; node 1 reports: chain 0 stands still"]
+
+
+def test_finalized_at_genesis_is_not_ready(monkeypatch: pytest.MonkeyPatch, layout: Layout, options: Options) -> None:
+    start(monkeypatch, options, {0: "never-final"})
+    seen = Recorder()
+
+    def polled(statuses: Statuses) -> None:
+        seen.statuses = statuses
+        if all(statuses):
+            os.kill(os.getpid(), signal.SIGTERM)
+
+    seen.polled = polled  # type: ignore[method-assign]
+    Supervisor(layout, options, seen).run()
+    assert not seen.is_ready
+    assert [status.is_ready for status in seen.statuses if status] == [False, True]
+
+
+def test_views_are_read_from_the_heads(monkeypatch: pytest.MonkeyPatch, layout: Layout, options: Options) -> None:
+    start(monkeypatch, options, {})
+    seen, views, slashed = Recorder(stop_when_ready=False), [], []
+
+    def ready(seconds: float) -> None:
+        watcher = Watcher(options)
+        status = watcher.ask(0, with_views=True)
+        views.extend((chain.epoch, chain.view) for chain in status.chains)
+        slashed.extend(status.slashed)
+        watcher.close()
+        os.kill(os.getpid(), signal.SIGTERM)
+
+    seen.ready = ready  # type: ignore[method-assign]
+    Supervisor(layout, options, seen).run()
+    assert views == [(4, 9), (4, 9), (4, 5)]
+    assert slashed == [Slashed(validator=1, beacon_height=7, stake=1)]
+
+
+def test_one_supervisor_a_folder(layout: Layout) -> None:
+    assert find_supervisor(layout) is None
+    with hold_folder(layout):
+        assert find_supervisor(layout) == os.getpid()
+        with pytest.raises(StartupRefused, match=f"process {os.getpid()}"), hold_folder(layout):
+            pass
+    assert find_supervisor(layout) is None
