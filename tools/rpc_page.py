@@ -1,4 +1,4 @@
-"""Writes the tables of methods in docs/json-rpc.md from the methods that the server answers, and their docstrings: `make rpc-page`."""
+"""Generates the method tables in docs/reference/json-rpc.md from the docstrings of the JSON-RPC handlers: `make rpc-page`."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from node.rpc.methods.controls import ALIASES
 from node.rpc.methods.registry import DEVELOPMENT, SHARD
 from node.rpc.methods.signatures import SIGNATURES, summary
 
-PAGE = Path(__file__).parents[1] / "docs" / "json-rpc.md"
+PAGE = Path(__file__).parents[1] / "docs" / "reference" / "json-rpc.md"
 FAMILIES = {
     "Ethereum": ("eth", "net", "web3", "rpc"),
     "This network": ("shard", "beacon"),
@@ -60,7 +60,7 @@ def _rows(names: list[str], sections: set[str]) -> Iterator[str]:
         aliases = ", ".join(f"`{alias}`" for alias, meant in sorted(ALIASES.items()) if meant == name)
         told = summary(name, SHARD[name]) + (f" Also {aliases}." if aliases else "")
         calls.setdefault(told, []).append(_call(name, sections))
-    yield from (f"| {', '.join(same)} | {told} |" for told, same in calls.items())
+    yield from (f"|{', '.join(same)}|{told}|" for told, same in calls.items())
 
 
 def _list(title: str, names: list[str]) -> str:
@@ -75,7 +75,7 @@ def _tables(sections: set[str]) -> Iterator[str]:
     groups = {title: [name for name in names if name not in DEVELOPMENT and _family(name) in of] for title, of in FAMILIES.items()}
     groups["Development networks"] = [name for name in names if name in DEVELOPMENT]
     for title, members in groups.items():
-        yield "\n".join([f"| {title} | result |", "|---|---|", *_rows(members, sections)])
+        yield "\n".join([f"|{title}|result|", "|-|-|", *_rows(members, sections)])
 
 
 def rendered(page: str) -> str:

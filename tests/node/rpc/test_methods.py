@@ -228,7 +228,7 @@ def test_the_page_lists_every_method_and_no_other():
     page = PAGE.read_text()
     assert rendered(page) == page, "run make rpc-page"
     table = page.partition("<!-- methods")[2].partition("<!-- end of methods")[0]
-    named = re.findall(r"`(\w+)`", table.partition("\n| ")[0])
+    named = re.findall(r"`(\w+)`", table.partition("\n|")[0])
     listed = [name for name in named if name not in ALIASES] + re.findall(r"`([\w.]+)\(", table)
     assert sorted(listed) == sorted(set(SHARD) - set(ALIASES))
     assert set(ALIASES) <= set(re.findall(r"`(\w+)`", page))
