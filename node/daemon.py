@@ -153,7 +153,7 @@ async def _run_node(config: NodeConfig, log: QueuedLines, serving: trio.CancelSc
                 after_turn=lambda: _after_turn(backend, moves, carrier), persona=persona, gate=gate, now=clock,
                 bring_storage=lambda shard, parent, seconds_max: carrier.bring(shard, parent, seconds_max),
             )
-            impersonated = Impersonated(genesis.parameters.rules_version)
+            impersonated = Impersonated(genesis.parameters.rules)
             admission = Admission(core, links, clock, loop.perform_soon, metrics.observe, loop.penalize, feed.pooled, impersonated)
             asker = Asker(lambda shard: core.context.fetcher.followers(shard), network.request, metrics.observe, loop.penalize)
             joiner = Joiner(core, asker, metrics.observe, loop.penalize, admission.enqueue)

@@ -78,7 +78,7 @@ def _load_keys(path: Path, genesis: Genesis) -> dict[int, bls.SecretKey]:
     except (ValueError, KeyError, TypeError, AttributeError, InvalidSignature) as error:
         raise InvalidConfig("validator_keys", f"{path} is not a list of validator keys ({error}): put a copy in its place") from error
     for index, key in keys.items():
-        if index >= len(genesis.validators) and genesis.parameters.rules_version > 1:
+        if index >= len(genesis.validators) and genesis.parameters.rules.has_staking:
             continue  # registered later: if the number is wrong, the network ignores its votes
         if not 0 <= index < len(genesis.validators) or genesis.validators[index].public_key != key.public_key:
             raise InvalidConfig("validator_keys", f"the key of validator {index} in {path} is not the one in the genesis file")
@@ -145,7 +145,7 @@ def make_pools(heads: Mapping[int, HeadInfo], limits: PoolLimits) -> dict[int, P
 
 def replay_blocks_max(config: NodeConfig, genesis: Genesis) -> int | None:
     """Longest shard chain that is executed from genesis. None: any, as nodes of the first version of the rules serve no snapshots."""
-    has_snapshots = genesis.parameters.rules_version > 1 and not genesis.parameters.developer_controls
+    has_snapshots = genesis.parameters.rules.has_state_sync and not genesis.parameters.developer_controls
     return config.replay_blocks_max if has_snapshots else None
 
 

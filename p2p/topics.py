@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from enum import StrEnum
 
+from primitives.rules import VERSIONS
 from primitives.types import Root
 
 
@@ -39,5 +40,6 @@ def topics_of(shard_count: int, rules_version: int) -> tuple[Topic, ...]:
     """Every topic of a network whose node hosts all chains."""
     consensus = tuple(Topic(TopicKind.CONSENSUS, chain) for chain in range(shard_count + 1))
     shards = tuple(Topic(kind, shard) for kind in (TopicKind.TRANSACTIONS, TopicKind.RECEIPTS) for shard in range(shard_count))
-    beacon = () if rules_version == 1 else tuple(Topic(kind, shard_count) for kind in (TopicKind.HEADS, TopicKind.OPERATIONS))
+    beacon_kinds = (TopicKind.HEADS, TopicKind.OPERATIONS) if VERSIONS[rules_version].has_sampled_committees else ()
+    beacon = tuple(Topic(kind, shard_count) for kind in beacon_kinds)
     return consensus + shards + beacon

@@ -133,7 +133,7 @@ class Genesis(_Model):
         if len({v.public_key for v in self.validators}) != len(self.validators):
             raise ValueError("validators: two have the same public_key")
         for i, validator in enumerate(self.validators):
-            if self.parameters.rules_version == 1 and (validator.owner or validator.owner_shard):
+            if not self.parameters.rules.has_staking and (validator.owner or validator.owner_shard):
                 raise ValueError(f"validators: {i} names an owner, which version 1 of the rules does not have")
             if validator.owner_shard >= self.parameters.shard_count:
                 raise ValueError(f"validators: the owner of {i} is on shard {validator.owner_shard}, which does not exist")
@@ -151,7 +151,7 @@ class Genesis(_Model):
     def _check_supply(self) -> None:
         shards = self.parameters.shard_count
         balances = sum(account.balance * (shards if account.shards is None else len(account.shards)) for account in self.accounts)
-        if self.parameters.rules_version > 1 and balances + sum(v.stake for v in self.validators) >= SUPPLY_LIMIT:
+        if self.parameters.rules.has_staking and balances + sum(v.stake for v in self.validators) >= SUPPLY_LIMIT:
             raise ValueError("accounts: all balances and stakes together must be below 2^95 wei, about 39 billion coins")
 
     def to_json(self) -> str:
@@ -204,7 +204,7 @@ def parse_genesis(text: str | bytes) -> Genesis:
         message = "is missing, but required" if first["type"] == "missing" else str(first["msg"]).removeprefix("Value error, ")
         raise InvalidGenesis(where, message) from error
     _require_known_version(genesis.parameters.rules_version, genesis.parameters.rules_draft)
-    if genesis.parameters.committees is not Committees.EVERYONE and genesis.parameters.rules_version == 1:
+    if genesis.parameters.committees is not Committees.EVERYONE and not genesis.parameters.rules.has_sampled_committees:
         raise InvalidGenesis("parameters.committees", "version 1 of the rules has no sampled committees: use everyone")
     for i, validator in enumerate(genesis.validators):
         if not bls.verify_possession(validator.public_key, validator.proof_of_possession):

@@ -1,4 +1,7 @@
-"""What differs between the versions of the protocol's rules; the genesis file names the version of its network (PROTOCOL 1)."""
+"""The features that differ between versions of the rules (docs/reference/versions.md).
+
+The genesis file names the version. Code outside this package checks a field of `Rules`, never the version number.
+"""
 
 from __future__ import annotations
 
@@ -26,11 +29,35 @@ class Rules(NamedTuple):
     """Type of the transaction that delivers a receipt; it is part of the receipt's id."""
     presigned: frozenset[bytes]
     """Hashes of transactions that are valid on every shard although they name no chain id."""
+    has_staking: bool = False
+    """Accounts stake and vote through the staking contract, and validators can join after genesis."""
+    has_fee_pool: bool = False
+    """Base fees go to the beacon chain's fee pool. Otherwise they are burned."""
+    has_sampled_committees: bool = False
+    """A shard may have its own committee. Shard heads and operations then reach the beacon chain by gossip."""
+    has_state_sync: bool = False
+    """Nodes serve snapshots of a shard's state, and can join from one."""
+    has_contract_moves: bool = False
+    """The Mover contract exists, and moves contracts between shards."""
+    has_replay: bool = False
+    """The Replay contract exists, and judges rollup blocks."""
+    has_optional_inbound: bool = False
+    """A block may deliver more cross-shard receipts than the inbound order requires."""
+    has_call_with_callback: bool = False
+    """Outbox has `callWithCallback`, and counts the results that each caller has received."""
+    bounds_crosslink_time: bool = False
+    """The beacon chain rejects a crosslink whose shard block is dated in the future."""
+    skips_handovers: bool = False
+    """A receipt proof may omit committee handovers that it does not need."""
+    resolves_forks: bool = False
+    """The crosslink decides a fork of a shard. Otherwise a fork halts the shard on the node that sees it."""
+    checks_block_supply: bool = False
+    """A shard block is invalid if the balances after it do not add up to the supply that its summary implies."""
 
 
 VERSIONS = {
     1: Rules(draft=0, receipt_type=0x7D, presigned=frozenset()),
-    2: Rules(draft=11, receipt_type=0x5A, presigned=frozenset(map(bytes.fromhex, _PRESIGNED))),
+    2: Rules(draft=11, receipt_type=0x5A, presigned=frozenset(map(bytes.fromhex, _PRESIGNED)), has_staking=True, has_fee_pool=True, has_sampled_committees=True, has_state_sync=True, has_contract_moves=True, has_replay=True, has_optional_inbound=True, has_call_with_callback=True, bounds_crosslink_time=True, skips_handovers=True, resolves_forks=True, checks_block_supply=True),
 }
 NEWEST = max(VERSIONS)
 """The version of new networks."""

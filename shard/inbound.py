@@ -74,7 +74,7 @@ class Room:
         """The room of an empty block."""
         return cls(
             parameters.receipt_gas_max, parameters.inbound_gas_max, parameters.inbound_call_gas_max, parameters.inbound_bytes_max,
-            parameters.rules_version > 1,
+            parameters.rules.has_contract_moves,
         )
 
     @property
@@ -136,7 +136,7 @@ def choose_more(
 
     Args: as `choose_inbound`, which has given `chosen`.
     """
-    if parameters.rules_version == 1:
+    if not parameters.rules.has_optional_inbound:
         return iter(())
     progress, room = _beyond(taken, chosen, parameters)
     most = INBOUND_PER_BLOCK_MAX - len(chosen)
@@ -193,7 +193,7 @@ def check_inbound(
 
     required = tuple(_in_order(height, _Progress.of(taken), recorded, next_of, Room.of(parameters)))
     more = receipts[len(required) :]
-    if required != tuple(receipts[: len(required)]) or (more and parameters.rules_version == 1):
+    if required != tuple(receipts[: len(required)]) or (more and not parameters.rules.has_optional_inbound):
         raise _bad("not the inbound order")
     _check_more(more, required, taken, recorded, parameters)
     if marked != missing:

@@ -20,6 +20,7 @@ from primitives.economy import BANK_WEI, STAKING
 from primitives.genesis import GenesisAccount
 from primitives.hashing import keccak256
 from primitives.parameters import Parameters
+from primitives.rules import Rules
 from shard.contracts import ACCOUNTS, BEACON_ROOTS, BLOCK_HASHES, DEVELOPER, INBOX, MOVER, OUTBOX, SYSTEM_ADDRESS
 
 CODE_BYTES_MAX = 24_576
@@ -116,13 +117,13 @@ def is_operation(sender: bytes, to: bytes | None) -> bool:
     return sender == to == DEVELOPER
 
 
-def is_protected(address: bytes, rules_version: int) -> bool:
+def is_protected(address: bytes, rules: Rules) -> bool:
     """Whether an account is no developer's to change or to act as."""
     is_built_in = 0 < int.from_bytes(address, "big") <= BUILT_IN_MAX
-    return address in PROTECTED or is_built_in or (rules_version > 1 and address in PROTECTED_SINCE_2)
+    return address in PROTECTED or is_built_in or (rules.has_staking and address in PROTECTED_SINCE_2)
 
 
-def complaint_about(operation: Operation, *, nonce: int, balance: int, is_empty: bool, bank: int, rules_version: int) -> str:
+def complaint_about(operation: Operation, *, nonce: int, balance: int, is_empty: bool, bank: int, rules: Rules) -> str:
     """Why an operation cannot be done, as a sentence; empty where it can.
 
     Args:
@@ -131,12 +132,12 @@ def complaint_about(operation: Operation, *, nonce: int, balance: int, is_empty:
         balance: of its account, wei.
         is_empty: whether its account is (EIP-161).
         bank: balance of the developer account, wei.
-        rules_version: of the network.
+        rules: of the network.
     """
     who = f"0x{operation.address.hex()}"
     if operation.kind is OperationKind.BLOCK:
-        return _complaint_about_block(operation, rules_version)
-    if is_protected(operation.address, rules_version):
+        return _complaint_about_block(operation, rules)
+    if is_protected(operation.address, rules):
         return f"{who} is a system contract and cannot be changed"
     match operation.kind:
         case OperationKind.BALANCE if operation.value - balance > bank:
@@ -152,14 +153,14 @@ def complaint_about(operation: Operation, *, nonce: int, balance: int, is_empty:
     return ""
 
 
-def _complaint_about_block(operation: Operation, rules_version: int) -> str:
+def _complaint_about_block(operation: Operation, rules: Rules) -> str:
     if operation.address != DEVELOPER or operation.slot not in set(BlockField):
         return "there is no such field of a block"
     if operation.slot == BlockField.BASE_FEE and operation.value > BASE_FEE_MAX:
         return f"a base fee of {operation.value} wei is more than anybody could pay: at most {BASE_FEE_MAX}"
     if operation.slot != BlockField.COINBASE:
         return ""
-    if operation.value >> 160 or is_protected(operation.value.to_bytes(20, "big"), rules_version):
+    if operation.value >> 160 or is_protected(operation.value.to_bytes(20, "big"), rules):
         return f"0x{operation.value:040x} belongs to the protocol: choose another coinbase"
     return ""
 

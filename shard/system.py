@@ -12,6 +12,7 @@ from primitives.economy import STAKING
 from primitives.genesis import GenesisAccount
 from primitives.parameters import Parameters
 from primitives.receipts import ChannelTotals, CrossShardReceipt, ReceiptForm, ReceiptKind, Summary
+from primitives.rules import Rules
 from shard.contracts import (
     ACCOUNTS,
     BEACON_ROOTS,
@@ -73,7 +74,7 @@ def genesis_contracts(parameters: Parameters, shard: int) -> tuple[GenesisAccoun
 
 
 def _staking(parameters: Parameters) -> tuple[GenesisAccount, ...]:
-    if parameters.rules_version == 1:
+    if not parameters.rules.has_staking:
         return ()
     storage = {STAKING_CONTRACT.slots[name]: getattr(parameters.economy, name) for name in ("delegation_min", "call_fee")}
     return (GenesisAccount(address=STAKING, nonce=1, code=STAKING_CONTRACT.code, storage=storage),)
@@ -85,7 +86,7 @@ def blocks_of_moves(parameters: Parameters) -> tuple[int, int]:
 
 
 def _mover(parameters: Parameters, shard: int) -> tuple[GenesisAccount, ...]:
-    if parameters.rules_version == 1:
+    if not parameters.rules.has_contract_moves:
         return ()
     notice, rest = blocks_of_moves(parameters)
     values = {"notice": notice, "rest": rest, "shards": parameters.shard_count, "here": shard}
@@ -97,7 +98,7 @@ def _mover(parameters: Parameters, shard: int) -> tuple[GenesisAccount, ...]:
 
 
 def _replay(parameters: Parameters) -> tuple[GenesisAccount, ...]:
-    if parameters.rules_version == 1:
+    if not parameters.rules.has_replay:
         return ()
     return (GenesisAccount(address=REPLAY, nonce=1, code=bytes([REPLAY_OPCODE]), storage={REPLAY_GAS_SLOT: parameters.replay_gas}),)
 
@@ -108,10 +109,10 @@ def without_order(settlement: bytes) -> bytes:
 
 
 def call_with_callback(
-    rules_version: int, shard: int, to: bytes | str, amount: int, gas: int, callback_gas: int, refund_to: bytes | str, data: bytes
+    rules: Rules, shard: int, to: bytes | str, amount: int, gas: int, callback_gas: int, refund_to: bytes | str, data: bytes
 ) -> bytes:
     """Call data for Outbox: a call with a callback. In version 1 the receiver gets all that is attached beyond the price."""
-    if rules_version == 1:
+    if not rules.has_call_with_callback:
         return OUTBOX_CONTRACT.encode_call("sendWithCallback", shard, to, gas, callback_gas, refund_to, data)
     return OUTBOX_CONTRACT.encode_call("callWithCallback", shard, to, amount, gas, callback_gas, refund_to, data)
 

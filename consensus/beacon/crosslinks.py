@@ -83,7 +83,7 @@ def is_from_future(shard_timestamp: int, block_timestamp: int, parameters: Param
 
     Developers set the time of their shards as they like, and version 1 of the rules has no such limit.
     """
-    if parameters.rules_version == 1 or parameters.developer_controls:
+    if not parameters.rules.bounds_crosslink_time or parameters.developer_controls:
         return False
     return (shard_timestamp - block_timestamp) * 1000 > parameters.clock_drift_max_ms
 

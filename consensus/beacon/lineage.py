@@ -114,7 +114,7 @@ def committees_since_genesis(genesis: Genesis, handovers: Sequence[Handover], ve
     beacon = genesis.parameters.beacon
     for handover in handovers:
         signed_in = handover.finalization.instance.epoch
-        instance = Instance(beacon, max(epoch, signed_in) if genesis.parameters.rules_version > 1 else epoch)
+        instance = Instance(beacon, max(epoch, signed_in) if genesis.parameters.rules.skips_handovers else epoch)
         check_final(handover.header, handover.finalization, instance, committee, verifier)
         check_set(handover.successor, handover.header.state_root)
         members = handover.successor.members

@@ -129,7 +129,7 @@ def verify_receipt_proof(encoded: bytes, genesis: Genesis, scheme: SignatureSche
     committees = committees_since_genesis(genesis, proof.handovers, verifier)
     newest, first, final = max(committees), proof.headers[0], proof.headers[-1]
     check_final(final, proof.finalization, Instance(genesis.parameters.beacon, newest), committees[newest], verifier)
-    if genesis.parameters.rules_version == 1:
+    if not genesis.parameters.rules.has_sampled_committees:
         # later, shards have committees of their own, and the proof has that of the beacon chain alone
         _check_shard_committee(proof.crosslink, committees, verifier)
     return SentReceipt(proof.receipt, identity, shard_block, first, first.hash_tree_root(), final, len(committees))

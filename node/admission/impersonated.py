@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from primitives.errors import ControlReason, InvalidControl
-from primitives.rules import NEWEST
+from primitives.rules import NEWEST, VERSIONS, Rules
 from shard.contracts import DEVELOPER
 from shard.operations import is_protected
 
@@ -14,8 +14,8 @@ IMPERSONATED_MAX = 4096
 class Impersonated:
     """Lives as long as the node does: neither a snapshot nor a restart knows of it."""
 
-    def __init__(self, rules_version: int = NEWEST) -> None:
-        self._rules_version = rules_version
+    def __init__(self, rules: Rules = VERSIONS[NEWEST]) -> None:
+        self._rules = rules
         self._accounts: set[bytes] = set()
         self.everyone = False
         """Whether every account is."""
@@ -24,7 +24,7 @@ class Impersonated:
 
     def __contains__(self, address: bytes) -> bool:
         """Whether transactions from an account are made here when they are asked for."""
-        return address in self._accounts or (self.everyone and not is_protected(address, self._rules_version))
+        return address in self._accounts or (self.everyone and not is_protected(address, self._rules))
 
     def listed(self) -> list[bytes]:
         """Those that were named, in order."""
@@ -53,7 +53,7 @@ class Impersonated:
         Raises:
             InvalidControl: IMPOSSIBLE (it stands for the protocol), TOO_MANY_ACCOUNTS.
         """
-        if is_protected(address, self._rules_version):
+        if is_protected(address, self._rules):
             raise InvalidControl(ControlReason.IMPOSSIBLE, f"0x{address.hex()} belongs to the protocol: nobody else acts as it does")
         if address not in self._accounts and len(self._accounts) >= IMPERSONATED_MAX:
             raise InvalidControl(ControlReason.TOO_MANY_ACCOUNTS, f"{IMPERSONATED_MAX} accounts are impersonated already: stop one of them")

@@ -91,7 +91,7 @@ class ReceiptProofs:
             certificate = self._store.read(certificate_key(self._beacon, boundary))
             assert certificate is not None, "a boundary has a finalization of its own"
             found.append((boundary, Certificate.decode(certificate), SetProof.decode(record)))
-        if parameters.rules_version > 1:
+        if parameters.rules.skips_handovers:
             changes = [(certificate, proof.members.everyone) for _, certificate, proof in found]
             found = [found[place] for place in needed_changes(genesis_committee(self._core.context.genesis), changes)]
         return [Handover(header_of(await self._block(boundary)), certificate, proof) for boundary, certificate, proof in found]

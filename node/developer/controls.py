@@ -190,7 +190,7 @@ class Controls:
             gas = max(intrinsic_gas_of(data, False, (), 0))
             complaint = complaint_about(
                 operation, nonce=account.nonce, balance=small(account.balance), is_empty=is_empty,
-                bank=max(0, small(bank.balance) - gas * fee), rules_version=self._core.context.parameters.rules_version,
+                bank=max(0, small(bank.balance) - gas * fee), rules=self._core.context.parameters.rules,
             )  # fmt: skip
             if complaint:
                 raise InvalidControl(ControlReason.IMPOSSIBLE, complaint)

@@ -47,7 +47,7 @@ def check_accounts(genesis: Genesis) -> None:
     Raises:
         InvalidGenesis: names the account.
     """
-    reserved = _RESERVED if genesis.parameters.rules_version == 1 else _RESERVED | _RESERVED_SINCE_2
+    reserved = _RESERVED | _RESERVED_SINCE_2 if genesis.parameters.rules.has_staking else _RESERVED
     for i, account in enumerate(genesis.accounts):
         taken = reserved.get(account.address)
         if taken is None and 0 < int.from_bytes(account.address, "big") <= PRECOMPILES_MAX:

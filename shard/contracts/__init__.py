@@ -83,7 +83,7 @@ def _load(name: str, address: Address) -> Contract:
 
 OUTBOX_CONTRACT = _load("outbox", OUTBOX)
 """Its interface and storage are those of all versions of the rules; its code is that of the newest."""
-OUTBOX_CODES = {1: _load("outbox_v1", OUTBOX).code, NEWEST: OUTBOX_CONTRACT.code}
+OUTBOX_CODES = {1: _load("outbox_v1", OUTBOX).code, 2: OUTBOX_CONTRACT.code}
 """By version of the rules."""
 INBOX_CONTRACT = _load("inbox", INBOX)
 STAKING_CONTRACT = _load("staking", STAKING)

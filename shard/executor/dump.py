@@ -44,7 +44,7 @@ class Dumper:
         for key, account in self._executor.engine.iterate_accounts(header.state_root):
             meter()
             address = self._preimage(key)
-            if is_protected(address, self._executor.parameters.rules_version):
+            if is_protected(address, self._executor.parameters.rules):
                 continue
             told = self._told(header, address, account, meter, DUMP_BYTES_MAX - size)
             size += ACCOUNT_BYTES + len(str(told["code"])) + WORD_BYTES * len(told["storage"])  # type: ignore[arg-type]

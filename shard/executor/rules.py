@@ -43,7 +43,7 @@ def child_header(
 
 def supply_after(genesis_supply: int, summary: Summary, parameters: Parameters) -> int | None:
     """Wei that a shard holds after a block by its Summary, which is all that can leave it; None in version 1 of the rules."""
-    return None if parameters.rules_version == 1 else genesis_supply + summary.net
+    return genesis_supply + summary.net if parameters.rules.checks_block_supply else None
 
 
 def _refuse(reason: BlockReason, message: str) -> InvalidBlock:

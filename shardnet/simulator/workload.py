@@ -67,7 +67,7 @@ def draw(rng: Random, user: User, parameters: Parameters, validators: int) -> tu
     to, value = rng.randbytes(20), rng.randint(1, 10**18)
     if shard == to_shard:
         return shard, sign(user, parameters, shard, to, value, b""), Arrival(shard, to, value, value)
-    if parameters.rules_version > 1 and to[1] % 4 == 0:
+    if parameters.rules.has_staking and to[1] % 4 == 0:
         # it goes to the beacon chain, and back to whoever settles it
         wei, data = draw_stake(to, validators)
         return shard, sign(user, parameters, shard, STAKING, wei, data, gas=STAKING_GAS), Arrival(to_shard, to, 0, 0)

@@ -299,7 +299,7 @@ class World:
             shard, raw, arrival = draw(self.rng, user, self.genesis.parameters, len(self.genesis.validators))
             self.sent.append(arrival)
             self._submit_until_final(shard, user.address, raw, self.rng.randint(3000, span_ms))
-        if self.genesis.parameters.rules_version > 1:
+        if self.genesis.parameters.rules.has_staking:
             for _ in range(INSTRUCTIONS):
                 node = self.nodes[self.rng.randrange(len(self.nodes))]
                 self.at(self.rng.randint(3000, span_ms), functools.partial(instruct, self, node))

@@ -80,7 +80,7 @@ class ForkingChain(Chain[Outcome]):
     @property
     def _judges(self) -> bool:
         """In version 1 of the rules a fork halts the chain at this node."""
-        return self.context.parameters.rules_version > 1
+        return self.context.parameters.rules.resolves_forks
 
     def reaches(self, opening: Opening) -> bool:
         """See `Chain.reaches`: a forced close leaves the blocks above the crosslink void."""

@@ -36,7 +36,7 @@ class ShardSupply:
     def is_forged(self, result: BlockResult, summary: Summary) -> bool:
         """Whether the balances after a block are wrong on a state from peers, whose system contracts a committee may have changed."""
         is_wrong = small(result.supply) != self._genesis_supply + self.surplus + summary.net
-        return is_wrong and self._is_from_peers and self._context.parameters.rules_version > 1
+        return is_wrong and self._is_from_peers and self._context.parameters.rules.checks_block_supply
 
     def check_block(self, result: BlockResult, summary: Summary) -> None:
         """Has this node abstain if the balances after a block are wrong."""

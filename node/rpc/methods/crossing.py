@@ -191,7 +191,7 @@ async def build_call(context: Context, arguments: list[object]) -> object:
     sent = OUTBOX_CONTRACT.encode_call("send", destination, to, amount, gas, refund_to, payload)
     if callback_gas is not None:
         quote += FEE_FACTOR * callback_gas * _own_base_fee(context, source)
-        sent = call_with_callback(parameters.rules_version, destination, to, amount, gas, callback_gas, refund_to, payload)
+        sent = call_with_callback(parameters.rules, destination, to, amount, gas, callback_gas, refund_to, payload)
     fee = quote + quote * FEE_MARGIN_PERCENT // 100
     return _call(context, source, sent, amount + fee) | {"fee": hex(fee), "quote": hex(quote)}
 

@@ -14,6 +14,7 @@ from node.rpc.errors import invalid_params
 from node.rpc.methods.orders import controls_of, order, parse_number
 from node.rpc.params.forms import data, parse_address, parse_data
 from primitives.json_depth import is_deeper_at_once
+from primitives.rules import Rules
 from shard.operations import Operation, OperationKind, is_protected
 
 STATE_BYTES_MAX = 32 * 1024 * 1024
@@ -34,19 +35,19 @@ async def dump(context: Context, arguments: list[object]) -> object:
 async def load(context: Context, arguments: list[object]) -> object:
     """dev_loadState: Sets accounts to those of a state from `anvil_dumpState`; others stay as they are."""
     raw = parse_data(arguments[0], "argument 0")
-    operations = await trio.to_thread.run_sync(_operations, raw, context.backend.genesis.parameters.rules_version)
+    operations = await trio.to_thread.run_sync(_operations, raw, context.backend.genesis.parameters.rules)
     await controls_of(context).load(context.chain, operations)
     return True
 
 
-def _operations(raw: bytes, rules_version: int) -> list[Operation]:
+def _operations(raw: bytes, rules: Rules) -> list[Operation]:
     try:
         unpacker = zlib.decompressobj(_GZIP)
         text = unpacker.decompress(raw, STATE_BYTES_MAX) if raw[:2] == b"\x1f\x8b" else raw
         if is_deeper_at_once(text, STATE_NESTING_MAX):
             raise invalid_params(f"invalid argument 0: arrays and objects nest deeper than {STATE_NESTING_MAX} levels")
         accounts = msgspec.json.decode(text)["accounts"]
-        found = [operation for address, account in accounts.items() for operation in _of_account(address, account, rules_version)]
+        found = [operation for address, account in accounts.items() for operation in _of_account(address, account, rules)]
     except (zlib.error, msgspec.DecodeError, KeyError, TypeError, ValueError, AttributeError) as error:
         raise invalid_params(f"invalid argument 0: want what anvil_dumpState returns, of at most {STATE_BYTES_MAX} bytes") from error
     if len(found) > OPERATIONS_MAX:
@@ -54,9 +55,9 @@ def _operations(raw: bytes, rules_version: int) -> list[Operation]:
     return found
 
 
-def _of_account(key: str, account: dict[str, Any], rules_version: int) -> list[Operation]:
+def _of_account(key: str, account: dict[str, Any], rules: Rules) -> list[Operation]:
     address, where = parse_address(key, "argument 0"), f"argument 0, account {key}"
-    if is_protected(address, rules_version):
+    if is_protected(address, rules):
         return []
     code = parse_data(account.get("code", "0x"), where)
     words = {parse_number(slot, where, 256): parse_number(word, where, 256) for slot, word in _shortened(account.get("storage", {}))}

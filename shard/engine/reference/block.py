@@ -94,7 +94,7 @@ class ReferenceBlock:
             raise InvalidTransaction(
                 TransactionReason.GAS_LIMIT, "exceeds block gas limit: gas left in the block", gas=transaction.gas_limit, limit=left
             )
-        if transaction.is_impersonated and sender in PROTECTED_SINCE_2 and self._parameters.rules_version > 1:
+        if transaction.is_impersonated and sender in PROTECTED_SINCE_2 and self._parameters.rules.has_staking:
             raise InvalidTransaction(TransactionReason.BAD_SIGNATURE, f"invalid sender: nobody acts as 0x{sender.hex()}")
         accounts = self._accounts
         code = accounts.get_code(sender)
@@ -110,7 +110,7 @@ class ReferenceBlock:
         self._state.use_meter(meter)
         try:
             if self._parameters.developer_controls and is_operation(sender, transaction.to):
-                ran = perform(self._state, transaction, tip, self._parameters.rules_version)
+                ran = perform(self._state, transaction, tip, self._parameters.rules)
             else:
                 ran = messages.apply_transaction(self._state, transaction, sender, tip)
             if meter is not None:
@@ -165,8 +165,7 @@ class ReferenceBlock:
         if self._incoming:
             messages.system_call(self._state, INBOX, system.advance_call(self._incoming))
         burned, fees = accounts.destroyed, self._cover.base_fees
-        if self._parameters.rules_version == 1:
-            # It has no fee pool.
+        if not self._parameters.rules.has_fee_pool:
             burned, fees = burned + fees, 0
         if burned or fees:
             messages.system_call(self._state, OUTBOX, system.end_call(burned, fees))

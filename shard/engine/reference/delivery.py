@@ -34,9 +34,9 @@ def deliver(state: ShardState, receipt: CrossShardReceipt, parameters: Parameter
         delivered = Delivered(True, CREDIT_GAS, 0, ())
     elif receipt.kind == ReceiptKind.RESULT:
         delivered = deliver_result(state, receipt, parameters, cover)
-    elif receipt.source == parameters.beacon and parameters.rules_version > 1:
+    elif receipt.source == parameters.beacon and parameters.rules.has_staking:
         delivered = _settle(state, receipt, parameters, cover)
-    elif receipt.kind == ReceiptKind.MOVE and receipt.sender == MOVER and parameters.rules_version > 1:
+    elif receipt.kind == ReceiptKind.MOVE and receipt.sender == MOVER and parameters.rules.has_contract_moves:
         delivered = _tell_mover(state, receipt, parameters, shard)
     elif _runs(receipt, parameters, state.context.base_fee):
         delivered = _call(state, receipt, parameters, shard, cover)

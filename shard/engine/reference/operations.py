@@ -12,7 +12,7 @@ from shard.transactions import Transaction
 UNKNOWN = "the data is no operation"
 
 
-def perform(state: ShardState, transaction: Transaction, tip: int, rules_version: int) -> Ran:
+def perform(state: ShardState, transaction: Transaction, tip: int, rules: Rules) -> Ran:
     """Does what an operation says, or nothing; it pays for its intrinsic gas as every transaction does, `tip` wei a gas to the coinbase."""
     accounts, coinbase = state.accounts, state.context.coinbase
     gas = max(transaction.intrinsic_gas, transaction.floor_gas)
@@ -21,7 +21,7 @@ def perform(state: ShardState, transaction: Transaction, tip: int, rules_version
     if tip:
         accounts.set_balance(coinbase, accounts.get_balance(coinbase) + gas * tip)
     operation = decode_operation(transaction.data)
-    error = UNKNOWN if operation is None else _complaint(accounts, operation, rules_version)
+    error = UNKNOWN if operation is None else _complaint(accounts, operation, rules)
     if operation is not None and not error:
         _change(accounts, operation, state.context.number)
         if accounts.account_exists(operation.address) and accounts.account_is_empty(operation.address):
@@ -41,11 +41,11 @@ def settle_next_block(accounts: Accounts, number: int, *, is_used: bool) -> int 
     return wanted - 1 if wanted else None
 
 
-def _complaint(accounts: Accounts, operation: Operation, rules_version: int) -> str:
+def _complaint(accounts: Accounts, operation: Operation, rules: Rules) -> str:
     address = operation.address
     return complaint_about(
         operation, nonce=accounts.get_nonce(address), balance=accounts.get_balance(address), is_empty=accounts.account_is_empty(address),
-        bank=accounts.get_balance(DEVELOPER), rules_version=rules_version,
+        bank=accounts.get_balance(DEVELOPER), rules=rules,
     )  # fmt: skip
 
 

@@ -31,7 +31,7 @@ def deliver_result(state: ShardState, receipt: CrossShardReceipt, parameters: Pa
         return Delivered(False, CREDIT_GAS, 0, ())
     # It is closed before any code runs: whatever the callback does, it comes once.
     _write(state, callbacks.closed_words(outcome.call_id))
-    if parameters.rules_version > 1:
+    if parameters.rules.has_call_with_callback:
         _write(state, callbacks.answered_words(accounts.get_storage, awaited.sender))
     accounts.set_balance(OUTBOX, accounts.get_balance(OUTBOX) - awaited.escrow)
     messages.mint(state, awaited.refund_to, value)

@@ -101,7 +101,7 @@ class Ledger:
             self.pay(receipt.to, receipt.amount + receipt.fee)
             return
         is_of_beacon = receipt.source == self.parameters.beacon
-        if is_of_beacon and self.parameters.rules_version > 1:
+        if is_of_beacon and self.parameters.rules.has_staking:
             self.gas_used += counted_gas(receipt, self.parameters.receipt_gas_max)
             self.pay(STAKING, receipt.amount)
             return

@@ -5,6 +5,7 @@ import pytest
 from node.admission.impersonated import IMPERSONATED_MAX, Impersonated
 from primitives.economy import STAKING
 from primitives.errors import ControlReason, InvalidControl
+from primitives.rules import VERSIONS
 from shard.contracts import DEVELOPER
 from shard.operations import PROTECTED
 
@@ -38,7 +39,7 @@ def test_nobody_acts_as_the_protocol_does(address):
 
 
 def test_version_1_of_the_rules_has_no_staking():
-    impersonated = Impersonated(rules_version=1)
+    impersonated = Impersonated(VERSIONS[1])
     impersonated.add(STAKING)
     assert STAKING in impersonated
 
