@@ -71,7 +71,7 @@ def test_the_quoted_contract_is_in_the_example() -> None:
 
 
 def test_values_of_parameters_are_the_defaults() -> None:
-    told = re.findall(r"`([a-z_]+)` \(?([\d,]+)\b", (ROOT / "docs" / "reference/protocol/shards.md").read_text())
+    told = re.findall(r"`([a-z_]+)` \(?([\d,]+)\b", "".join(page.read_text() for page in (ROOT / "docs/reference/protocol").glob("*.md")))
     told = [(name, int(value.replace(",", ""))) for name, value in told if name in Parameters.model_fields]
     assert len(told) > 8
     assert told == [(name, getattr(Parameters(), name)) for name, _ in told]
@@ -109,7 +109,7 @@ def test_commands_and_options_exist() -> None:
         assert wanted <= set(re.findall(r"--[a-z-]+", told.stdout)), name
 
 
-@pytest.mark.parametrize("page", ["cross-shard.md", "benchmarks.md", "simulation.md"])
+@pytest.mark.parametrize("page", ["guide/cross-shard.md", "reference/performance.md", "contributing/testing.md"])
 def test_commands_to_type_name_the_program_where_it_is(page: str) -> None:
     blocks = re.findall(r"^```sh\n(.*?)^```", (ROOT / "docs" / page).read_text(), re.MULTILINE | re.DOTALL)
     assert [line for block in blocks for line in block.splitlines() if line.startswith("shardnet ")] == []

@@ -10,7 +10,7 @@ from shardnet.simulator.drawn import EPOCHS, REAL_EVERY_SEEDS
 from shardnet.simulator.faults import FAULTS
 
 DOCS = Path(__file__).parents[2] / "docs"
-TEXT = (DOCS / "simulation.md").read_text()
+TEXT = (DOCS / "contributing/testing.md").read_text()
 
 
 def rows(table: str, text: str = TEXT) -> dict[str, list[str]]:
@@ -21,7 +21,7 @@ def rows(table: str, text: str = TEXT) -> dict[str, list[str]]:
 
 
 def test_every_persona_has_its_line() -> None:
-    assert tuple(rows("Misbehaving validators", (DOCS / "operating.md").read_text())) == PERSONA_NAMES
+    assert tuple(rows("Misbehaving validators", (DOCS / "guide/fault-injection.md").read_text())) == PERSONA_NAMES
 
 
 def test_the_shares_of_split_messages_are_as_told() -> None:

@@ -1,4 +1,4 @@
-"""docs/guide/wallets.md, "Development chain": what its scripts print, and what hardhat says of its test."""
+"""docs/guide/applications.md, "Development chain": what its scripts print, and what hardhat says of its test."""
 
 import os
 import re
@@ -46,5 +46,5 @@ def test_what_hardhat_tests_passes(solo):
     told = printed(solo, "npx", "--no-install", "hardhat", "test", "--no-compile", folder=HARDHAT)
     cases = re.findall(r'^  it\("([^"]*)"', (HARDHAT / "test" / "store.test.cjs").read_text(), re.MULTILINE)
     assert re.findall(r"✔ (.*?)(?: \(\d+ms\))?$", told, re.MULTILINE) == cases
-    page = (ROOT / "docs" / "guide/wallets.md").read_text()
+    page = (ROOT / "docs" / "guide/applications.md").read_text()
     assert [case for case in cases if case not in page] == []

@@ -20,7 +20,7 @@ SECONDS_MAX = 120.0
 
 def transcript(script: str) -> str:
     """What the page says that a script prints."""
-    page = (ROOT / "docs" / "guide/wallets.md").read_text()
+    page = "".join((ROOT / "docs" / "guide" / name).read_text() for name in ("wallets.md", "applications.md"))
     found = re.search(rf"^```console\n\$ [^\n]*/{re.escape(script)}\n(.*?)^```", page, re.MULTILINE | re.DOTALL)
     assert found is not None
     return found[1]
