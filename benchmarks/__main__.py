@@ -82,9 +82,9 @@ def _of_network(names: Sequence[str]) -> list[Figure]:
 
 
 @click.command(
-    help=f"""Run benchmarks. Without NAME, make bench runs all except {' and '.join(OWN_COMMANDS)}.
+    help=f"""Run benchmarks. Without NAME, make bench runs all except {" and ".join(OWN_COMMANDS)}.
 
-    NAME: {', '.join(NAMES)}.
+    NAME: {", ".join(NAMES)}.
 
     Two have options of their own: shardnet bench load --help measures transactions per second, and shardnet bench scaling --help
     how a network grows with its shards.""",
@@ -97,9 +97,7 @@ def _of_network(names: Sequence[str]) -> list[Figure]:
 @click.option("--seconds", type=click.FloatRange(5, 600), default=SECONDS, show_default=True, help="For cross-shard: length of each run.")
 @click.option("--out", type=click.Path(dir_okay=False, path_type=Path), help="Also write the figures to this file, as JSON.")
 @click.option("--json", "as_json", is_flag=True, help="Print JSON for programs.")
-def main(
-    names: tuple[str, ...], shards: tuple[int, ...], share: tuple[str, ...], seconds: float, out: Path | None, as_json: bool
-) -> None:
+def main(names: tuple[str, ...], shards: tuple[int, ...], share: tuple[str, ...], seconds: float, out: Path | None, as_json: bool) -> None:
     """Measures and prints."""
     wanted = names or NAMES
     figures = [figure for name in wanted if name in WITHOUT_NETWORK for figure in _measured(name, WITHOUT_NETWORK[name])]

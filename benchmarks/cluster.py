@@ -201,8 +201,14 @@ class Sender:
     def sign(self, to: bytes, value: int, data: bytes = b"", gas: int = 21_000) -> str:
         """The next transaction, signed."""
         fields = {
-            "chainId": CHAIN_ID_BASE + self.shard, "nonce": self._nonce, "gas": gas, "to": to, "value": value, "data": data,
-            "maxFeePerGas": 10**11, "maxPriorityFeePerGas": 10**9,
+            "chainId": CHAIN_ID_BASE + self.shard,
+            "nonce": self._nonce,
+            "gas": gas,
+            "to": to,
+            "value": value,
+            "data": data,
+            "maxFeePerGas": 10**11,
+            "maxPriorityFeePerGas": 10**9,
         }
         self._nonce += 1
         return "0x" + bytes(Account.sign_transaction(fields, self._key).raw_transaction).hex()

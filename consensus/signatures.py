@@ -132,9 +132,7 @@ def verify_certificate(
     signers = positions_of(certificate.participation)
     if not committee.has_quorum(signers):
         raise InvalidConsensusMessage(ConsensusReason.NO_QUORUM)
-    message = vote_signing_root(
-        fork_version, genesis_root, certificate.instance, certificate.view, certificate.kind, certificate.root
-    )
+    message = vote_signing_root(fork_version, genesis_root, certificate.instance, certificate.view, certificate.kind, certificate.root)
     key = _key(certificate, committee, message)
     if verified is not None and key in verified:
         return

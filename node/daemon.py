@@ -140,7 +140,11 @@ async def _run_node(config: NodeConfig, log: QueuedLines, serving: trio.CancelSc
                 return honest if persona is None else persona.answer(payload, honest)
 
             network = Network(
-                config.node_key, config.listen_host, config.p2p_port, answer, metrics.observe,
+                config.node_key,
+                config.listen_host,
+                config.p2p_port,
+                answer,
+                metrics.observe,
                 report=lambda peer, reason: loop.penalize(peer, reason),
             )
             running = _Running(network, genesis, links, metrics)
@@ -149,8 +153,17 @@ async def _run_node(config: NodeConfig, log: QueuedLines, serving: trio.CancelSc
             feed = Feed(core, identity.shards)
             gate = BundleGate(genesis.parameters.receipt_form, metrics.observe) if genesis.parameters.devnet else None
             loop = CoreLoop(
-                core, store, network, links, wiring.topic_names(genesis), metrics.observe, lambda admit: admission.enqueue(admit),
-                after_turn=lambda: _after_turn(backend, moves, carrier), persona=persona, gate=gate, now=clock,
+                core,
+                store,
+                network,
+                links,
+                wiring.topic_names(genesis),
+                metrics.observe,
+                lambda admit: admission.enqueue(admit),
+                after_turn=lambda: _after_turn(backend, moves, carrier),
+                persona=persona,
+                gate=gate,
+                now=clock,
                 bring_storage=lambda shard, parent, seconds_max: carrier.bring(shard, parent, seconds_max),
             )
             impersonated = Impersonated(genesis.parameters.rules)
@@ -160,15 +173,28 @@ async def _run_node(config: NodeConfig, log: QueuedLines, serving: trio.CancelSc
             past, door = _make_past(config, snapshots, store, links, loop, core, clock, metrics, feed, lambda: backend)
             controls = Controls(core, clock, feed, loop.tell, loop.perform_soon, lambda shard: backend.shard(shard), past, impersonated)
             backend = NodeBackend(
-                core=core, links=links, store=store, submit=admission.submit, peers=lambda: len(network.peers()), feed=feed,
-                now=clock, controls=controls, kept=frozenset(identity.shards), joining=joiner.progress, perform=loop.perform_soon,
+                core=core,
+                links=links,
+                store=store,
+                submit=admission.submit,
+                peers=lambda: len(network.peers()),
+                feed=feed,
+                now=clock,
+                controls=controls,
+                kept=frozenset(identity.shards),
+                joining=joiner.progress,
+                perform=loop.perform_soon,
             )
             moves = _make_moves(config, identity, core, links, loop, clock, (running, admission, backend), joiner)
             forwarder = Forwarder(network, core, metrics.observe, loop.penalize)
             carrier = Carrier(core, links, asker, metrics.observe, loop.penalize, functools.partial(ask_leaving, forwarder))
             app = Application(
-                backend, version=f"shardnet/v{version('shardnet')}", allowed_hosts=config.allowed_hosts, observe=metrics,
-                elsewhere=forwarder, door=door,
+                backend,
+                version=f"shardnet/v{version('shardnet')}",
+                allowed_hosts=config.allowed_hosts,
+                observe=metrics,
+                elsewhere=forwarder,
+                door=door,
             )
             server = Server(core, store, links, book, PeerRpc(app, metrics.observe).answer, loop.hear, gate)
             await nursery.start(network.run)
@@ -237,6 +263,7 @@ def _make_past(
     metrics: NodeMetrics, feed: Feed, backend: Callable[[], NodeBackend],
 ) -> tuple[Past, CallGate]:  # fmt: skip
     """What goes back to snapshots, and the door that calls wait at meanwhile."""
+
     def go_back(heads: Mapping[int, HeadInfo]) -> None:
         clock.restore(store.read(CLOCK_KEY))
         core.begin(heads, wiring.make_pools(heads, config.pool_limits()), clock())

@@ -154,8 +154,16 @@ def make_core(config: NodeConfig, identity: Identity, heads: Mapping[int, HeadIn
     genesis = identity.genesis
     block, state = build_genesis_state(genesis, genesis_of_shards(genesis, heads))
     return Core(
-        genesis=genesis, genesis_block=block, genesis_state=state, heads=heads, pools=make_pools(heads, config.pool_limits()),
-        scheme=identity.scheme, local=identity.local, read=store.read, scan=store.scan, now=now,
+        genesis=genesis,
+        genesis_block=block,
+        genesis_state=state,
+        heads=heads,
+        pools=make_pools(heads, config.pool_limits()),
+        scheme=identity.scheme,
+        local=identity.local,
+        read=store.read,
+        scan=store.scan,
+        now=now,
         replay_blocks_max=replay_blocks_max(config, genesis),
     )
 

@@ -14,8 +14,18 @@ from primitives.types import Root
 
 _INTEGERS = {"difficulty", "number", "gas_limit", "gas_used", "timestamp", "base_fee_per_gas", "blob_gas_used", "excess_blob_gas"}
 _SIZES = {
-    "parent_hash": 32, "uncles_hash": 32, "coinbase": 20, "state_root": 32, "transactions_root": 32, "receipts_root": 32,
-    "logs_bloom": 256, "prev_randao": 32, "nonce": 8, "withdrawals_root": 32, "parent_beacon_block_root": 32, "requests_hash": 32,
+    "parent_hash": 32,
+    "uncles_hash": 32,
+    "coinbase": 20,
+    "state_root": 32,
+    "transactions_root": 32,
+    "receipts_root": 32,
+    "logs_bloom": 256,
+    "prev_randao": 32,
+    "nonce": 8,
+    "withdrawals_root": 32,
+    "parent_beacon_block_root": 32,
+    "requests_hash": 32,
 }
 EMPTY_UNCLES_HASH = keccak256(b"\xc0")
 EMPTY_TRIE_ROOT = keccak256(b"\x80")

@@ -57,7 +57,23 @@ class Rules(NamedTuple):
 
 VERSIONS = {
     1: Rules(draft=0, receipt_type=0x7D, presigned=frozenset()),
-    2: Rules(draft=11, receipt_type=0x5A, presigned=frozenset(map(bytes.fromhex, _PRESIGNED)), has_staking=True, has_fee_pool=True, has_sampled_committees=True, has_state_sync=True, has_contract_moves=True, has_replay=True, has_optional_inbound=True, has_call_with_callback=True, bounds_crosslink_time=True, skips_handovers=True, resolves_forks=True, checks_block_supply=True),
+    2: Rules(
+        draft=11,
+        receipt_type=0x5A,
+        presigned=frozenset(map(bytes.fromhex, _PRESIGNED)),
+        has_staking=True,
+        has_fee_pool=True,
+        has_sampled_committees=True,
+        has_state_sync=True,
+        has_contract_moves=True,
+        has_replay=True,
+        has_optional_inbound=True,
+        has_call_with_callback=True,
+        bounds_crosslink_time=True,
+        skips_handovers=True,
+        resolves_forks=True,
+        checks_block_supply=True,
+    ),
 }
 NEWEST = max(VERSIONS)
 """The version of new networks."""

@@ -73,7 +73,10 @@ class Room:
     def of(cls, parameters: Parameters) -> Room:
         """The room of an empty block."""
         return cls(
-            parameters.receipt_gas_max, parameters.inbound_gas_max, parameters.inbound_call_gas_max, parameters.inbound_bytes_max,
+            parameters.receipt_gas_max,
+            parameters.inbound_gas_max,
+            parameters.inbound_call_gas_max,
+            parameters.inbound_bytes_max,
             parameters.rules.has_contract_moves,
         )
 
@@ -251,9 +254,7 @@ def _in_order(
         active = going_on
 
 
-def _beyond(
-    taken: Sequence[ChannelTotals], required: Sequence[CrossShardReceipt], parameters: Parameters
-) -> tuple[_Progress, Room]:
+def _beyond(taken: Sequence[ChannelTotals], required: Sequence[CrossShardReceipt], parameters: Parameters) -> tuple[_Progress, Room]:
     """Where a block stands once it has taken in what it has to: calls may then use all the gas that is left for receipts."""
     progress, room = _Progress.of(taken), Room.of(parameters)
     for receipt in required:

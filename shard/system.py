@@ -138,9 +138,7 @@ def read_terms(read: ReadWord, shard_count: int) -> tuple[ChannelTerms, ...]:
     """The terms that a state holds: those its block began with, as far as they were other than its parent's."""
     words = (read(OUTBOX, OUTBOX_CONTRACT.slots["terms"] + destination) for destination in range(shard_count + 1))
     return tuple(
-        ChannelTerms(
-            word & (2**128 - 1), CHANNEL_CLOSED * bool(word & CLOSED) | RETURN_CHANNEL_CLOSED * bool(word & RETURN_CLOSED)
-        )
+        ChannelTerms(word & (2**128 - 1), CHANNEL_CLOSED * bool(word & CLOSED) | RETURN_CHANNEL_CLOSED * bool(word & RETURN_CLOSED))
         for word in words
     )
 

@@ -22,7 +22,10 @@ def tracked() -> list[Path]:
     """Files git knows or would add, without what is ignored."""
     listed = subprocess.run(
         ["git", "-c", f"safe.directory={ROOT}", "ls-files", "-z", "--cached", "--others", "--exclude-standard"],
-        cwd=ROOT, check=True, capture_output=True, text=True,
+        cwd=ROOT,
+        check=True,
+        capture_output=True,
+        text=True,
     )
     return sorted(path for name in listed.stdout.split("\0") if name and (path := ROOT / name).is_file())
 

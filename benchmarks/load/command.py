@@ -66,12 +66,16 @@ class Percent(click.ParamType[int]):
 )
 @click.option("--kind", type=click.Choice([kind.value for kind in Kind]), default="transfer", show_default=True, help="What is sent.")
 @click.option(
-    "--profile", type=click.Choice([*(profile.value for profile in Profile), *OF_CONTRACTS]),
+    "--profile",
+    type=click.Choice([*(profile.value for profile in Profile), *OF_CONTRACTS]),
     help="With --rpc: defi, game and drop use contracts on the wrong shard, for shardnet placement and the explorer to show. The others "
     "are scenarios (shardnet scenario list), which play four times on each shard.",
 )
 @click.option(
-    "--transactions", type=click.IntRange(1, TRANSACTIONS_MAX), default=40_000, show_default=True,
+    "--transactions",
+    type=click.IntRange(1, TRANSACTIONS_MAX),
+    default=40_000,
+    show_default=True,
     help="Number sent to all shards together. Short runs last under two blocks and say little.",
 )
 @click.option("--senders", type=click.IntRange(2, SENDERS_MAX), default=100, show_default=True, help="Sending accounts on each shard.")
@@ -79,26 +83,31 @@ class Percent(click.ParamType[int]):
 @click.option("--shards", type=click.IntRange(1, SHARDS_MAX), show_default="1, or 2 with --cross", help="Shards that are loaded.")
 @click.option("--cross", type=Percent(), default="0%", show_default=True, help="Share of the transactions that go to another shard.")
 @click.option(
-    "--block-time", type=click.FloatRange(0.1, 600), default=1.0, show_default=True, metavar="SECONDS", help="Of the fresh network.",
+    "--block-time", type=click.FloatRange(0.1, 600), default=1.0, show_default=True, metavar="SECONDS", help="Of the fresh network."
 )
 @click.option("--gas-limit", type=int, default=1_000_000_000, show_default=True, help="Gas limit of a block of the fresh network.")
 @click.option(
-    "--rate", type=click.FloatRange(min=0, min_open=True), show_default="as fast as accepted", help="Transactions sent per second.",
+    "--rate", type=click.FloatRange(min=0, min_open=True), show_default="as fast as accepted", help="Transactions sent per second."
 )
 @click.option("--connections", type=click.IntRange(1, CONNECTIONS_MAX), default=4, show_default=True, help="Connections to each shard.")
 @click.option("--batch", type=click.IntRange(1, BATCH_MAX), default=100, show_default=True, help="Transactions in one JSON-RPC request.")
 @click.option("--rpc", metavar="URL", help="Load the network that runs at this JSON-RPC address, instead of a fresh one.")
 @click.option(
-    "--chain-id", type=click.IntRange(1, 2**32 - 1), default=Options().chain_id_base, show_default=True,
+    "--chain-id",
+    type=click.IntRange(1, 2**32 - 1),
+    default=Options().chain_id_base,
+    show_default=True,
     help="Chain id that shard 0 must have. Nothing is sent to any other network.",
 )
 @click.option(
-    "--from", "payer", type=SENDER, default="faucet", show_default=True,
+    "--from",
+    "payer",
+    type=SENDER,
+    default="faucet",
+    show_default=True,
     help="Account that pays the senders: faucet, the number of a test account, or a secret key.",
 )
-@click.option(
-    "--against", type=click.Choice(["anvil"]), help="Send the same transactions to a fresh network and a fresh anvil in turn.",
-)
+@click.option("--against", type=click.Choice(["anvil"]), help="Send the same transactions to a fresh network and a fresh anvil in turn.")
 @click.option("--pairs", type=click.IntRange(1, PAIRS_MAX), default=3, show_default=True, help="Number of such pairs.")
 @as_json
 @click.pass_context

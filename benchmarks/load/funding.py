@@ -59,16 +59,20 @@ class _Funding:
 
     def _needed_wei(self, sender: int) -> int:
         """Coins that last for all transactions of a sender at the highest fee they offer."""
-        dearest = max(Action.CROSSING.value if self._workload.cross_percent else 0,
-                      Action.TRANSFER.value if self._workload.kind is Kind.TRANSFER else Action.ERC20.value)
+        dearest = max(
+            Action.CROSSING.value if self._workload.cross_percent else 0,
+            Action.TRANSFER.value if self._workload.kind is Kind.TRANSFER else Action.ERC20.value,
+        )
         return self._workload.count_of(sender, self._shard) * (dearest * MAX_FEE_WEI + VALUE_WEI)
 
     def _require_coins(self, payer: coincurve.PrivateKey, wei: int) -> None:
         address = "0x" + address_of(payer).hex()
         has = int(self._client.call("eth_getBalance", address, "latest"), 16)
         if has < wei:
-            raise UserError(f"{address} has {show_coins(has)} coins on shard {self._shard}, and the run needs {show_coins(wei)}: "
-                            "name another payer with --from, or send fewer transactions")
+            raise UserError(
+                f"{address} has {show_coins(has)} coins on shard {self._shard}, and the run needs {show_coins(wei)}: "
+                "name another payer with --from, or send fewer transactions"
+            )
 
     def _deploy(self, deployer: coincurve.PrivateKey, holders: Sequence[bytes]) -> None:
         """Deploys a token whose whole supply is on this shard, and gives every holder enough of it."""

@@ -49,11 +49,7 @@ class Use(StrEnum):
     """Calls the pool at home."""
 
 
-TURNS = {
-    Profile.DEFI: (Use.ORDER, Use.SWAP, Use.ORDER, Use.ORDER),
-    Profile.GAME: (Use.MESSAGE, Use.SWAP),
-    Profile.DROP: (Use.MESSAGE,),
-}
+TURNS = {Profile.DEFI: (Use.ORDER, Use.SWAP, Use.ORDER, Use.ORDER), Profile.GAME: (Use.MESSAGE, Use.SWAP), Profile.DROP: (Use.MESSAGE,)}
 """What each user does, again and again."""
 
 
@@ -107,9 +103,7 @@ def play(
     return stage
 
 
-def send_load(
-    profile: Profile, stage: Stage, bank: Account, transactions: int, per_second: float, told: Callable[[int], None]
-) -> None:
+def send_load(profile: Profile, stage: Stage, bank: Account, transactions: int, per_second: float, told: Callable[[int], None]) -> None:
     """Sends the load of new users, whom `bank` pays. They go to the pool on its shard as soon as it lives there."""
     users = _new_users(bank, transactions)
     began, sent = time.monotonic(), list[str]()

@@ -29,18 +29,24 @@ DELTA_BLOCK_SHARE = 4
 
 @click.command(epilog="Example: shardnet bench scaling --up-to 8", context_settings=CONTEXT_SETTINGS)
 @click.option(
-    "--up-to", type=click.Choice([str(nodes) for nodes in SETUPS]), default="16", show_default=True, help="Nodes of the largest network.",
+    "--up-to", type=click.Choice([str(nodes) for nodes in SETUPS]), default="16", show_default=True, help="Nodes of the largest network."
 )
 @click.option(
-    "--share", type=click.FloatRange(SHARE_LEAST, 1), default=0.1, show_default=True, help="Share of one processor that each node gets.",
+    "--share", type=click.FloatRange(SHARE_LEAST, 1), default=0.1, show_default=True, help="Share of one processor that each node gets."
 )
 @click.option("--block-time", type=click.FloatRange(4, 60), default=8.0, show_default=True, metavar="SECONDS", help="Time between blocks.")
 @click.option(
-    "--seconds", type=click.FloatRange(20, 600), default=64.0, show_default=True,
+    "--seconds",
+    type=click.FloatRange(20, 600),
+    default=64.0,
+    show_default=True,
     help=f"How long processor time is counted. Transfers per second are counted {FULL_LENGTH_FACTOR} times as long.",
 )
 @click.option(
-    "--rate", type=click.FloatRange(1, 1_000), default=50.0, show_default=True,
+    "--rate",
+    type=click.FloatRange(1, 1_000),
+    default=50.0,
+    show_default=True,
     help="Transfers per second while processor time is compared.",
 )
 @click.option("--growth-only", "only", flag_value="growth", help="Do not measure networks in which everyone serves on every shard.")

@@ -35,8 +35,13 @@ def build_crosslink(state: BeaconState, header: bytes, summary: Summary, finaliz
         return tuple(SummaryChange(chain, after) for chain, (before, after) in enumerate(pairs) if after != before)
 
     return Crosslink(
-        shard, header, summary.burned, summary.fees,
-        changes(record.summary.outgoing, summary.outgoing), changes(record.summary.incoming, summary.incoming), finalization,
+        shard,
+        header,
+        summary.burned,
+        summary.fees,
+        changes(record.summary.outgoing, summary.outgoing),
+        changes(record.summary.incoming, summary.incoming),
+        finalization,
     )
 
 

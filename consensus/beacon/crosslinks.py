@@ -120,13 +120,13 @@ def _changed_summary(stored: Summary, crosslink: Crosslink) -> Summary:
         return tuple(new)
 
     return Summary(
-        crosslink.burned, crosslink.fees,
-        changed(stored.outgoing, crosslink.outgoing), changed(stored.incoming, crosslink.incoming),
+        crosslink.burned, crosslink.fees, changed(stored.outgoing, crosslink.outgoing), changed(stored.incoming, crosslink.incoming)
     )
 
 
 def _check_totals(state: BeaconState, shard: int, new: Summary) -> None:
     """Containment, but for the sum in `_book`: a corrupted committee spends its own and what is on its way to it, no more."""
+
     def need(condition: bool, why: str) -> None:
         if not condition:
             raise InvalidBlock(BlockReason.CONTAINMENT, f"shard {shard}: {why}")

@@ -51,9 +51,7 @@ def take_in_receipts(state: StakedState, pages: Sequence[Inbound], parameters: P
     return close_ledger(state, ledger, parameters)
 
 
-def choose_pages(
-    state: BeaconState, available: Mapping[int, Sequence[CrossShardReceipt]], parameters: Parameters
-) -> tuple[Inbound, ...]:
+def choose_pages(state: BeaconState, available: Mapping[int, Sequence[CrossShardReceipt]], parameters: Parameters) -> tuple[Inbound, ...]:
     """Returns the receipts that a block on this state can take in: of each shard in turn, as long as there is room.
 
     Args:

@@ -161,9 +161,7 @@ def _is_committee(members: EpochSet) -> bool:
     return any(member.stake for member in members.members) and len(set(indices)) == len(indices)
 
 
-def check_final(
-    header: BeaconHeader, finalization: Certificate, instance: Instance, committee: Committee, verifier: Verifier
-) -> None:
+def check_final(header: BeaconHeader, finalization: Certificate, instance: Instance, committee: Committee, verifier: Verifier) -> None:
     """Whether a beacon block was made final by the committee of an instance.
 
     Raises:

@@ -65,6 +65,7 @@ def lets_close(state: BeaconState, readies: Iterable[Ready], epoch_length: int) 
 
 def forget_ready(state: SeatedState) -> SeatedState:
     """At the end of an epoch: who has no seat in the two epochs to come may give the shard's state up, and no longer counts."""
+
     def seated(shard: int, known: Succession) -> Succession:
         return replace(known, ready=tuple(index for index in known.ready if any(index in seats[shard] for seats in state.seats[-2:])))
 

@@ -101,8 +101,15 @@ def build_receipt_proof(
         if len(parts) > limit:
             raise InvalidProof(ProofReason.TOO_LARGE, f"{len(parts)} {what}, at most {limit}")
     proof = ReceiptProof(
-        receipt, accumulator_before, tuple(following), links[position], position, element_branch(links, SHARDS_MAX, position),
-        tuple(header_of(block) for block in blocks), finalization, tuple(handovers),
+        receipt,
+        accumulator_before,
+        tuple(following),
+        links[position],
+        position,
+        element_branch(links, SHARDS_MAX, position),
+        tuple(header_of(block) for block in blocks),
+        finalization,
+        tuple(handovers),
     )
     if len(proof.encode()) > PROOF_BYTES_MAX:
         raise InvalidProof(ProofReason.TOO_LARGE, f"more than {PROOF_BYTES_MAX} bytes")

@@ -167,8 +167,10 @@ class Succession(Container):
 class SeatedState(BeaconState):
     """The state from version 2 of the rules on: shards have committees of seats with equal votes (PROTOCOL 3)."""
 
-    seats: Annotated[tuple[Annotated[tuple[Annotated[tuple[Uint32, ...], Repeated(VALIDATORS_MAX)], ...], Repeated(SHARDS_MAX)], ...],
-                     Repeated(EPOCH_SETS_MAX)]
+    seats: Annotated[
+        tuple[Annotated[tuple[Annotated[tuple[Uint32, ...], Repeated(VALIDATORS_MAX)], ...], Repeated(SHARDS_MAX)], ...],
+        Repeated(EPOCH_SETS_MAX),
+    ]
     """By place in `epoch_sets`, then by shard: registry indices of the committee, rising."""
     crosslinked_at: Annotated[tuple[Uint64, ...], Repeated(SHARDS_MAX)]
     """By shard: beacon height of its newest crosslink."""

@@ -28,8 +28,15 @@ class SupplyTerms(NamedTuple):
     def held(self) -> int:
         """The left side: everything that somebody or something holds."""
         return (
-            self.shards + self.in_flight + self.stakes + self.delegated + self.queued + self.unbonding
-            + self.unclaimed + self.fee_pool + self.treasury
+            self.shards
+            + self.in_flight
+            + self.stakes
+            + self.delegated
+            + self.queued
+            + self.unbonding
+            + self.unclaimed
+            + self.fee_pool
+            + self.treasury
         )
 
     @property

@@ -63,13 +63,7 @@ def apply_block(state: BeaconState, block: BeaconBlock, parameters: Parameters) 
     if any(first >= second for first, second in itertools.pairwise(shards)):
         raise InvalidBlock(BlockReason.MALFORMED, "at most one crosslink a shard, by rising shard")
     before, beacon = state, state.beacon
-    state = replace(
-        state,
-        height=block.height,
-        epoch=block.epoch,
-        timestamp=block.timestamp,
-        mix=sha256(state.mix + block.randao_reveal),
-    )
+    state = replace(state, height=block.height, epoch=block.epoch, timestamp=block.timestamp, mix=sha256(state.mix + block.randao_reveal))
     state = apply_evidence(begin_block(state), block.evidence, block.proposer, parameters)
     state = apply_operations(state, block.operations, parameters)
     state = note_handovers(state, Root(block.parent_root), parameters.epoch_length)
@@ -93,6 +87,7 @@ def apply_block(state: BeaconState, block: BeaconBlock, parameters: Parameters) 
 
 def _check_place(state: BeaconState, block: BeaconBlock, parent_root: Root, parameters: Parameters) -> None:
     """Where the block stands: version, height, epoch, parent, view, proposer and time."""
+
     def need(condition: bool, reason: BlockReason, why: str) -> None:
         if not condition:
             raise InvalidBlock(reason, f"beacon block {block.height}: {why}")
@@ -111,6 +106,7 @@ def _check_place(state: BeaconState, block: BeaconBlock, parent_root: Root, para
 
 def _check_parent_certificate(state: BeaconState, certificate: Certificate, parent_root: Root, parameters: Parameters) -> None:
     """What the certificate says; that it was signed is checked later. The base, and only it, needs no signatures."""
+
     def need(condition: bool, why: str) -> None:
         if not condition:
             raise InvalidBlock(BlockReason.BAD_PARENT_CERTIFICATE, why)

@@ -55,7 +55,13 @@ def _plan(state: State, turn: Turn, known: Certificate, block: BlockInfo | None,
     held = state.certificates.first_held_ms(known.root, state.entered_ms)
     above_boundary = block is not None and state.is_boundary(block)
     schedule = compute_schedule(
-        state.parameters, state.delta_ms, state.entered_ms, held, state.work_seen_ms, above_boundary, state.urged_ms,
+        state.parameters,
+        state.delta_ms,
+        state.entered_ms,
+        held,
+        state.work_seen_ms,
+        above_boundary,
+        state.urged_ms,
         None if block is None else state.chain.interval_ms(block.root),
     )
     return schedule, sees_work

@@ -83,8 +83,12 @@ class Examiner:
         try:
             transaction = decode_transaction(raw, impersonation=rules.developer_controls)
             check_stateless(
-                transaction, chain_id=rules.chain_id(shard), chain_id_base=rules.chain_id_base, shard_count=rules.shard_count,
-                block_gas_limit=rules.gas_limit, presigned=rules.rules.presigned,
+                transaction,
+                chain_id=rules.chain_id(shard),
+                chain_id_base=rules.chain_id_base,
+                shard_count=rules.shard_count,
+                block_gas_limit=rules.gas_limit,
+                presigned=rules.rules.presigned,
             )
         except Exception as error:
             return error

@@ -237,8 +237,13 @@ class Admission:
             return InvalidTransaction(TransactionReason.BAD_SIGNATURE, f"invalid sender: nobody impersonates 0x{sender.hex()} here")
         try:
             check_against_account(
-                transaction, nonce=account.nonce, balance=balance, sender_has_code=account.has_contract_code and not is_impersonated,
-                base_fee=base_fee, allow_nonce_gap=True, allow_fee_below_base=True,
+                transaction,
+                nonce=account.nonce,
+                balance=balance,
+                sender_has_code=account.has_contract_code and not is_impersonated,
+                base_fee=base_fee,
+                allow_nonce_gap=True,
+                allow_fee_below_base=True,
             )
         except InvalidTransaction as error:
             return error

@@ -56,7 +56,6 @@ class Sent:
         if not self.left and self.done is not None:
             self.done.set()
 
-
     def give_up(self, error: Exception) -> None:
         """Nothing more becomes of what has no outcome yet."""
         self.outcomes = [error if outcome is None else outcome for outcome in self.outcomes]

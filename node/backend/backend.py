@@ -127,8 +127,13 @@ class NodeBackend:
         head, state = self._core.beacon.tree.head, self._state()
         block = BeaconBlock.decode(head.data)
         return BeaconHead(
-            block=BlockRef(head.info.height, head.info.root), epoch=block.epoch, view=block.view, timestamp=block.timestamp,
-            proposer=block.proposer, parent_root=block.parent_root, state_root=block.state_root,
+            block=BlockRef(head.info.height, head.info.root),
+            epoch=block.epoch,
+            view=block.view,
+            timestamp=block.timestamp,
+            proposer=block.proposer,
+            parent_root=block.parent_root,
+            state_root=block.state_root,
             crosslinks=tuple(CrosslinkView(BlockRef(record.height, record.hash), record.base_fee) for record in state.shards),
         )
 
@@ -157,10 +162,15 @@ class NodeBackend:
         return SupplyTerms(
             block=BlockRef(head.height, head.root),
             crosslinks=tuple(BlockRef(record.height, record.hash) for record in state.shards),
-            shards=tuple(record.supply for record in state.shards), in_flight=flows,
+            shards=tuple(record.supply for record in state.shards),
+            in_flight=flows,
             stakes=sum(v.stake for v in state.validators) + state.delegated + state.queued + state.unbonding,
-            unclaimed=state.unclaimed, fee_pool=state.fee_pool, treasury=state.treasury, genesis=state.genesis_wei,
-            issued=state.issued, burned=state.burned,
+            unclaimed=state.unclaimed,
+            fee_pool=state.fee_pool,
+            treasury=state.treasury,
+            genesis=state.genesis_wei,
+            issued=state.issued,
+            burned=state.burned,
         )
 
     async def crossing(self, receipt: OutgoingReceipt) -> Crossing:

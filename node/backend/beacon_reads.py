@@ -58,8 +58,13 @@ class BeaconReads:
         active = {member.index for member in current_set(state).members}
         return tuple(
             ValidatorView(
-                public_key=v.public_key, stake=v.stake, fee_address=v.fee_address, is_active=index in active,
-                votes_due=state.votes_due[index], votes_seen=state.votes_seen[index], slashed_at=v.slashed_at,
+                public_key=v.public_key,
+                stake=v.stake,
+                fee_address=v.fee_address,
+                is_active=index in active,
+                votes_due=state.votes_due[index],
+                votes_seen=state.votes_seen[index],
+                slashed_at=v.slashed_at,
             )
             for index, v in enumerate(state.validators)
         )

@@ -28,8 +28,15 @@ class Transition(Protocol):
     """The beacon chain's state transition (`consensus.beacon.transition.process_block`)."""
 
     def __call__(
-        self, state: BeaconState, block: BeaconBlock, *, parent_root: Root, genesis_root: Root, parameters: Parameters,
-        scheme: SignatureScheme, verified: Verified | None = None,
+        self,
+        state: BeaconState,
+        block: BeaconBlock,
+        *,
+        parent_root: Root,
+        genesis_root: Root,
+        parameters: Parameters,
+        scheme: SignatureScheme,
+        verified: Verified | None = None,
     ) -> BeaconState:
         """The state after a block; raises InvalidBlock."""
         ...

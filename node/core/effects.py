@@ -185,8 +185,23 @@ class DropTransaction:
 
 
 Event = (
-    Tick | GossipReceived | PeerConnected | PeerDisconnected | ResponseReceived | BlockExecuted | ExecutionWithdrawn | BlockFilled
-    | BlockBuilt | ShardFinalized | ShardTruncated | OutgoingRead | Mine | SetTimestamp | SetMining | AwaitWork | DropTransaction
+    Tick
+    | GossipReceived
+    | PeerConnected
+    | PeerDisconnected
+    | ResponseReceived
+    | BlockExecuted
+    | ExecutionWithdrawn
+    | BlockFilled
+    | BlockBuilt
+    | ShardFinalized
+    | ShardTruncated
+    | OutgoingRead
+    | Mine
+    | SetTimestamp
+    | SetMining
+    | AwaitWork
+    | DropTransaction
 )
 
 
@@ -324,6 +339,18 @@ class Observe:
 
 
 Effect = (
-    Persist | Publish | Tell | Ask | Execute | Withdraw | Build | Finalize | Truncate | MarkCrosslinked | ReadOutgoing | Admit | Penalize
+    Persist
+    | Publish
+    | Tell
+    | Ask
+    | Execute
+    | Withdraw
+    | Build
+    | Finalize
+    | Truncate
+    | MarkCrosslinked
+    | ReadOutgoing
+    | Admit
+    | Penalize
     | Observe
 )

@@ -36,8 +36,11 @@ def consensus_batches(messages: Iterable[Proposal | Vote | Certificate | Wake | 
             message = Proposal(b"", message.parent, message.vote)
         weight = (len(message.block) if isinstance(message, Proposal) else 0) + 1024
         full = (
-            size + weight > _ROOM_BYTES or len(certificates) >= _CERTIFICATES_MAX or len(votes) >= _VOTES_MAX
-            or len(wakes) >= _WAKES_MAX or len(evidence) >= EVIDENCE_PER_BLOCK_MAX
+            size + weight > _ROOM_BYTES
+            or len(certificates) >= _CERTIFICATES_MAX
+            or len(votes) >= _VOTES_MAX
+            or len(wakes) >= _WAKES_MAX
+            or len(evidence) >= EVIDENCE_PER_BLOCK_MAX
             or (isinstance(message, Proposal) and len(proposals) >= _PROPOSALS_MAX)
         )
         if full:

@@ -263,8 +263,16 @@ class Controls:
         async with self._sending.setdefault(shard, trio.Lock()):
             nonce = await backend.pending_nonce(wanted.sender) if wanted.nonce is None else wanted.nonce
             raw = encode_impersonated(
-                chain_id=self._core.context.parameters.chain_id(shard), sender=wanted.sender, nonce=nonce, fee=wanted.fee,
-                tip=wanted.tip, gas=wanted.gas, to=wanted.to, value=wanted.value, data=wanted.data, access_list=wanted.access_list,
+                chain_id=self._core.context.parameters.chain_id(shard),
+                sender=wanted.sender,
+                nonce=nonce,
+                fee=wanted.fee,
+                tip=wanted.tip,
+                gas=wanted.gas,
+                to=wanted.to,
+                value=wanted.value,
+                data=wanted.data,
+                access_list=wanted.access_list,
             )
             if wanted.sender == DEVELOPER:
                 self.impersonated.operations = frozenset({keccak256(raw)})

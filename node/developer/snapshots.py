@@ -59,8 +59,7 @@ class Snapshots:
         kept = self.ids()
         if len(kept) >= SNAPSHOTS_MAX:
             raise InvalidControl(
-                ControlReason.TOO_MANY_SNAPSHOTS,
-                f"{SNAPSHOTS_MAX} snapshots exist already: restore one with dev_revert, which removes it",
+                ControlReason.TOO_MANY_SNAPSHOTS, f"{SNAPSHOTS_MAX} snapshots exist already: restore one with dev_revert, which removes it"
             )
         size = sum(_size_of(self._kept / str(id)) for id in kept) + sum(_size_of(self.folder / name) for name in self.stores)
         if size > SNAPSHOTS_BYTES_MAX:

@@ -36,7 +36,9 @@ StepT = TypeVar("StepT", bound=Step)
 
 
 async def fetch_all(
-    take: Callable[[Parts, bytes, int], Awaitable[StepT]], fetch: Fetch, penalize: Callable[[str, Reason], None],
+    take: Callable[[Parts, bytes, int], Awaitable[StepT]],
+    fetch: Fetch,
+    penalize: Callable[[str, Reason], None],
     note: Callable[[StepT], None],
 ) -> StepT | None:
     """Asks until the executor has all, and returns its last step. None: nobody has the rest.
@@ -61,7 +63,9 @@ async def fetch_all(
 
 
 async def _fetch_all(
-    take: Callable[[Parts, bytes, int], Awaitable[StepT]], fetch: Fetch, penalize: Callable[[str, Reason], None],
+    take: Callable[[Parts, bytes, int], Awaitable[StepT]],
+    fetch: Fetch,
+    penalize: Callable[[str, Reason], None],
     note: Callable[[StepT], None],
 ) -> StepT | None:
     send, receive = trio.open_memory_channel[tuple[Parts, str, bytes]](REQUESTS_MAX)

@@ -14,9 +14,7 @@ from primitives.types import Root
 from shard.database import Database, LevelDatabase
 from shard.database.interface import prefix_end
 
-REMEDY = (
-    "a node without validators may remove it and sync again; validators must stay stopped, or they could contradict the votes in it"
-)
+REMEDY = "a node without validators may remove it and sync again; validators must stay stopped, or they could contradict the votes in it"
 
 
 class NodeStore:

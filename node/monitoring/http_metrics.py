@@ -82,9 +82,7 @@ async def serve_metrics(
         task_status.started()
 
 
-def _answer(
-    backend: NetworkBackend, metrics: NodeMetrics, site: Site, more: Callable[[], dict[str, Any]], question: _Question
-) -> Answer:
+def _answer(backend: NetworkBackend, metrics: NodeMetrics, site: Site, more: Callable[[], dict[str, Any]], question: _Question) -> Answer:
     if question.method not in (b"GET", b"HEAD"):
         return Answer(405, _PLAIN, b"GET only\n", (("allow", "GET, HEAD"),))
     host = question.header(b"host") or "localhost"
@@ -144,9 +142,7 @@ async def _guest_connection(
             metrics.limit_hit("clients_remembered_max")
 
 
-async def _connection(
-    answer: Callable[[_Question], Answer], metrics: NodeMetrics, stream: trio.SocketStream, guest: Guest | None
-) -> None:
+async def _connection(answer: Callable[[_Question], Answer], metrics: NodeMetrics, stream: trio.SocketStream, guest: Guest | None) -> None:
     http = h11.Connection(h11.SERVER, max_incomplete_event_size=HEAD_BYTES_MAX)
     is_first = True
     try:

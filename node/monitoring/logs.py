@@ -114,7 +114,7 @@ class StreamSink:
     def write(self, data: bytes) -> None:
         """See `Sink`."""
         while data:
-            data = data[os.write(self._descriptor, data):]
+            data = data[os.write(self._descriptor, data) :]
 
     def close(self) -> None:
         """See `Sink`."""
@@ -329,8 +329,14 @@ def log_observation(name: str, labels: Mapping[str, str]) -> None:
         case "chain_halted" | "shards_lost" | "unsound":
             _LOG.error("%s %s", name, fields)
         case (
-            "blocks_rejected" | "crosslinks_refused" | "equivocations" | "builds_failed" | "peers_of_other_networks" | "transaction_dropped"
-            | "supply_differs" | "forks_seen"
+            "blocks_rejected"
+            | "crosslinks_refused"
+            | "equivocations"
+            | "builds_failed"
+            | "peers_of_other_networks"
+            | "transaction_dropped"
+            | "supply_differs"
+            | "forks_seen"
         ):
             _LOG.warning("%s %s", name, fields)
         case _:

@@ -47,24 +47,40 @@ COUNTERS = (
     CounterField("equivocations", "shardnet_equivocations", "Validators found to contradict themselves.", ("chain", "validator")),
     CounterField("blocks_rejected", "shardnet_blocks_rejected", "Invalid blocks.", ("chain", "reason")),
     CounterField("blocks_refused", "shardnet_blocks_refused", "Valid blocks that the node did not vote for.", ("chain", "reason")),
-    CounterField("blocks_waiting_for_reference", "shardnet_blocks_waiting_for_reference",
-                 "Blocks whose beacon block was not final at this node yet.", ("chain",)),
+    CounterField(
+        "blocks_waiting_for_reference",
+        "shardnet_blocks_waiting_for_reference",
+        "Blocks whose beacon block was not final at this node yet.",
+        ("chain",),
+    ),
     CounterField("instances_entered", "shardnet_instances_entered", "Times a chain continued with another committee.", ("chain",)),
-    CounterField("blocks_undone", "shardnet_blocks_undone", "Finalized shard blocks that became void.",
-                 ("chain",)),
+    CounterField("blocks_undone", "shardnet_blocks_undone", "Finalized shard blocks that became void.", ("chain",)),
     CounterField("crosslinks_refused", "shardnet_crosslinks_refused", "Crosslinks left out of a proposal.", ("chain", "reason")),
-    CounterField("programs_forgotten", "shardnet_programs_forgotten",
-                 "Contracts whose translations the fast engine dropped to save memory.", ("shard",)),
+    CounterField(
+        "programs_forgotten",
+        "shardnet_programs_forgotten",
+        "Contracts whose translations the fast engine dropped to save memory.",
+        ("shard",),
+    ),
     CounterField("ready_sent", "shardnet_ready_sent", "Times a validator of this node said that it can take a shard over.", ("shard",)),
     CounterField("chain_halted", "shardnet_chains_halted", "Chains that halted at this node.", ("chain",)),
     CounterField("forks_seen", "shardnet_forks_seen", "Finalizations of a shard that do not follow its final block here.", ("chain",)),
-    CounterField("shards_lost", "shardnet_shards_lost", "Times a shard's crosslinked block could not be reached from its state here.",
-                 ("chain",)),
+    CounterField(
+        "shards_lost", "shardnet_shards_lost", "Times a shard's crosslinked block could not be reached from its state here.", ("chain",)
+    ),
     CounterField("builds_failed", "shardnet_builds_failed", "Blocks that an executor failed to build.", ("shard", "error")),
-    CounterField("executions_withdrawn", "shardnet_executions_withdrawn",
-                 "Block executions stopped because the view was over without a certificate.", ("shard",)),
-    CounterField("blocks_waiting_for_storage", "shardnet_blocks_waiting_for_storage",
-                 "Times a block waited for the storage of a contract that it opens.", ("shard",)),
+    CounterField(
+        "executions_withdrawn",
+        "shardnet_executions_withdrawn",
+        "Block executions stopped because the view was over without a certificate.",
+        ("shard",),
+    ),
+    CounterField(
+        "blocks_waiting_for_storage",
+        "shardnet_blocks_waiting_for_storage",
+        "Times a block waited for the storage of a contract that it opens.",
+        ("shard",),
+    ),
     CounterField("penalties", "shardnet_peer_penalties", "Misbehaviour of peers, by reason.", ("reason", "fault")),
     CounterField("peers_dropped", "shardnet_peers_dropped", "Peers disconnected for misbehaviour, by last reason.", ("reason",)),
     CounterField("peers_banned", "shardnet_peers_banned", "Peers banned, by last reason.", ("reason",)),
@@ -75,32 +91,53 @@ COUNTERS = (
     CounterField("p2p_streams_lost", "shardnet_streams_lost", "Gossip streams that ended.", ()),
     CounterField("p2p_streams_failed", "shardnet_streams_failed", "Gossip streams that failed.", ()),
     CounterField("p2p_peers_silent", "shardnet_peers_silent", "Peers disconnected because they did not answer.", ()),
-    CounterField("p2p_peers_refused", "shardnet_peers_refused",
-                 "Connections refused: banned peer, invalid key, or too many from one address.", ()),
-    CounterField("peers_of_other_networks", "shardnet_peers_of_other_networks", "Connected peers with another genesis.", ()),
-    CounterField("rpc_forwarded", "shardnet_rpc_forwarded",
-                 "JSON-RPC requests passed on to peers.", ("result",)),
-    CounterField("supply_differs", "shardnet_supply_differences",
-                 "Times a shard's state came from peers with balances that differ from its recorded supply.", ("shard",)),
-    CounterField("unsound", "shardnet_unsound", "Times this node's own numbers were wrong. It stops voting at the first.", ()),
-    CounterField("bundles_altered", "shardnet_bundles_altered", "Pages of receipts changed by shardnet fault.",
-                 ("channel", "fault", "way")),
-    CounterField("went_back", "shardnet_reverts", "Times a snapshot was restored."),
-    CounterField("state_nodes", "shardnet_state_nodes", "Nodes of states that came from peers.", ("shard",)),
-    CounterField("signature_recoveries", "shardnet_signature_recoveries",
-                 "Transaction senders recovered from signatures, by process (node or executor).", ("process",)),
     CounterField(
-        "receipts_taken_early", "shardnet_receipts_taken_early", "Receipts that blocks made here took in beyond those they had to.",
+        "p2p_peers_refused", "shardnet_peers_refused", "Connections refused: banned peer, invalid key, or too many from one address.", ()
+    ),
+    CounterField("peers_of_other_networks", "shardnet_peers_of_other_networks", "Connected peers with another genesis.", ()),
+    CounterField("rpc_forwarded", "shardnet_rpc_forwarded", "JSON-RPC requests passed on to peers.", ("result",)),
+    CounterField(
+        "supply_differs",
+        "shardnet_supply_differences",
+        "Times a shard's state came from peers with balances that differ from its recorded supply.",
         ("shard",),
     ),
-    CounterField("shard_gas", "shardnet_shard_gas",
-                 "Gas of final blocks: of the shard's own users, of coins from other shards, and of their calls.", ("shard", "origin")),
-    CounterField("crossing_transactions", "shardnet_crossing_transactions",
-                 "Transactions that sent messages to other shards. split=yes: one of its contracts called a contract there.",
-                 ("shard", "split")),
-    CounterField("moves", "shardnet_moves",
-                 "Moves of contracts that ended: opened on the new shard, returned to the old one, or cancelled.",
-                 ("source", "destination", "outcome")),
+    CounterField("unsound", "shardnet_unsound", "Times this node's own numbers were wrong. It stops voting at the first.", ()),
+    CounterField(
+        "bundles_altered", "shardnet_bundles_altered", "Pages of receipts changed by shardnet fault.", ("channel", "fault", "way")
+    ),
+    CounterField("went_back", "shardnet_reverts", "Times a snapshot was restored."),
+    CounterField("state_nodes", "shardnet_state_nodes", "Nodes of states that came from peers.", ("shard",)),
+    CounterField(
+        "signature_recoveries",
+        "shardnet_signature_recoveries",
+        "Transaction senders recovered from signatures, by process (node or executor).",
+        ("process",),
+    ),
+    CounterField(
+        "receipts_taken_early",
+        "shardnet_receipts_taken_early",
+        "Receipts that blocks made here took in beyond those they had to.",
+        ("shard",),
+    ),
+    CounterField(
+        "shard_gas",
+        "shardnet_shard_gas",
+        "Gas of final blocks: of the shard's own users, of coins from other shards, and of their calls.",
+        ("shard", "origin"),
+    ),
+    CounterField(
+        "crossing_transactions",
+        "shardnet_crossing_transactions",
+        "Transactions that sent messages to other shards. split=yes: one of its contracts called a contract there.",
+        ("shard", "split"),
+    ),
+    CounterField(
+        "moves",
+        "shardnet_moves",
+        "Moves of contracts that ended: opened on the new shard, returned to the old one, or cancelled.",
+        ("source", "destination", "outcome"),
+    ),
     CounterField("limit_hits", "shardnet_limit_hits", "Times a limit was reached.", ("limit",)),
 )
 VIEW_OUTCOMES = ("notarized", "nullified", "finalized")
@@ -138,8 +175,12 @@ class NodeMetrics:
             "shardnet_block_execution_seconds", "Time to build or execute a block.", ("shard",), buckets=_SECONDS, registry=self.registry
         )
         self._transactions = Counter("shardnet_transactions", "User transactions in final blocks.", ("shard",), registry=self.registry)
-        self._calls = Counter("shardnet_rpc_requests", "JSON-RPC calls, by method and outcome (ok, error code or peer_error).",
-                              ("method", "outcome"), registry=self.registry)
+        self._calls = Counter(
+            "shardnet_rpc_requests",
+            "JSON-RPC calls, by method and outcome (ok, error code or peer_error).",
+            ("method", "outcome"),
+            registry=self.registry,
+        )
         self._calls_by_labels: dict[tuple[str, str], Counter] = {}
         """Of `_calls`, what has been counted already: looking it up by its labels takes longer than counting."""
         self._connections = 0
@@ -233,9 +274,7 @@ class _CoreCollector(Collector):
         for shard, followed in core.shards.items():
             for label, count in zip(("pending", "queued"), followed.pool.counts(), strict=True):
                 pools.add_metric((str(shard), label), count)
-        flights = GaugeMetricFamily(
-            "shardnet_receipts_in_flight", "Receipts sent and not delivered yet.", labels=("source", "destination")
-        )
+        flights = GaugeMetricFamily("shardnet_receipts_in_flight", "Receipts sent and not delivered yet.", labels=("source", "destination"))
         oldest = GaugeMetricFamily(
             "shardnet_oldest_undelivered_receipt_seconds", "Age of the oldest undelivered receipt, since the beacon chain recorded it.",
             labels=("source", "destination"),

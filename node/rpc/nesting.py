@@ -69,5 +69,3 @@ def _next_marker(packed: bytes, at: int) -> int:
     marker = packed[at]
     end = at + 1 + _LENGTH_BYTES.get(marker, 0)
     return end + int.from_bytes(packed[at + 1 : end], "big") + _FIXED_BYTES.get(marker, 0)
-
-

@@ -231,9 +231,4 @@ async def render_block(view: BlockView, full: bool, nonce_base: int = 0) -> Json
         transactions.extend(render_transaction(t, nonce_base) if full else data(t.hash) for t in part)
         if full:
             await trio.lowlevel.checkpoint()
-    return render_header(view.hash, header) | {
-        "size": hex(view.size),
-        "uncles": [],
-        "withdrawals": [],
-        "transactions": transactions,
-    }
+    return render_header(view.hash, header) | {"size": hex(view.size), "uncles": [], "withdrawals": [], "transactions": transactions}

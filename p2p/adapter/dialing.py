@@ -72,16 +72,25 @@ class Complaints:
         if reason in self._said and now - self._said[reason] < COMPLAINT_SECONDS:
             return
         self._said[reason] = now
-        log.log(self._level, "dial_failed peer=%s host=%s port=%d reason=%s", self._address.peer_id, self._address.host,
-                self._address.port, reason.value)
+        log.log(
+            self._level,
+            "dial_failed peer=%s host=%s port=%d reason=%s",
+            self._address.peer_id,
+            self._address.host,
+            self._address.port,
+            reason.value,
+        )
 
 
 def failure_of(error: BaseException) -> DialFailure:
     """What a failed dial of libp2p comes down to."""
     causes = list(_causes(error))
     for kind, failure in (
-        (PeerIDMismatchesPubkey, DialFailure.OTHER_PEER_ID), (trio.TooSlowError, DialFailure.TIMEOUT),
-        (TimeoutError, DialFailure.TIMEOUT), (ConnectionRefusedError, DialFailure.REFUSED), (OpenConnectionError, DialFailure.UNREACHABLE),
+        (PeerIDMismatchesPubkey, DialFailure.OTHER_PEER_ID),
+        (trio.TooSlowError, DialFailure.TIMEOUT),
+        (TimeoutError, DialFailure.TIMEOUT),
+        (ConnectionRefusedError, DialFailure.REFUSED),
+        (OpenConnectionError, DialFailure.UNREACHABLE),
     ):
         if any(isinstance(cause, kind) for cause in causes):
             return failure

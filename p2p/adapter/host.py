@@ -294,7 +294,10 @@ class Network:
             transports=[transport],
             connection_config=ConnectionConfig(
                 # Places for our own dials alone would not do: a peer to keep must get in too. `_has_room` leaves it a place.
-                min_connections=0, low_watermark=0, high_watermark=CONNECTIONS_MAX, max_connections=CONNECTIONS_MAX,
+                min_connections=0,
+                low_watermark=0,
+                high_watermark=CONNECTIONS_MAX,
+                max_connections=CONNECTIONS_MAX,
                 inbound_upgrade_timeout=self._settings.handshake_timeout_seconds,
                 outbound_upgrade_timeout=self._settings.handshake_timeout_seconds,
             ),

@@ -150,8 +150,7 @@ class LevelDatabase:
         if isinstance(error, plyvel.CorruptionError):
             return StorageFailed(self._damage(error))
         return StorageFailed(
-            f"{self._path} cannot be written ({_reason(error)}): "
-            "make room on the disk and start the node again, it goes on where it was"
+            f"{self._path} cannot be written ({_reason(error)}): make room on the disk and start the node again, it goes on where it was"
         )
 
     def _unreadable(self, error: Exception) -> StorageFailed:

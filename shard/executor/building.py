@@ -48,9 +48,15 @@ class OpenBlock:
     """
 
     def __init__(
-        self, execution: BlockExecution, gas_end: int, block_bytes: int, work_ms_max: int | None, transaction_ms_max: float,
+        self,
+        execution: BlockExecution,
+        gas_end: int,
+        block_bytes: int,
+        work_ms_max: int | None,
+        transaction_ms_max: float,
         decode: Callable[[bytes], Transaction],
-        monotonic: Callable[[], float], worked: Callable[[], float],
+        monotonic: Callable[[], float],
+        worked: Callable[[], float],
     ) -> None:
         """Begins with a block whose inbound receipts are delivered.
 

@@ -81,7 +81,12 @@ class ShardExecutor:
     """
 
     def __init__(
-        self, database: Database, genesis: Genesis, shard: int, engine: Engine, monotonic: Callable[[], float],
+        self,
+        database: Database,
+        genesis: Genesis,
+        shard: int,
+        engine: Engine,
+        monotonic: Callable[[], float],
         worked: Callable[[], float] | None = None,
     ) -> None:
         self.parameters = genesis.parameters
@@ -186,13 +191,9 @@ class ShardExecutor:
         self._draft = None
         started, block = self._monotonic(), draft.block
         executed = block.execution.finish()
-        header = child_header(
-            draft.parent_header, draft.terms, timestamp=draft.timestamp, extra=draft.extra, executed=executed,
-        )
+        header = child_header(draft.parent_header, draft.terms, timestamp=draft.timestamp, extra=draft.extra, executed=executed)
         body = ShardBlock(header.encode(), draft.inbound, tuple(block.transactions)).encode()
-        done = Executed(
-            header, body, draft.inbound, draft.terms.reference.height, draft.before, small(draft.parent.supply), executed
-        )
+        done = Executed(header, body, draft.inbound, draft.terms.reference.height, draft.before, small(draft.parent.supply), executed)
         result = self._keep(done, started - draft.spent_seconds)
         self._openings.seal(result)
         return Built(body, result, *block.take_refused(), received_more=len(draft.inbound) - draft.required)
@@ -221,9 +222,7 @@ class ShardExecutor:
         started = self._monotonic()
         parent, parent_header, before = self._parent(parent_hash)
         reference = ShardReference.decode(context.reference)
-        chosen, missing = choose_inbound(
-            parent_header.number + 1, before.incoming, reference.inbound, context.receipts(), self.parameters
-        )
+        chosen, missing = choose_inbound(parent_header.number + 1, before.incoming, reference.inbound, context.receipts(), self.parameters)
         extra = ExtraData(BLOCK_VERSION, context.epoch, context.view, context.proposer, missing)
         timestamp = max(parent.timestamp, context.timestamp)
         terms = self._terms(parent_header, reference, context.coinbase)
@@ -264,8 +263,12 @@ class ShardExecutor:
             yield receipt
 
     def execute(
-        self, block: bytes, reference: ShardReference, coinbase: bytes,
-        available: Mapping[int, tuple[CrossShardReceipt, ...]] | None = None, meter: Meter | None = None,
+        self,
+        block: bytes,
+        reference: ShardReference,
+        coinbase: bytes,
+        available: Mapping[int, tuple[CrossShardReceipt, ...]] | None = None,
+        meter: Meter | None = None,
     ) -> BlockResult:
         """Checks, executes and keeps a block; one that is known already gives its result again.
 
@@ -434,8 +437,16 @@ class ShardExecutor:
     ) -> BlockExecution:  # fmt: skip
         ancestors = ancestor_hashes(self.store, parent, parent_hash)
         context = BlockContext(
-            parent.number + 1, timestamp, terms.coinbase, terms.gas_limit, terms.base_fee, parent_hash, terms.reference, ancestors,
-            self.supply_after(before), may_open,
+            parent.number + 1,
+            timestamp,
+            terms.coinbase,
+            terms.gas_limit,
+            terms.base_fee,
+            parent_hash,
+            terms.reference,
+            ancestors,
+            self.supply_after(before),
+            may_open,
         )
         return self.engine.begin(parent.state_root, context)
 

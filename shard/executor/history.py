@@ -102,9 +102,7 @@ class History:
 
     def _holds(self, number: int, address: bytes, holds: Callable[[AccountState], bool]) -> bool:
         block = self._block(number)
-        return block is not None and holds(
-            self._executor.engine.account(ShardHeader.decode(block.result.header).state_root, address)
-        )
+        return block is not None and holds(self._executor.engine.account(ShardHeader.decode(block.result.header).state_root, address))
 
     def _block(self, number: int) -> StoredBlock | None:
         block_hash = self._executor.store.canonical(number)

@@ -242,7 +242,7 @@ class ShardReader:
                     if other.destination == receipt.destination and other.nonce > receipt.nonce:
                         following.append(one.id)
             height += 1
-        return OutgoingPath(sent.receipt, sent.accumulator_before, tuple(following[:max(missing, 0)]))
+        return OutgoingPath(sent.receipt, sent.accumulator_before, tuple(following[: max(missing, 0)]))
 
     def _locate(self, transaction_hash: bytes) -> tuple[StoredBlock, int, StoredTransaction] | None:
         place = self._store.locate(transaction_hash)
@@ -251,9 +251,7 @@ class ShardReader:
         block, transaction = self._store.block(place[0]), self._store.transaction(*place)
         return None if block is None or transaction is None else (block, place[1], transaction)
 
-    def _log_transactions(
-        self, wanted: LogFilter, matcher: Matcher, meter: Meter
-    ) -> Iterator[tuple[Place, int, StoredTransaction]]:
+    def _log_transactions(self, wanted: LogFilter, matcher: Matcher, meter: Meter) -> Iterator[tuple[Place, int, StoredTransaction]]:
         """(block, index, transaction) of those that may hold a log that matches, in chain order."""
         if wanted.block_hash is not None:
             block = self._whole(wanted.block_hash)

@@ -27,9 +27,7 @@ def genesis_header(parameters: Parameters, timestamp: int, state_root: bytes, su
     )  # fmt: skip
 
 
-def child_header(
-    parent: ShardHeader, terms: Terms, *, timestamp: int, extra: ExtraData, executed: ExecutionResult
-) -> ShardHeader:
+def child_header(parent: ShardHeader, terms: Terms, *, timestamp: int, extra: ExtraData, executed: ExecutionResult) -> ShardHeader:
     """Header of the block that `executed` describes, a child of `parent`."""
     return ShardHeader(
         parent_hash=parent.hash(), uncles_hash=EMPTY_UNCLES_HASH, coinbase=terms.coinbase, state_root=executed.state_root,

@@ -14,6 +14,7 @@ ELASTICITY = 2
 """Gas limit over gas target (EIP-1559)."""
 BASE_FEE_CHANGE_DENOMINATOR = 8
 
+
 def next_base_fee(parent: ShardHeader) -> int:
     """Base fee of a child of `parent`, wei a gas (EIP-1559), over all gas used, inbound receipts included."""
     target = parent.gas_limit // ELASTICITY
@@ -41,9 +42,7 @@ class Terms:
         return cls(parameters.gas_limit, next_base_fee(parent), coinbase, reference)
 
 
-def terms_of(
-    parameters: Parameters, parent: ShardHeader, reference: ShardReference, coinbase: bytes, read: Callable[[int], int]
-) -> Terms:
+def terms_of(parameters: Parameters, parent: ShardHeader, reference: ShardReference, coinbase: bytes, read: Callable[[int], int]) -> Terms:
     """The terms of a child of `parent`.
 
     Args:

@@ -42,9 +42,7 @@ def choose(own: Mapping[int, int], uses: Sequence[Known], loads: Mapping[int, Sh
     """
     placed = [one for one in uses if not one.is_shared]
     count = {shard: sum(shard in one.shards for one in placed) for shard in range(shards)}
-    gas = {
-        (shard, contract.address): contract.gas for shard, load in loads.items() for contract in load.contracts
-    }
+    gas = {(shard, contract.address): contract.gas for shard, load in loads.items() for contract in load.contracts}
     busy = {shard: sum(gas.get((shard, one.address), 0) for one in placed if shard in one.shards) for shard in count}
     load = {shard: gas_of(loads[shard].totals) if shard in loads else float("inf") for shard in count}
     best = min(count, key=lambda shard: (-count[shard], -busy[shard], -own.get(shard, 0), load[shard], shard))

@@ -24,7 +24,11 @@ class Draw:
     """
 
     def __init__(
-        self, accounts: Mapping[Address, Account], heads: list[tuple[Key, Entry]], base_fee: int, nonces: Mapping[Address, int],
+        self,
+        accounts: Mapping[Address, Account],
+        heads: list[tuple[Key, Entry]],
+        base_fee: int,
+        nonces: Mapping[Address, int],
         only: Address | None = None,
     ) -> None:
         """Starts with what the accounts of a pool hold.

@@ -95,9 +95,7 @@ class Pool:
 
     # adding
 
-    def add(
-        self, transaction: Transaction, sender: Address, nonce: int, balance: int, now_ms: int, *, is_delegated: bool = False
-    ) -> Added:
+    def add(self, transaction: Transaction, sender: Address, nonce: int, balance: int, now_ms: int, *, is_delegated: bool = False) -> Added:
         """Takes a transaction in.
 
         Args:
@@ -176,10 +174,7 @@ class Pool:
 
     def _check_replacement(self, new: Transaction, old: Transaction) -> None:
         percent = 100 + self.limits.price_bump_percent
-        for have, had in (
-            (new.max_fee_per_gas, old.max_fee_per_gas),
-            (new.max_priority_fee_per_gas, old.max_priority_fee_per_gas),
-        ):
+        for have, had in ((new.max_fee_per_gas, old.max_fee_per_gas), (new.max_priority_fee_per_gas, old.max_priority_fee_per_gas)):
             if have <= had or have < had * percent // 100:
                 raise InvalidTransaction(TransactionReason.REPLACEMENT_UNDERPRICED, "replacement transaction underpriced")
 

@@ -126,4 +126,3 @@ class Joining:
             header.gas_used, big(header.base_fee_per_gas), big(next_base_fee(header)), (), {}, 0, big(self._supply if is_newest else 0),
         )  # fmt: skip
         return StoredBlock(result, 0, {}, 0)
-

@@ -11,7 +11,12 @@ from shard.transactions.model import INIT_CODE_BYTES_MAX, Transaction
 
 
 def check_stateless(
-    transaction: Transaction, *, chain_id: int, chain_id_base: int, shard_count: int, block_gas_limit: int,
+    transaction: Transaction,
+    *,
+    chain_id: int,
+    chain_id_base: int,
+    shard_count: int,
+    block_gas_limit: int,
     presigned: frozenset[bytes] = frozenset(),
 ) -> None:
     """Checks everything that needs no account and no base fee.

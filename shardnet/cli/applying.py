@@ -129,7 +129,9 @@ class Application:
     def _check_creator(self, invitation: Any) -> None:
         contract, unsigned = invitation["contract"], invitation["transaction"]
         if unsigned is None:
-            raise UserError(f"nobody knows who created {contract}: its creator must call Mover.invite on the new shard (docs/guide/placement.md)")
+            raise UserError(
+                f"nobody knows who created {contract}: its creator must call Mover.invite on the new shard (docs/guide/placement.md)"
+            )
         if unsigned["from"] != self._address:
             raise UserError(f"{contract} was created by {unsigned['from']}, who has to invite it: sign with that account's key")
 
@@ -196,6 +198,7 @@ class Application:
 
 def await_epochs(client: Client, count: int) -> None:
     """Waits for so many new epochs."""
+
     def epoch() -> int:
         return int(client.call("beacon_getHead")["epoch"], 16)
 

@@ -126,6 +126,7 @@ def require_devnet(folder: Path, node: int = 0) -> tuple[Layout, Options]:
 
 def suffer(fault: Fault, seconds: float, as_json: bool) -> None:
     """Begins a fault, ends it after its time, and tells about it and what came after."""
+
     def tell(event: str, sentence: str, **fields: object) -> None:
         if as_json:
             print_json({"event": event} | fields)

@@ -68,7 +68,9 @@ def print_addresses(layout: Layout, options: Options) -> None:
     for account in network["accounts"]:
         click.echo(f"  {account['index']}  {account['address']}  {account['private_key']}")
     if options.nodes == 1:
-        click.echo("\nDevelopment chain: evm_snapshot, evm_increaseTime, anvil_setBalance and similar methods work (docs/guide/applications.md)")
+        click.echo(
+            "\nDevelopment chain: evm_snapshot, evm_increaseTime, anvil_setBalance and similar methods work (docs/guide/applications.md)"
+        )
     click.echo()
 
 

@@ -43,7 +43,9 @@ def economy(context: click.Context, epochs: int, data_dir: Path, node: int, rpc:
 
 @economy.command(epilog="Example: shardnet economy simulate --policy policies.toml --years 10 --csv policies.csv --chart policies.svg")
 @click.option(
-    "--policy", type=click.Path(exists=True, dir_okay=False, path_type=Path), metavar="FILE",
+    "--policy",
+    type=click.Path(exists=True, dir_okay=False, path_type=Path),
+    metavar="FILE",
     help="TOML file with a table for each policy. Without it, the default policy runs.",
 )
 @click.option("--years", type=click.IntRange(1, 100), default=10, show_default=True, help="Years to simulate, with one epoch per day.")
@@ -105,9 +107,7 @@ def _as_csv(cases: Mapping[str, Sequence[Row]]) -> str:
 def _as_chart(cases: Mapping[str, Sequence[Row]], years: int) -> str:
     from shardnet.cli.chart import draw_chart
 
-    panels = {
-        label: {name: [measure(rows[0], row) for row in rows] for name, rows in cases.items()} for label, measure in MEASURES.items()
-    }
+    panels = {label: {name: [measure(rows[0], row) for row in rows] for name, rows in cases.items()} for label, measure in MEASURES.items()}
     what = "one policy" if len(cases) == 1 else f"{len(cases)} policies"
     return draw_chart(f"{what[0].upper()}{what[1:]} over {counted(years, 'years')}", panels, years)
 

@@ -25,7 +25,9 @@ from shardnet.cluster.layout import Layout, Options, new_options
 @click.option("--hosts", metavar="A,B,...", help="Host name or address of each node, separated by commas. A host may have several.")
 @click.option("--listen-host", show_default="127.0.0.1", help="Address that each node listens on.")
 @click.option(
-    "--kubernetes", type=click.Path(file_okay=False, path_type=Path), metavar="DIR",
+    "--kubernetes",
+    type=click.Path(file_okay=False, path_type=Path),
+    metavar="DIR",
     help="In place of --out: folder to write manifests for a Kubernetes cluster to.",
 )
 @click.option("--image", default="shardnet:latest", show_default=True, help="With --kubernetes: image built from docker/Dockerfile.")

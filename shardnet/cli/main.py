@@ -78,11 +78,7 @@ class _LazyGroup(click.Group):
             formatter.write_dl([(name, sentence) for name, (_, sentence) in _COMMANDS.items()])
 
 
-@click.group(
-    cls=_LazyGroup,
-    context_settings=CONTEXT_SETTINGS,
-    epilog="Example: shardnet up --nodes 4 --shards 2",
-)
+@click.group(cls=_LazyGroup, context_settings=CONTEXT_SETTINGS, epilog="Example: shardnet up --nodes 4 --shards 2")
 @click.version_option(package_name="shardnet")
 def cli() -> None:
     """A sharded Ethereum test network on this machine."""

@@ -123,9 +123,7 @@ def pay() -> None:
 @_PORT
 @_TOWER
 @on_network
-def serve(
-    key: str, shard: int, host: str, port: int, tower: str, data_dir: Path, node: int, rpc: str | None, as_json: bool
-) -> None:
+def serve(key: str, shard: int, host: str, port: int, tower: str, data_dir: Path, node: int, rpc: str | None, as_json: bool) -> None:
     """Take payments for an account until Ctrl-C, and claim them if a payer cheats."""
     account = _Account(key, shard, data_dir, node, rpc, tower=tower)
     _serve(account, host, port, lambda _: account.party.handlers, account.party, as_json, "taking payments")
@@ -138,9 +136,7 @@ def serve(
 @_PORT
 @_TOWER
 @on_network
-def hub(
-    key: str, shard: int, host: str, port: int, tower: str, data_dir: Path, node: int, rpc: str | None, as_json: bool
-) -> None:
+def hub(key: str, shard: int, host: str, port: int, tower: str, data_dir: Path, node: int, rpc: str | None, as_json: bool) -> None:
     """Take payments and forward them to parties that this account has payment channels with."""
     account = _Account(key, shard, data_dir, node, rpc, tower=tower, forwards=True)
     _serve(account, host, port, lambda _: account.party.handlers, account.party, as_json, "forwarding payments")

@@ -15,16 +15,25 @@ from shardnet.cli.options import as_json, print_json
 @click.option("--shards", type=click.IntRange(1, 16), default=2, show_default=True, help="Number of shards.")
 @click.option("--views", type=click.IntRange(1, 1_000_000), default=50, show_default=True, help="Number of beacon views to run.")
 @click.option(
-    "--faults", type=click.Choice(["none", "light", "standard", "heavy", "crashing"]), default="light", show_default=True,
+    "--faults",
+    type=click.Choice(["none", "light", "standard", "heavy", "crashing"]),
+    default="light",
+    show_default=True,
     help="Profile of loss, delay, crashes and partitions.",
 )
 @click.option("--signatures", type=click.Choice(["fast", "bls"]), default="fast", show_default=True, help="fast replaces BLS by hashes.")
 @click.option(
-    "--executors", type=click.Choice(["reference", "fast", "both", "stand-in"]), default="reference", show_default=True,
+    "--executors",
+    type=click.Choice(["reference", "fast", "both", "stand-in"]),
+    default="reference",
+    show_default=True,
     help="EVM engine; both alternates by node, stand-in replaces the EVM by a ledger.",
 )
 @click.option(
-    "--committees", type=click.Choice(["everyone", "sampled"]), default="everyone", show_default=True,
+    "--committees",
+    type=click.Choice(["everyone", "sampled"]),
+    default="everyone",
+    show_default=True,
     help="sampled: shards have committees that change, and nodes run the shards that they serve.",
 )
 @click.option("--drawn", is_flag=True, help="Choose personas, committees, epochs and stand-ins by the seed, as make seeds does.")

@@ -205,10 +205,9 @@ def leave(
     _run(staking, steps, as_json)
 
 
-def _instruction(
-    name: str, example: str, *options: Callable[[Any], Any]
-) -> Callable[[Callable[..., Fields]], click.Command]:
+def _instruction(name: str, example: str, *options: Callable[[Any], Any]) -> Callable[[Callable[..., Fields]], click.Command]:
     """A command that the validator's key signs; the function gives the kind of instruction and its fields."""
+
     def wrap(fields: Callable[..., Fields]) -> click.Command:
         def run(
             validator: int, keys: Path | None, timeout: float, data_dir: Path, node: int, rpc: str | None, as_json: bool, **values: Any

@@ -33,7 +33,9 @@ def token() -> None:
 @click.option("--supply", type=COINS, default="1000000", show_default=True, help="Total supply, like 1000.5.")
 @click.option("--nft", is_flag=True, help="Deploy an ERC-721 contract; create NFTs with token mint.")
 @click.option(
-    "--royalty", type=click.FloatRange(0, 100), metavar="PERCENT",
+    "--royalty",
+    type=click.FloatRange(0, 100),
+    metavar="PERCENT",
     help="With --nft: share of each sale that markets are asked to pay to the deployer. Such NFTs can also be lent (ERC-4907).",
 )
 @click.option("--shard", type=SHARD, default=0, show_default=True, help="Home shard, where the tokens are created.")
@@ -120,9 +122,7 @@ def mint(contract: str, key: str, to: str, uri: str, timeout: float, data_dir: P
 @click.option("--id", "number", type=click.IntRange(1, 2**256 - 1), help="Id of an NFT, in place of --amount.")
 @click.option("--shard", type=SHARD, default=0, show_default=True, help="Shard that the tokens leave.")
 @click.option("--to-shard", type=SHARD, required=True, help="Shard that the tokens arrive on.")
-@click.option(
-    "--wait", type=click.Choice(["included", "safe", "finalized"]), default="finalized", show_default=True, help=WAIT_HELP
-)
+@click.option("--wait", type=click.Choice(["included", "safe", "finalized"]), default="finalized", show_default=True, help=WAIT_HELP)
 @timeout_option
 @data_dir
 @node_choice

@@ -30,7 +30,10 @@ from shardnet.cluster.supervisor import Supervisor, hold_folder, start_detached
 @click.option("--engine", type=click.Choice(["reference", "fast"]), help="EVM engine; both give the same results.  [default: fast]")
 @click.option("--log-format", type=click.Choice(["text", "json"]), help="Format of the logs.  [default: text]")
 @click.option(
-    "--persona", "personas", multiple=True, metavar="NAME@NODE",
+    "--persona",
+    "personas",
+    multiple=True,
+    metavar="NAME@NODE",
     help=f"Make a node break the rules: {', '.join(PERSONA_NAMES)}. May be repeated.",
 )
 @click.option("--fresh", is_flag=True, help="Delete the chains in the folder and start again with the same options.")

@@ -124,9 +124,7 @@ class Journey:
         if obstacle is not None:
             yield Step("waits", obstacle, {"reason": obstacle})
         receipt = self._await(
-            f"in no block of {where}",
-            lambda: self._ask("eth_getTransactionReceipt", transaction_hash),
-            lambda: self._explain_wait(nonce),
+            f"in no block of {where}", lambda: self._ask("eth_getTransactionReceipt", transaction_hash), lambda: self._explain_wait(nonce)
         )
         number = int(receipt["blockNumber"], 16)
         details = {"block": number, "block_hash": receipt["blockHash"], "gas_used": int(receipt["gasUsed"], 16)}

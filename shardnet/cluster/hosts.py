@@ -53,5 +53,3 @@ def write_hosts(layout: Layout, names: Sequence[str]) -> list[Host]:
             shutil.copytree(layout.node(node), Layout(host.folder).node(node))
         hosts.append(host)
     return hosts
-
-

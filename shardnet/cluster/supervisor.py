@@ -190,9 +190,7 @@ class Supervisor:
         elif self._ready_seconds_max is not None and seconds > self._ready_seconds_max:
             late = [str(node) for node, status in zip(self._options.here, statuses, strict=True) if status is None or not status.is_ready]
             logs = own_command("logs", self._layout.folder)
-            raise NetworkFailed(
-                f"the network is not ready after {self._ready_seconds_max:g} s (node {', '.join(late)}): {logs} tells more"
-            )
+            raise NetworkFailed(f"the network is not ready after {self._ready_seconds_max:g} s (node {', '.join(late)}): {logs} tells more")
         elif not self._is_explained and seconds > EXPLAIN_SECONDS:
             self._explain()
 

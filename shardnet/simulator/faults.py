@@ -40,9 +40,7 @@ FAULTS = {
     "none": Faults(),
     "light": Faults(loss=0.01, delay_ms=(5, 60), duplicates=0.01),
     "standard": Faults(loss=0.05, delay_ms=(10, 120), slow=0.02, duplicates=0.02, crashes=1, cuts=1, slow_links=1, skew_ms=100),
-    "heavy": Faults(
-        loss=0.15, delay_ms=(10, 200), slow=0.05, duplicates=0.05, crashes=4, partitions=2, cuts=2, slow_links=3, skew_ms=200
-    ),
+    "heavy": Faults(loss=0.15, delay_ms=(10, 200), slow=0.05, duplicates=0.05, crashes=4, partitions=2, cuts=2, slow_links=3, skew_ms=200),
     "crashing": Faults(loss=0.02, delay_ms=(2, 60), crashes=16, down_ms=(200, 2500)),
 }
 

@@ -154,9 +154,17 @@ class SimulatedNode:
         heads = {shard: executor.head() for shard, executor in self.executors.items()}
         block, state = world.beacon_genesis
         self.core = Core(
-            genesis=genesis, genesis_block=block, genesis_state=state, heads=heads, pools={shard: Pool(PoolLimits()) for shard in heads},
-            scheme=world.keys.scheme(self.validator), local=() if self.validator is None else (ValidatorIndex(self.validator),),
-            read=self.store.read, scan=self.store.scan, now=self._clocks(), transition=world.transition,
+            genesis=genesis,
+            genesis_block=block,
+            genesis_state=state,
+            heads=heads,
+            pools={shard: Pool(PoolLimits()) for shard in heads},
+            scheme=world.keys.scheme(self.validator),
+            local=() if self.validator is None else (ValidatorIndex(self.validator),),
+            read=self.store.read,
+            scan=self.store.scan,
+            now=self._clocks(),
+            transition=world.transition,
         )
         if self.persona_type is not None:
             self.persona = self.persona_type(self.core, Random(f"persona {world.seed} {self.index} {self.boot}"), can_choose=True)

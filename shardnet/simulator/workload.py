@@ -78,8 +78,12 @@ def draw(rng: Random, user: User, parameters: Parameters, validators: int) -> tu
     fee = _FEE_MULTIPLE * _CALL_GAS * parameters.base_fee_initial
     # Told by what is drawn anyway, so that a seed goes on replaying the network it always did.
     if to[0] % 2:
-        return shard, _with_callback(user, parameters, (shard, to_shard), to, value, form == "call"), Arrival(
-            to_shard if form == "call" else shard, to, value, value + fee + _FEE_MULTIPLE * _CALLBACK_GAS * parameters.base_fee_initial
+        return (
+            shard,
+            _with_callback(user, parameters, (shard, to_shard), to, value, form == "call"),
+            Arrival(
+                to_shard if form == "call" else shard, to, value, value + fee + _FEE_MULTIPLE * _CALLBACK_GAS * parameters.base_fee_initial
+            ),
         )
     if form == "call":
         call = OUTBOX_CONTRACT.encode_call("send", to_shard, FORWARDER, value, _CALL_GAS, user.address, to.rjust(32, b"\0"))

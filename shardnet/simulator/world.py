@@ -59,7 +59,11 @@ def newest_parameters(
 ) -> Parameters:
     """Those of a network that follows the newest rules."""
     return Parameters(
-        rules_version=NEWEST, rules_draft=DRAFT, committees=committees, shard_count=shards, epoch_length=epoch_length,
+        rules_version=NEWEST,
+        rules_draft=DRAFT,
+        committees=committees,
+        shard_count=shards,
+        epoch_length=epoch_length,
         economy=economy or EconomyRules(),
     )
 
@@ -132,7 +136,8 @@ class World:
         seeds = [sha256(b"shardnet.simulated-validator" + seed.to_bytes(8, "big") + i.to_bytes(4, "big")) for i in known]
         self.keys: Keys = SIGNATURES[signatures](seeds[:nodes], seeds[nodes:])
         self.genesis = Genesis(
-            parameters=parameters or Parameters(shard_count=shards), timestamp=1_700_000_000,
+            parameters=parameters or Parameters(shard_count=shards),
+            timestamp=1_700_000_000,
             seed=sha256(b"seed" + seed.to_bytes(8, "big")),
             validators=tuple(self._validator(index, seeds[index][:20]) for index in range(nodes)),
             accounts=genesis_accounts([*self.users, *self.owners.values()]),

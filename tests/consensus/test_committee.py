@@ -83,17 +83,20 @@ def test_a_certificate_holds_and_is_verified_once():
     assert reason_of(replace(certificate(), view=4), verified=verified) is ConsensusReason.BAD_CERTIFICATE
 
 
-@pytest.mark.parametrize("bad", [
-    certificate(signed=(4, VoteKind.NOTARIZE, ROOT)),
-    certificate(kind=VoteKind.NULLIFY),
-    certificate(root=Root(b"\0" * 32)),
-    certificate(kind=7),
-    certificate(view=0),
-    replace(certificate(), participation=(True,) * 5),
-    replace(certificate(), participation=(True, True, True, True)),
-    replace(certificate(), signature=b"\xff" * 96),
-    base_certificate(INSTANCE, ROOT),
-])
+@pytest.mark.parametrize(
+    "bad",
+    [
+        certificate(signed=(4, VoteKind.NOTARIZE, ROOT)),
+        certificate(kind=VoteKind.NULLIFY),
+        certificate(root=Root(b"\0" * 32)),
+        certificate(kind=7),
+        certificate(view=0),
+        replace(certificate(), participation=(True,) * 5),
+        replace(certificate(), participation=(True, True, True, True)),
+        replace(certificate(), signature=b"\xff" * 96),
+        base_certificate(INSTANCE, ROOT),
+    ],
+)
 def test_bad_certificates(bad):
     assert reason_of(bad) is ConsensusReason.BAD_CERTIFICATE
 

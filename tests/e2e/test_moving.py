@@ -75,8 +75,11 @@ class Traders:
 def crossing(cluster: Cluster) -> tuple[float, float]:
     """Transactions of the users' shard that sent messages, and all."""
     samples = cluster.scrape()
-    sent = sum(value for (name, labels), value in samples.items()
-               if name == "shardnet_crossing_transactions_total" and ("shard", str(HOME)) in labels)
+    sent = sum(
+        value
+        for (name, labels), value in samples.items()
+        if name == "shardnet_crossing_transactions_total" and ("shard", str(HOME)) in labels
+    )
     return sent, samples["shardnet_transactions_total", (("shard", str(HOME)),)]
 
 
@@ -107,9 +110,7 @@ def test_a_pool_moves_to_its_users_while_they_trade(cluster: Cluster, guest: Gue
             assert steps == ["load", "invited", "requested", "announced", "closed", "left", "arrived", "opened", "load"]
             sent = traders.sent
             wait_for("traders who go on", lambda: traders.sent > sent + 24)
-        ordered, answered = wait_for(
-            "an answer to each order", lambda: found if (found := settled(client, stage))[0] == found[1] else None
-        )
+        ordered, answered = wait_for("an answer to each order", lambda: found if (found := settled(client, stage))[0] == found[1] else None)
         assert ordered
         assert ordered == answered
         before = crossing(cluster)

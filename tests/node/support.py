@@ -43,6 +43,14 @@ def make_core(
     block, state = build_genesis_state(genesis, genesis_of_shards(genesis, heads))
     pools = {shard: Pool(limits or PoolLimits()) for shard in heads}
     return Core(
-        genesis=genesis, genesis_block=block, genesis_state=state, heads=heads, pools=pools, scheme=BlsScheme({0: KEY}),
-        local=(ValidatorIndex(0),), read=lambda key: None, scan=lambda prefix: {}, now=now or Now(1_000, 1_000_000),
+        genesis=genesis,
+        genesis_block=block,
+        genesis_state=state,
+        heads=heads,
+        pools=pools,
+        scheme=BlsScheme({0: KEY}),
+        local=(ValidatorIndex(0),),
+        read=lambda key: None,
+        scan=lambda prefix: {},
+        now=now or Now(1_000, 1_000_000),
     )

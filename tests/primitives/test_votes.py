@@ -8,8 +8,7 @@ GIVEN = (1, ROOT, Instance(2, 3), 4, VoteKind.NOTARIZE, b"\2" * 32)
 
 
 @pytest.mark.parametrize(
-    ("index", "other"),
-    [(0, 2), (1, ZERO_ROOT), (2, Instance(1, 3)), (2, Instance(2, 4)), (3, 5), (4, VoteKind.FINALIZE), (5, b"\3" * 32)],
+    ("index", "other"), [(0, 2), (1, ZERO_ROOT), (2, Instance(1, 3)), (2, Instance(2, 4)), (3, 5), (4, VoteKind.FINALIZE), (5, b"\3" * 32)]
 )
 def test_a_vote_signs_everything(index, other) -> None:
     changed = list(GIVEN)

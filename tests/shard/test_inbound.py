@@ -130,9 +130,7 @@ def test_whatever_may_run_code_counts_as_a_call(kind, fits):
 
 channels_strategy = st.builds(
     lambda gases, taken, held: Channels(
-        {s: g for s, g in gases.items() if s != SHARD},
-        {s: min(taken.get(s, 0), len(gases.get(s, []))) for s in gases},
-        held,
+        {s: g for s, g in gases.items() if s != SHARD}, {s: min(taken.get(s, 0), len(gases.get(s, []))) for s in gases}, held
     ),
     st.dictionaries(
         st.integers(1, SHARDS), st.lists(st.sampled_from([0, 0, 50_000, 150_000, 10**6, -100, -4096]), max_size=8), max_size=SHARDS

@@ -76,8 +76,9 @@ class Cluster:
 
     def run_until_grown(self, blocks: int = 1, *, within_seconds: float = 240) -> Self:
         """Until every chain of every honest node has so many more final blocks than any has now."""
-        return self.run_until_finalized(max((height for _, height in self.world.checks.blocks), default=0) + blocks,
-                                        within_seconds=within_seconds)
+        return self.run_until_finalized(
+            max((height for _, height in self.world.checks.blocks), default=0) + blocks, within_seconds=within_seconds
+        )
 
     def run_until_delivered(self, *, within_seconds: float = 240) -> Self:
         """Until all that users sent has arrived, with the refunds of failed calls."""

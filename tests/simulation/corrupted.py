@@ -21,7 +21,13 @@ from shardnet.simulator.world import World, newest_parameters
 
 
 def make_world(
-    seed: int, nodes: int, shards: int, *, liars: int = 0, faults: str = "none", observers: Sequence[Collection[int]] = (),
+    seed: int,
+    nodes: int,
+    shards: int,
+    *,
+    liars: int = 0,
+    faults: str = "none",
+    observers: Sequence[Collection[int]] = (),
     epoch_length: int,
 ) -> World:
     """A network whose nodes follow their seats. So many members of shard 0's first committee are a gang of liars."""
@@ -111,10 +117,16 @@ def forge(world: World, **changes: Any) -> ShardHead:
     view = chain.engine.view + 1
     extra = ExtraData(1, chain.instance.epoch, view, chain.committee.leader(chain.instances.seed, 0, view).index, 0)
     values: dict[str, Any] = {
-        "parent_hash": before.hash(), "number": before.number + 1, "extra_data": extra.encode(), "gas_used": 0,
-        "parent_beacon_block_root": gang.core.beacon.tree.head.info.root, "prev_randao": state_of(gang).mix,
-        "coinbase": state_of(gang).validators[extra.proposer].fee_address, "base_fee_per_gas": small(parent.result.next_base_fee),
-        "transactions_root": EMPTY_TRIE_ROOT, "receipts_root": EMPTY_TRIE_ROOT,
+        "parent_hash": before.hash(),
+        "number": before.number + 1,
+        "extra_data": extra.encode(),
+        "gas_used": 0,
+        "parent_beacon_block_root": gang.core.beacon.tree.head.info.root,
+        "prev_randao": state_of(gang).mix,
+        "coinbase": state_of(gang).validators[extra.proposer].fee_address,
+        "base_fee_per_gas": small(parent.result.next_base_fee),
+        "transactions_root": EMPTY_TRIE_ROOT,
+        "receipts_root": EMPTY_TRIE_ROOT,
     }
     header = replace(before, **values | changes)
     assert header.number > record.height
@@ -122,8 +134,9 @@ def forge(world: World, **changes: Any) -> ShardHead:
     message = vote_signing_root(genesis.parameters.fork_version, genesis.root, instance, view, VoteKind.FINALIZE, header.hash())
     signers = [member.index in world.personas for member in chain.committee.members]
     scheme = world.keys.scheme(None)
-    votes = tuple(world.keys.scheme(member.index).sign(member.index, message) for member in chain.committee.members
-                  if member.index in world.personas)
+    votes = tuple(
+        world.keys.scheme(member.index).sign(member.index, message) for member in chain.committee.members if member.index in world.personas
+    )
     finalization = Certificate(instance, view, VoteKind.FINALIZE, header.hash(), tuple(signers), scheme.aggregate(votes))
     Forgers.forged[header.hash()] = ShardBlock(header.encode(), (), ()).encode()
     return ShardHead(header.encode(), parent.summary, finalization)

@@ -100,7 +100,7 @@ def wind_down(world):
         for number in range(2 * PARAMETERS.epoch_length):
             for shard in range(SHARDS):
                 world.extend_shard(shard)
-            world.extend_beacon(range(SHARDS), leaving[number::2 * PARAMETERS.epoch_length])
+            world.extend_beacon(range(SHARDS), leaving[number :: 2 * PARAMETERS.epoch_length])
         state = world.state
         waits = state.economy.lots or state.economy.requests or any(v.pool or v.shares for v in state.validators)
         is_on_its_way = any(map(sum, state.in_flight)) or any(world.balance(shard, STAKING) for shard in range(SHARDS))

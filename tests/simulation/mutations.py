@@ -156,9 +156,7 @@ PLAIN = Scenario()
 CALM = Scenario(faults="light")
 CRASHING = Scenario(faults="crashing")
 CROSSING = Scenario(shards=2, faults="light")
-HANDOVER = Scenario(
-    nodes=5, shards=1, views=20, faults="heavy", parameters={"epoch_length": 6}, second_epoch=frozenset({0, 1, 2, 3})
-)
+HANDOVER = Scenario(nodes=5, shards=1, views=20, faults="heavy", parameters={"epoch_length": 6}, second_epoch=frozenset({0, 1, 2, 3}))
 
 
 def redraw_all(validators: Any, before: Any, seed: bytes) -> Any:
@@ -307,11 +305,13 @@ MUTATIONS: dict[str, Mutation] = {
         "no finalize vote in a view that was nullified", together(unasserted, replaced(voting, "finalize", finalize_always))
     ),
     "notarize twice": Mutation(
-        "one notarize vote a view", together(unasserted, replaced(voting, "notarize", notarize_always)),
+        "one notarize vote a view",
+        together(unasserted, replaced(voting, "notarize", notarize_always)),
         Scenario(faults="light", persona="equivocating-proposer"),
     ),
     "certificates not verified": Mutation(
-        "a certificate carries a quorum's signature", replaced(intake, "verify_certificate", lambda *_: None),
+        "a certificate carries a quorum's signature",
+        replaced(intake, "verify_certificate", lambda *_: None),
         Scenario(faults="light", persona="certificate-forger"),
     ),
     "gaps not checked": Mutation(
@@ -321,7 +321,8 @@ MUTATIONS: dict[str, Mutation] = {
     ),
     "nothing sent again": Mutation("rule 6: what may be lost is sent again", replaced(voting, "resend", lambda state, turn: None)),
     "state root not compared": Mutation(
-        "a block's state root is what executing it gives", replaced(standin, "check_results", lambda header, executed: None),
+        "a block's state root is what executing it gives",
+        replaced(standin, "check_results", lambda header, executed: None),
         Scenario(faults="light", persona="invalid-root-proposer"),
     ),
     "boundary skipped": Mutation(
@@ -330,7 +331,8 @@ MUTATIONS: dict[str, Mutation] = {
             replaced(beacon_chain.BeaconChain, "ends_instance", lambda self, held: False),
             replaced(shard_chain.ShardChain, "ends_instance", lambda self, held: False),
         ),
-        HANDOVER, seed=2,
+        HANDOVER,
+        seed=2,
     ),
     "build on a boundary": Mutation(
         "above a boundary only the boundary is proposed again", replaced(state.State, "is_boundary", lambda self, block: False), HANDOVER
@@ -341,60 +343,63 @@ MUTATIONS: dict[str, Mutation] = {
         dataclasses.replace(HANDOVER, parameters={"epoch_length": 6, "handover_blocks": 1}),
     ),
     "evidence ignored": Mutation(
-        "who contradicts itself is slashed", replaced(evidence.EvidenceBook, "add", lambda self, *_: False),
+        "who contradicts itself is slashed",
+        replaced(evidence.EvidenceBook, "add", lambda self, *_: False),
         Scenario(faults="light", persona="double-voter"),
     ),
     "RANDAO xored": Mutation(
         "randomness is hashed, not combined",
-        together(replaced(transition, "apply_block", xored), replaced(building, "apply_block", xored)), CALM,
+        together(replaced(transition, "apply_block", xored), replaced(building, "apply_block", xored)),
+        CALM,
     ),
     "cursor not checked": Mutation(
         "a receipt is delivered once",
         together(
-            replaced(standin, "choose_inbound", choose_again), replaced(shard_chain, "check_inbound", lambda *_, **__: {}),
+            replaced(standin, "choose_inbound", choose_again),
+            replaced(shard_chain, "check_inbound", lambda *_, **__: {}),
             replaced(channels.InboundChannel, "available", available_again),
             replaced(channels.InboundChannel, "advance_base", lambda self, base: None),
         ),
         CROSSING,
     ),
     "receipts not folded": Mutation(
-        "receipts fold to what their source's chain committed to", replaced(channels.InboundChannel, "offer", take_in_unfolded),
+        "receipts fold to what their source's chain committed to",
+        replaced(channels.InboundChannel, "offer", take_in_unfolded),
         Scenario(shards=2, faults="light", persona="bundle-withholder"),
     ),
     "refund forgotten": Mutation("a failed call is paid back", replaced(ledger.Ledger, "refund", lambda *_, **__: None), CROSSING),
-    "escrow kept": Mutation(
-        "what is paid for a callback is spent once", replaced(ledger.Ledger, "settle", settles_and_keeps), CROSSING
-    ),
+    "escrow kept": Mutation("what is paid for a callback is spent once", replaced(ledger.Ledger, "settle", settles_and_keeps), CROSSING),
     "base fee not burned": Mutation("what leaves accounts is counted", replaced(ledger.Ledger, "finish", no_burn), CALM),
     "containment off": Mutation(
         "no shard spends more than it holds (with a shard that does)",
-        together(replaced(ledger.Ledger, "_send", spends_what_it_lacks), replaced(crosslinks, "_book", book_below_nothing)), CROSSING,
+        together(replaced(ledger.Ledger, "_send", spends_what_it_lacks), replaced(crosslinks, "_book", book_below_nothing)),
+        CROSSING,
     ),
     "successors not waited for": Mutation(
-        "a committee serves until its successors have the state", replaced(epochs, "may_close", lambda *_: True),
+        "a committee serves until its successors have the state",
+        replaced(epochs, "may_close", lambda *_: True),
         Sampled(join_ms=95_000, gap_max=5, is_redrawn=True),
     ),
     "ready in the name of others": Mutation(
-        "only a validator itself says that it is ready", replaced(Verifier, "ready", lambda self, ready, key: True),
+        "only a validator itself says that it is ready",
+        replaced(Verifier, "ready", lambda self, ready, key: True),
         Sampled(corrupted.FalselyReady, liars=1, join_ms=20_000),
     ),
     "forks halt": Mutation(
-        "the crosslink decides between two final blocks", replaced(forks.ForkingChain, "_judges", False),
+        "the crosslink decides between two final blocks",
+        replaced(forks.ForkingChain, "_judges", False),
         Sampled(corrupted.Gang, liars=2, height=20),
     ),
     "blocks from the future": Mutation(
         "a crosslink is no later than its beacon block",
-        together(
-            replaced(transition, "is_from_future", lambda *_: False), replaced(beacon_chain, "is_from_future", lambda *_: False)
-        ),
+        together(replaced(transition, "is_from_future", lambda *_: False), replaced(beacon_chain, "is_from_future", lambda *_: False)),
         Sampled(corrupted.Forgers, liars=3, nodes=12, shards=3, height=12, is_forged=True),
     ),
     "invented coins leave": Mutation(
         "no more leaves a shard than the beacon chain knows of", replaced(cover.Cover, "bears", lambda self, more: True), Invented()
     ),
     "old proposals kept": Mutation(
-        "books are pruned", replaced(proposals.ProposalBook, "prune", lambda self, below: None),
-        Scenario(faults="light", views=40),
+        "books are pruned", replaced(proposals.ProposalBook, "prune", lambda self, below: None), Scenario(faults="light", views=40)
     ),
     "old votes kept": Mutation(
         "books are pruned", replaced(votebook.VoteBook, "prune", lambda self, below: None), Scenario(faults="none", views=110)

@@ -22,8 +22,7 @@ GROUP_NONCE, OWN_NONCE, SLOTS = 2**40, 5, 40
 TRAVELLERS, TWIN = [creation_address(address(0), GROUP_NONCE + i) for i in range(2)], creation_address(address(0), GROUP_NONCE + 2)
 """The twin lives on all shards, so that it can go nowhere."""
 ROAMER_CODE = bytes.fromhex(
-    "5f3560e01c6031576020361015601457475f55005b5f5f60203603806020"
-    "5f375f345f355af1602c575f5ffd5b475f55005b60015f5260205ff3"
+    "5f3560e01c6031576020361015601457475f55005b5f5f602036038060205f375f345f355af1602c575f5ffd5b475f55005b60015f5260205ff3"
 )
 """Answers 1 to every function, so that it permits every move. Otherwise it calls the account that its input begins with, if there is one.
 Then it notes its balance in slot 0."""

@@ -78,6 +78,7 @@ plain_result = results.deliver_result
 
 def book_overdrawn(state: Any, shard: int, new: Any) -> Any:
     """As `crosslinks._book`, without a look at whether the shard holds what it spends."""
+
     def lent(state: Any, wei: int) -> Any:
         record = dataclasses.replace(state.shards[shard], supply=state.shards[shard].supply + wei)
         return dataclasses.replace(state, shards=(*state.shards[:shard], record, *state.shards[shard + 1 :]))

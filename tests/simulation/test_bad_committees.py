@@ -8,6 +8,7 @@ from tests.simulation.corrupted import FalselyReady, Forgers, Withholders, corru
 
 def run_until(world, done, limit_ms=900_000):
     """Until the final beacon state at a living honest node is as wanted; that state."""
+
     def looked_at():
         return next(state_of(node) for node in world.honest if node.is_alive)
 

@@ -36,10 +36,7 @@ def test_a_receipt_that_is_no_call_ends_as_in_the_real_engine(source: int, kind:
 
 def test_a_call_whose_result_cannot_come_back_reverts() -> None:
     standing_in = ledger(*(ChannelTerms(GWEI, RETURN_CHANNEL_CLOSED),) * 4)
-    for method, arguments, leaves in (
-        ("sendWithCallback", (1, TO, 50_000, 50_000, REFUND_TO, b""), False),
-        ("transfer", (1, TO), True),
-    ):
+    for method, arguments, leaves in (("sendWithCallback", (1, TO, 50_000, 50_000, REFUND_TO, b""), False), ("transfer", (1, TO), True)):
         shard: Any = Shard()
         transaction = shard.transaction(0, OUTBOX, 10**15, OUTBOX_CONTRACT.encode_call(method, *arguments))
         assert standing_in._leave(transaction, SENDER) is leaves

@@ -25,9 +25,7 @@ class Builder:
         self.assembly: Assembly | None = None
         self.allowance = Allowance(context.parameters.execution_budget_ms // 2)
 
-    def begin(
-        self, parent: BlockResult, above_head: Sequence[BlockResult], context: BuildContext, only: Address | None = None
-    ) -> Assembly:
+    def begin(self, parent: BlockResult, above_head: Sequence[BlockResult], context: BuildContext, only: Address | None = None) -> Assembly:
         """Begins a block, in place of the one that was open.
 
         Args:

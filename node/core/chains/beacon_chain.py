@@ -171,8 +171,12 @@ class BeaconChain(Chain[BeaconState]):
         self._examined += 1
         try:
             state = self.context.transition(
-                parent.outcome, decode_block(held.data)[0], parent_root=parent.info.root,
-                genesis_root=self.context.genesis.root, parameters=self.context.parameters, scheme=self.context.scheme,
+                parent.outcome,
+                decode_block(held.data)[0],
+                parent_root=parent.info.root,
+                genesis_root=self.context.genesis.root,
+                parameters=self.context.parameters,
+                scheme=self.context.scheme,
                 verified=self.context.verified,
             )
         except InvalidBlock as error:
@@ -198,9 +202,15 @@ class BeaconChain(Chain[BeaconState]):
         message = randao_signing_root(parameters.fork_version, genesis_root, self.number, parent.info.height + 1)
         operations: tuple[Operation, ...] = (*self.pages(state), *self.operations(state), *self.instructions(state))
         block = prepare_block(
-            state, view=build.view, proposer=proposer, parent_root=build.parent_root, parent_certificate=self.engine.fullest(build.parent),
-            timestamp=self._timestamp(state), reveal=self.context.scheme.sign(proposer, message),
-            crosslinks=tuple(map(self._with_all_votes, self._timely_crosslinks(state))), evidence=self.evidence.pending(state),
+            state,
+            view=build.view,
+            proposer=proposer,
+            parent_root=build.parent_root,
+            parent_certificate=self.engine.fullest(build.parent),
+            timestamp=self._timestamp(state),
+            reveal=self.context.scheme.sign(proposer, message),
+            crosslinks=tuple(map(self._with_all_votes, self._timely_crosslinks(state))),
+            evidence=self.evidence.pending(state),
             operations=operations[:OPERATIONS_PER_BLOCK_MAX],
             parameters=parameters,
         )
@@ -219,8 +229,7 @@ class BeaconChain(Chain[BeaconState]):
         """Those that a block made now can carry."""
         timestamp, parameters = self._timestamp(state), self.context.parameters
         return tuple(
-            link for link in self.crosslinks(state)
-            if not is_from_future(ShardHeader.decode(link.header).timestamp, timestamp, parameters)
+            link for link in self.crosslinks(state) if not is_from_future(ShardHeader.decode(link.header).timestamp, timestamp, parameters)
         )
 
     def _with_all_votes(self, link: Crosslink) -> Crosslink:

@@ -37,9 +37,7 @@ EXECUTIONS_LOST_MAX = 3
 class Chain(PacedBlocks[Outcome]):
     """A followed chain; `Outcome` is what executing a block gives."""
 
-    def __init__(
-        self, context: Context, number: int, instances: Instances, head: Held[Outcome], certificate: Certificate | None
-    ) -> None:
+    def __init__(self, context: Context, number: int, instances: Instances, head: Held[Outcome], certificate: Certificate | None) -> None:
         super().__init__(context, number, head)
         self.instances = instances
         self.certificate = certificate
@@ -447,8 +445,14 @@ class Chain(PacedBlocks[Outcome]):
             if self._is_void(infos):
                 self._ranges.fail()  # from a peer that has yet to hear of the close
                 return
-            verify_certificate(certificate, self.committee, self.context.scheme, self.context.parameters.fork_version,
-                               self.context.genesis.root, self.context.verified)
+            verify_certificate(
+                certificate,
+                self.committee,
+                self.context.scheme,
+                self.context.parameters.fork_version,
+                self.context.genesis.root,
+                self.context.verified,
+            )
         except (InvalidBlock, InvalidEncoding, InvalidConsensusMessage) as error:
             self.context.penalize(peer, error.reason)
             self._ranges.fail()

@@ -24,9 +24,7 @@ Outcome = TypeVar("Outcome")
 class ForkingChain(Chain[Outcome]):
     """Compares its final blocks with the crosslinks, and leaves a branch that lost. `Outcome` is what executing a block gives."""
 
-    def __init__(
-        self, context: Context, number: int, instances: Instances, head: Held[Outcome], certificate: Certificate | None
-    ) -> None:
+    def __init__(self, context: Context, number: int, instances: Instances, head: Held[Outcome], certificate: Certificate | None) -> None:
         super().__init__(context, number, instances, head, certificate)
         self.branch = Branch(context, number, Place(head.info.height, head.info.root))
         self.recorded = self.branch.base

@@ -127,8 +127,14 @@ class ShardChain(ForkingChain[ShardOutcome]):
         if not held.certified:
             try:
                 needed = check_inbound(
-                    header.number, parent.outcome.summary.incoming, reference.inbound, block.inbound, extra.missing,
-                    self.context.parameters, shard=self.number, available=self.inbound.available(parent.outcome.summary, reference),
+                    header.number,
+                    parent.outcome.summary.incoming,
+                    reference.inbound,
+                    block.inbound,
+                    extra.missing,
+                    self.context.parameters,
+                    shard=self.number,
+                    available=self.inbound.available(parent.outcome.summary, reference),
                 )
             except InvalidBlock as error:
                 if self._bind(held, header, block):
@@ -229,8 +235,11 @@ class ShardChain(ForkingChain[ShardOutcome]):
         assert parent.outcome is not None
         reference = self._newest_reference()
         timestamp = self.times.of_child(
-            parent.info.height, parent.outcome.result.timestamp, wall_ms // 1000,
-            is_mined=parent.info.height < self.mine_until, has_work=self.work_on(parent),
+            parent.info.height,
+            parent.outcome.result.timestamp,
+            wall_ms // 1000,
+            is_mined=parent.info.height < self.mine_until,
+            has_work=self.work_on(parent),
         )
         available = self.inbound.available(parent.outcome.summary, reference)
         return BuildContext.of(reference, self._fee_address(leader), self.instance.epoch, view, leader, timestamp, available)
@@ -336,8 +345,13 @@ class ShardChain(ForkingChain[ShardOutcome]):
                 self.context.now.monotonic_ms,
             )
             self.context.observe(
-                "block_final", chain=str(self.number), height=str(result.number), transactions=str(len(result.transaction_hashes)),
-                timestamp=str(result.timestamp), execution_ms=str(result.execution_ms), hash=result.hash.hex(),
+                "block_final",
+                chain=str(self.number),
+                height=str(result.number),
+                transactions=str(len(result.transaction_hashes)),
+                timestamp=str(result.timestamp),
+                execution_ms=str(result.execution_ms),
+                hash=result.hash.hex(),
             )
             self.inbound.taken(held.outcome.summary)
 

@@ -31,9 +31,7 @@ class Answer:
     headers: Headers = ()
 
 
-REFUSED = Answer(
-    403, "text/plain; charset=utf-8", b"invalid host: use an address, localhost or a name in allowed_hosts\n"
-)
+REFUSED = Answer(403, "text/plain; charset=utf-8", b"invalid host: use an address, localhost or a name in allowed_hosts\n")
 
 
 @dataclass(frozen=True, slots=True)

@@ -121,8 +121,15 @@ async def send_transaction(context: Context, arguments: list[object]) -> object:
     if gas is None:
         gas = int(str(await estimate_gas(context, [fields, None, None])), 16)
     wanted = Unsigned(
-        sender=request.sender, to=request.to, value=small(request.value), data=request.data, gas=gas, fee=fee, tip=tip,
-        nonce=given["nonce"], access_list=request.access_list,
+        sender=request.sender,
+        to=request.to,
+        value=small(request.value),
+        data=request.data,
+        gas=gas,
+        fee=fee,
+        tip=tip,
+        nonce=given["nonce"],
+        access_list=request.access_list,
     )
     return data(await controls.send(context.chain, wanted))
 

@@ -64,9 +64,7 @@ async def get_affinity(context: Context, arguments: list[object]) -> object:
         apart = shard_of(edge.a) != shard_of(edge.b)
         return (limits.price_of_calls(edge.calls, edge.gas) if apart else edge.gas) + edge.changes * CHANGE
 
-    edges = [
-        edge for load in loads.values() for edge in load.edges if wanted is None or wanted in (address_of(edge.a), address_of(edge.b))
-    ]
+    edges = [edge for load in loads.values() for edge in load.edges if wanted is None or wanted in (address_of(edge.a), address_of(edge.b))]
     found: list[Json] = []
     shared = await shared_contracts(context, loads)
     for edge in sorted(edges, key=price, reverse=True)[:AFFINITY_MAX]:

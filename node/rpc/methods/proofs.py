@@ -48,6 +48,4 @@ async def get_proof(context: Context, arguments: list[object]) -> object:
     }
 
 
-METHODS = {
-    "eth_getProof": Method(get_proof, 2, 1),
-}
+METHODS = {"eth_getProof": Method(get_proof, 2, 1)}

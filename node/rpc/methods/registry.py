@@ -56,15 +56,36 @@ def existing(table: dict[str, Method], parameters: Parameters) -> dict[str, Meth
 
 EVERYWHERE: dict[str, Method] = (
     {"rpc_modules": Method(modules), "rpc.discover": Method(discover)}
-    | general.METHODS | network.METHODS | crossing.METHODS | receipt_proofs.METHODS | placement.METHODS | beacon.METHODS
-    | economy.METHODS | revenue.METHODS | moving.METHODS
-    | dev.METHODS | controls.EVERYWHERE | subscriptions.EVERYWHERE
+    | general.METHODS
+    | network.METHODS
+    | crossing.METHODS
+    | receipt_proofs.METHODS
+    | placement.METHODS
+    | beacon.METHODS
+    | economy.METHODS
+    | revenue.METHODS
+    | moving.METHODS
+    | dev.METHODS
+    | controls.EVERYWHERE
+    | subscriptions.EVERYWHERE
 )
 """At every address, the beacon chain's too."""
 SHARD: dict[str, Method] = (
-    EVERYWHERE | state.METHODS | blocks.METHODS | transactions.METHODS | execution.METHODS | pool.METHODS | debug.METHODS
-    | otterscan.METHODS | simulate.METHODS | proofs.METHODS | traces.METHODS | filters.METHODS | subscriptions.SHARD
-    | controls.SHARD | placement.SHARD
+    EVERYWHERE
+    | state.METHODS
+    | blocks.METHODS
+    | transactions.METHODS
+    | execution.METHODS
+    | pool.METHODS
+    | debug.METHODS
+    | otterscan.METHODS
+    | simulate.METHODS
+    | proofs.METHODS
+    | traces.METHODS
+    | filters.METHODS
+    | subscriptions.SHARD
+    | controls.SHARD
+    | placement.SHARD
 )
 """At the address of a shard."""
 DEVELOPMENT = frozenset({*dev.METHODS, *controls.METHODS})

@@ -56,9 +56,7 @@ async def _call(call: SimulatedCall) -> Json:
 
 async def _block(block: SimulatedBlock, full: bool, chain_id: int) -> Json:
     header = ShardHeader.decode(block.header)
-    transactions = [
-        _transaction(t, block, header, i, chain_id) if full else data(t.hash) for i, t in enumerate(block.transactions)
-    ]
+    transactions = [_transaction(t, block, header, i, chain_id) if full else data(t.hash) for i, t in enumerate(block.transactions)]
     return render_header(block.hash, header) | {
         "size": hex(block.size),
         "uncles": [],
@@ -90,6 +88,4 @@ async def simulate(context: Context, arguments: list[object]) -> object:
     return [await _block(block, request.full, context.chain_id) for block in made]
 
 
-METHODS = {
-    "eth_simulateV1": Method(simulate, 1, 1),
-}
+METHODS = {"eth_simulateV1": Method(simulate, 1, 1)}

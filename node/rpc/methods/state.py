@@ -31,11 +31,7 @@ async def syncing(context: Context, arguments: list[object]) -> object:
     if context.backend.is_ready():
         return False
     recorded = context.backend.beacon_head().crosslinks[context.chain].block.number
-    return {
-        "startingBlock": hex(context.memory.starting_block),
-        "currentBlock": hex(current),
-        "highestBlock": hex(max(current, recorded)),
-    }
+    return {"startingBlock": hex(context.memory.starting_block), "currentBlock": hex(current), "highestBlock": hex(max(current, recorded))}
 
 
 async def capabilities(context: Context, arguments: list[object]) -> object:

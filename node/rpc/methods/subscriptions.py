@@ -92,11 +92,5 @@ async def unsubscribe(context: Context, arguments: list[object]) -> object:
     return True
 
 
-EVERYWHERE = {
-    "shard_subscribe": Method(shard_subscribe, 1, 1),
-    "shard_unsubscribe": Method(unsubscribe, 1),
-}
-SHARD = {
-    "eth_subscribe": Method(subscribe, 1, 1),
-    "eth_unsubscribe": Method(unsubscribe, 1),
-}
+EVERYWHERE = {"shard_subscribe": Method(shard_subscribe, 1, 1), "shard_unsubscribe": Method(unsubscribe, 1)}
+SHARD = {"eth_subscribe": Method(subscribe, 1, 1), "eth_unsubscribe": Method(unsubscribe, 1)}

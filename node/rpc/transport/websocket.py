@@ -108,8 +108,14 @@ class WebSockets:
         if self._open >= WEBSOCKETS_MAX:
             self._observe.limit_hit("websockets_max")
             raise HttpError(503, f"busy: {WEBSOCKETS_MAX} WebSocket connections are open, try again")
-        lines = (b"HTTP/1.1 101 Switching Protocols", b"Upgrade: websocket", b"Connection: Upgrade",
-                 b"Sec-WebSocket-Accept: " + generate_accept_token(key), b"", b"")
+        lines = (
+            b"HTTP/1.1 101 Switching Protocols",
+            b"Upgrade: websocket",
+            b"Connection: Upgrade",
+            b"Sec-WebSocket-Accept: " + generate_accept_token(key),
+            b"",
+            b"",
+        )
         return dispatcher, b"\r\n".join(lines)
 
 
@@ -134,8 +140,15 @@ def _is_key(key: bytes) -> bool:
 
 def _refusal(refused: HttpError) -> bytes:
     body = refused.sentence.encode() + b"\n"
-    lines = [f"HTTP/1.1 {refused.status} {HTTPStatus(refused.status).phrase}".encode(), b"Content-Type: text/plain; charset=utf-8",
-             b"Content-Length: %d" % len(body), b"Connection: close", *(b"%b: %b" % header for header in refused.headers), b"", body]
+    lines = [
+        f"HTTP/1.1 {refused.status} {HTTPStatus(refused.status).phrase}".encode(),
+        b"Content-Type: text/plain; charset=utf-8",
+        b"Content-Length: %d" % len(body),
+        b"Connection: close",
+        *(b"%b: %b" % header for header in refused.headers),
+        b"",
+        body,
+    ]
     return b"\r\n".join(lines)
 
 

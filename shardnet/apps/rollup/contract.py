@@ -203,9 +203,7 @@ class Settlement:
         """Drops the batches before a place."""
         self._posted = {index: transaction for index, transaction in self._posted.items() if index >= end}
 
-    def send(
-        self, key: str, to: str, value: int, data: bytes, gas: int | None = None, seconds_max: float = SECONDS_MAX
-    ) -> Iterator[Step]:
+    def send(self, key: str, to: str, value: int, data: bytes, gas: int | None = None, seconds_max: float = SECONDS_MAX) -> Iterator[Step]:
         """A transaction to the shard, followed into a block."""
         through = Ordinary(bytes.fromhex(to[2:]), value, data)
         wanted = Wanted(key, to, value, self.shard, self.shard, b"", "included", through=through, gas=gas)
@@ -217,9 +215,7 @@ class Settlement:
         """A call of the contract."""
         yield from self.send(key, self.address, value, artefact(NAME).call(method, arguments), gas, seconds_max)
 
-    def call_urgently(
-        self, key: str, method: str, *arguments: object, gas: int, cost_max: int, is_due: Callable[[], bool]
-    ) -> bool:
+    def call_urgently(self, key: str, method: str, *arguments: object, gas: int, cost_max: int, is_due: Callable[[], bool]) -> bool:
         """A call for which a higher and higher tip is paid. Whether it succeeded. See `send_urgently`."""
         receipt = send_urgently(self.ask, key, self.address, artefact(NAME).call(method, arguments), gas, cost_max, is_due)
         return receipt is not None and int(receipt["status"], 16) == 1

@@ -44,9 +44,7 @@ class Delegators:
                 epoch, deadline = int(head["epoch"], 16), time.monotonic() + self._stage.seconds_max
             tickets = {actor: self._position(actor)["tickets"] for actor in waiting}
             ready = [(actor, ticket) for actor in waiting for ticket in tickets[actor] if ticket["ready"]]
-            self._call(
-                (actor, "settle", (int(ticket["order"], 16), self._choices[actor], actor.address), 0) for actor, ticket in ready
-            )
+            self._call((actor, "settle", (int(ticket["order"], 16), self._choices[actor], actor.address), 0) for actor, ticket in ready)
             waiting = [actor for actor in waiting if any(not ticket["ready"] for ticket in tickets[actor])]
             if waiting:
                 self._stage.chains[0].pause(deadline, "waits for the beacon chain")

@@ -125,9 +125,7 @@ def perform(client: Callable[[], Asking], wanted: Wanted, tell: Callable[[str], 
     return _outcome(wanted.name, plays, sum(sum(actor.nonces.values()) for stage in stages for actor in stage.actors))
 
 
-def _play(
-    play: Callable[[Stage, dict[str, Actor]], Story], stage: Stage, cast: dict[str, Actor]
-) -> tuple[Story, dict[str, Accounts]]:
+def _play(play: Callable[[Stage, dict[str, Actor]], Story], stage: Stage, cast: dict[str, Actor]) -> tuple[Story, dict[str, Accounts]]:
     books = Books(stage)
     story = play(stage, cast)
     stage.tell("Everybody withdraws what they earned.")

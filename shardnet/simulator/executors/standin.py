@@ -89,13 +89,15 @@ class Work:
         leaves = [*(receipt.transaction_bytes(form) for receipt in receipts), *transactions]
         root = list_root(leaves) if leaves else EMPTY_TRIE_ROOT
         return state, SimpleNamespace(
-            state_root=state.root, transactions_root=root, receipts_root=root, logs_bloom=EMPTY_BLOOM, gas_used=ledger.gas_used,
+            state_root=state.root,
+            transactions_root=root,
+            receipts_root=root,
+            logs_bloom=EMPTY_BLOOM,
+            gas_used=ledger.gas_used,
             requests_hash=ledger.before.summary.requests_hash() if state is ledger.before else state.summary.requests_hash(),
         )
 
-    def keep(
-        self, header: ShardHeader, body: bytes, ledger: Ledger, state: State, received: int, transactions: Sequence[bytes]
-    ) -> Block:
+    def keep(self, header: ShardHeader, body: bytes, ledger: Ledger, state: State, received: int, transactions: Sequence[bytes]) -> Block:
         """An executed block."""
         users = tuple((raw, self.transaction(raw)[1]) for raw in transactions)
         senders = {sender: state.accounts[sender] for _, sender in users}
@@ -214,7 +216,10 @@ class StandIn:
         extra = ExtraData(BLOCK_VERSION, context.epoch, context.view, context.proposer, missing)
         timestamp = max(parent.result.timestamp, context.timestamp)
         header = child_header(
-            parent.header, Terms.usual(self.parameters, parent.header, reference, context.coinbase), timestamp=timestamp, extra=extra,
+            parent.header,
+            Terms.usual(self.parameters, parent.header, reference, context.coinbase),
+            timestamp=timestamp,
+            extra=extra,
             executed=executed,
         )
         body = ShardBlock(header.encode(), tuple(receipts), tuple(chosen)).encode()

@@ -49,7 +49,10 @@ class Server:
 
 
 def send(
-    monkeypatch: pytest.MonkeyPatch, *replies: Reply, waiting_max: int = 1_000, per_second: float | None = None,
+    monkeypatch: pytest.MonkeyPatch,
+    *replies: Reply,
+    waiting_max: int = 1_000,
+    per_second: float | None = None,
     mined: Callable[[], int] = lambda: 0,
 ) -> tuple[Sent, Server]:
     """Sends six transactions in batches of three."""

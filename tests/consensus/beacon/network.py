@@ -56,14 +56,32 @@ def make_genesis(validators=4, **parameters):
 
 
 def make_header(shard, number, summary, **fields):
-    return ShardHeader(**{
-        "parent_hash": bytes([shard]) * 32, "uncles_hash": EMPTY_UNCLES_HASH, "coinbase": bytes(20), "state_root": bytes(32),
-        "transactions_root": EMPTY_TRIE_ROOT, "receipts_root": EMPTY_TRIE_ROOT, "logs_bloom": bytes(256), "difficulty": 0,
-        "number": number, "gas_limit": 30_000_000, "gas_used": 0, "timestamp": GENESIS_TIME + number,
-        "extra_data": ExtraData(1, 0, number, 0, 0).encode(), "prev_randao": bytes(32), "nonce": bytes(8),
-        "base_fee_per_gas": 10**9, "withdrawals_root": EMPTY_TRIE_ROOT, "blob_gas_used": 0, "excess_blob_gas": 0,
-        "parent_beacon_block_root": bytes(32), "requests_hash": summary.requests_hash(),
-    } | fields)
+    return ShardHeader(
+        **{
+            "parent_hash": bytes([shard]) * 32,
+            "uncles_hash": EMPTY_UNCLES_HASH,
+            "coinbase": bytes(20),
+            "state_root": bytes(32),
+            "transactions_root": EMPTY_TRIE_ROOT,
+            "receipts_root": EMPTY_TRIE_ROOT,
+            "logs_bloom": bytes(256),
+            "difficulty": 0,
+            "number": number,
+            "gas_limit": 30_000_000,
+            "gas_used": 0,
+            "timestamp": GENESIS_TIME + number,
+            "extra_data": ExtraData(1, 0, number, 0, 0).encode(),
+            "prev_randao": bytes(32),
+            "nonce": bytes(8),
+            "base_fee_per_gas": 10**9,
+            "withdrawals_root": EMPTY_TRIE_ROOT,
+            "blob_gas_used": 0,
+            "excess_blob_gas": 0,
+            "parent_beacon_block_root": bytes(32),
+            "requests_hash": summary.requests_hash(),
+        }
+        | fields
+    )
 
 
 @dataclass
@@ -158,8 +176,12 @@ class Network:
         view = fields.get("view", parent.view + 1)
         proposer = self.leader(view)
         fields = {
-            "view": view, "proposer": proposer, "parent_root": self.root, "parent_certificate": parent,
-            "timestamp": self.state.timestamp + 1, "reveal": self.reveal(proposer, self.state.height + 1),
+            "view": view,
+            "proposer": proposer,
+            "parent_root": self.root,
+            "parent_certificate": parent,
+            "timestamp": self.state.timestamp + 1,
+            "reveal": self.reveal(proposer, self.state.height + 1),
         } | fields
         return prepare_block(self.state, crosslinks=tuple(crosslinks), evidence=tuple(evidence), parameters=self.parameters, **fields)
 

@@ -77,7 +77,11 @@ def test_value_sent_to_the_beacon_chain_stays_in_flight(network):
 
 
 HEADER_FIELDS = (
-    {"base_fee_per_gas": 1 << 128}, {"gas_limit": 1 << 63}, {"gas_used": 1 << 63}, {"timestamp": 1 << 63}, {"blocks": 11},
+    {"base_fee_per_gas": 1 << 128},
+    {"gas_limit": 1 << 63},
+    {"gas_used": 1 << 63},
+    {"timestamp": 1 << 63},
+    {"blocks": 11},
     {"requests_hash": b"\1" * 32},
 )
 

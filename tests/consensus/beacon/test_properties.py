@@ -72,8 +72,10 @@ def corrupted(summary, burned, fees, outgoing, incoming):
 
     return replace(
         summary,
-        burned=max(summary.burned + burned, 0), fees=max(summary.fees + fees, 0),
-        outgoing=changed(summary.outgoing, outgoing), incoming=changed(summary.incoming, incoming),
+        burned=max(summary.burned + burned, 0),
+        fees=max(summary.fees + fees, 0),
+        outgoing=changed(summary.outgoing, outgoing),
+        incoming=changed(summary.incoming, incoming),
     )
 
 

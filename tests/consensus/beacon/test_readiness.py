@@ -28,8 +28,7 @@ def make_strangers(**options):
     swapped = tuple(reversed(seats[0]))
     first, second = network.state.epoch_sets
     state = replace(
-        network.state, seats=(seats[0], swapped), epoch_sets=(first, replace(second, runs=(1, 1, 0))),
-        crosslinked_at=(EPOCH - 1,) * 2,
+        network.state, seats=(seats[0], swapped), epoch_sets=(first, replace(second, runs=(1, 1, 0))), crosslinked_at=(EPOCH - 1,) * 2
     )
     network.state = state
     network.extend()

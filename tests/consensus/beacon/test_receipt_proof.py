@@ -182,9 +182,7 @@ def carrying(crosslink):
     block = replace(NETWORK.blocks[2], crosslinks=(crosslink,))
     certificate = NETWORK.certificate(Instance(2, 0), block.view, VoteKind.FINALIZE, block.hash_tree_root(), members)
     proof = NETWORK.prove(1, 2, 2)
-    return receipt_proof.build_receipt_proof(
-        proof.receipt, proof.accumulator_before, proof.following, [block], certificate, ()
-    )
+    return receipt_proof.build_receipt_proof(proof.receipt, proof.accumulator_before, proof.following, [block], certificate, ())
 
 
 def test_what_the_shards_own_committee_did_not_make_final_is_refused():

@@ -31,8 +31,12 @@ class World:
     """`founders` are the genesis validators: shard, owner and stake."""
 
     def __init__(
-        self, rules: EconomyRules | None = None, seed: int = 0, accounts: dict[str, int] | None = None,
-        founders: Sequence[tuple[int, str, int]] = (), shards: int = 3,
+        self,
+        rules: EconomyRules | None = None,
+        seed: int = 0,
+        accounts: dict[str, int] | None = None,
+        founders: Sequence[tuple[int, str, int]] = (),
+        shards: int = 3,
     ) -> None:
         rules = rules or EconomyRules()
         self.random, self.shards = random.Random(seed), shards
@@ -113,9 +117,7 @@ class World:
         return self.ask(shard, who, call(Message.DEPOSIT) + key + bytes(96) + commission.to_bytes(4, "big") + address(who), wei)
 
     def send(self, shard: int, data: bytes, wei: int, who: str, sender: bytes = STAKING) -> None:
-        self.up[shard].append(
-            CrossShardReceipt(shard, self.shards, 0, ReceiptKind.CALL, sender, bytes(20), wei, 0, 0, address(who), data)
-        )
+        self.up[shard].append(CrossShardReceipt(shard, self.shards, 0, ReceiptKind.CALL, sender, bytes(20), wei, 0, 0, address(who), data))
 
     # -- messages
 

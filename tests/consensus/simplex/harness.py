@@ -124,8 +124,16 @@ class Node:
         self.pending = None
         self.wanted = set()
         self.engine = Simplex(
-            INSTANCE, self.net.committee, b"seed", self.net.base, self.local, self.net.scheme(self.local), GENESIS_ROOT,
-            self.net.parameters, self.chain, dict(self.disk.records),
+            INSTANCE,
+            self.net.committee,
+            b"seed",
+            self.net.base,
+            self.local,
+            self.net.scheme(self.local),
+            GENESIS_ROOT,
+            self.net.parameters,
+            self.chain,
+            dict(self.disk.records),
         )
         self.tick_at = None
         self.apply(self.engine.start(self.net.now))
@@ -249,8 +257,20 @@ class Node:
 
 
 class Network:
-    def __init__(self, stakes=(1, 1, 1, 1), seed=0, placement=None, parameters=PARAMETERS, boundary_height=None, work=True, start=True,
-                 loss=0.0, heal=0, delay=(10, 100), base=BASE):
+    def __init__(
+        self,
+        stakes=(1, 1, 1, 1),
+        seed=0,
+        placement=None,
+        parameters=PARAMETERS,
+        boundary_height=None,
+        work=True,
+        start=True,
+        loss=0.0,
+        heal=0,
+        delay=(10, 100),
+        base=BASE,
+    ):
         self.committee = committee_of(stakes)
         self.random = random.Random(seed)
         self.parameters, self.boundary_height, self.work = parameters, boundary_height, work

@@ -31,7 +31,16 @@ class Solo(Bench):
         self.first_view, self.records, self.now, self.chain, self.committee = first_view, dict(records or {}), now, Chain(), ALONE
         self.chain.blocks = dict(blocks or {})
         self.engine = Simplex(
-            INSTANCE, ALONE, b"seed", BASE, (0,), CheapScheme((0,)), GENESIS_ROOT, PARAMETERS, self.chain, dict(self.records),
+            INSTANCE,
+            ALONE,
+            b"seed",
+            BASE,
+            (0,),
+            CheapScheme((0,)),
+            GENESIS_ROOT,
+            PARAMETERS,
+            self.chain,
+            dict(self.records),
             first_view=first_view,
         )
         self.effects = self.engine.start(now)

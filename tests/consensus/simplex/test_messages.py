@@ -82,8 +82,11 @@ def test_a_quorum_is_verified_once_and_a_forged_vote_is_found():
         bench.tell(vote_of(voter, NULLIFY, 1))
     assert bench.engine.view == 2
     assert scheme.verified == {"aggregate": 1}
-    for peer, vote in (("a", vote_of(0, NULLIFY, 2)), ("forger", replace(vote_of(1, NULLIFY, 2), signature=b"\xff" * 96)),
-                       ("c", vote_of(2, NULLIFY, 2))):
+    for peer, vote in (
+        ("a", vote_of(0, NULLIFY, 2)),
+        ("forger", replace(vote_of(1, NULLIFY, 2), signature=b"\xff" * 96)),
+        ("c", vote_of(2, NULLIFY, 2)),
+    ):
         bench.tell(vote, peer)
     assert bench.refused() == [("forger", ConsensusReason.BAD_VOTE_SIGNATURE)]
     bench.tell(vote_of(3, NULLIFY, 2))
@@ -102,13 +105,16 @@ def test_a_second_signature_has_both_verified_and_blames_who_delivered_the_bad_o
         assert len(bench.engine._state.votes) == 1
 
 
-@pytest.mark.parametrize(("first", "second", "guilty"), [
-    ((NOTARIZE, A), (NOTARIZE, B), True),
-    ((FINALIZE, A), (FINALIZE, B), True),
-    ((NULLIFY, ZERO_ROOT), (FINALIZE, A), True),
-    ((NOTARIZE, A), (FINALIZE, B), False),
-    ((NOTARIZE, A), (NULLIFY, ZERO_ROOT), False),
-])
+@pytest.mark.parametrize(
+    ("first", "second", "guilty"),
+    [
+        ((NOTARIZE, A), (NOTARIZE, B), True),
+        ((FINALIZE, A), (FINALIZE, B), True),
+        ((NULLIFY, ZERO_ROOT), (FINALIZE, A), True),
+        ((NOTARIZE, A), (FINALIZE, B), False),
+        ((NOTARIZE, A), (NULLIFY, ZERO_ROOT), False),
+    ],
+)
 def test_evidence(first, second, guilty):
     bench = Bench()
     bench.tell(vote_of(1, first[0], 1, first[1]))

@@ -26,8 +26,14 @@ def turmoil(seed, heal=30_000):
     """A network with loss, one cut and crashes until `heal`."""
     chance = random.Random(seed)
     stakes = chance.choice([(1, 1, 1, 1), (1, 1, 1, 1, 1), (3, 2, 2, 1, 1), (5, 4, 4, 3)])
-    net = Network(stakes, seed, work=chance.random() < 0.6, loss=chance.choice([0, 0.1, 0.3]), heal=heal,
-                  boundary_height=chance.choice([None, None, 12]))
+    net = Network(
+        stakes,
+        seed,
+        work=chance.random() < 0.6,
+        loss=chance.choice([0, 0.1, 0.3]),
+        heal=heal,
+        boundary_height=chance.choice([None, None, 12]),
+    )
     names = [node.name for node in net.nodes]
     chance.shuffle(names)
     cut = chance.randint(1, len(names) - 1)
@@ -196,8 +202,14 @@ def trace_of(seed):
 def test_one_seed_one_trace_whatever_the_hash_seed():
     script = "from tests.consensus.simplex.test_network import trace_of; print(trace_of(11), trace_of(12))"
     traces = {
-        subprocess.run([sys.executable, "-c", script], cwd=ROOT, env={**os.environ, "PYTHONHASHSEED": value}, check=True,
-                       capture_output=True, text=True).stdout
+        subprocess.run(
+            [sys.executable, "-c", script],
+            cwd=ROOT,
+            env={**os.environ, "PYTHONHASHSEED": value},
+            check=True,
+            capture_output=True,
+            text=True,
+        ).stdout
         for value in ("1", "2")
     }
     assert len(traces) == 1

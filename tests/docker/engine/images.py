@@ -45,8 +45,15 @@ def base_archive() -> Path:
             'chroot "$1" update-ca-certificates',
             """printf '[global]\\ncert = /etc/ssl/certs/ca-certificates.crt\\n' > "$1/etc/pip.conf" """,
         ]
-        run("mmdebstrap", "--variant=minbase", f"--include={','.join(PACKAGES)}", *(f"--customize-hook={hook}" for hook in hooks),
-            SUITE, str(unfinished), *mirrors())
+        run(
+            "mmdebstrap",
+            "--variant=minbase",
+            f"--include={','.join(PACKAGES)}",
+            *(f"--customize-hook={hook}" for hook in hooks),
+            SUITE,
+            str(unfinished),
+            *mirrors(),
+        )
         unfinished.rename(archive)
     return archive
 

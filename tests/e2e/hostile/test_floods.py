@@ -199,8 +199,10 @@ def test_forged_votes_of_throwaway_authors(cluster: Cluster, target: Target) -> 
                 for number in range(number * 8, number * 8 + 8)
             )
             message = rpc_pb2.Message(
-                data=ConsensusBatch((), (), votes, (), ()).encode(), topicIDs=[target.topic(TopicKind.CONSENSUS)],
-                from_id=ID.from_pubkey(keys.public_key).to_bytes(), seqno=b"\0" * 8,
+                data=ConsensusBatch((), (), votes, (), ()).encode(),
+                topicIDs=[target.topic(TopicKind.CONSENSUS)],
+                from_id=ID.from_pubkey(keys.public_key).to_bytes(),
+                seqno=b"\0" * 8,
             )
             message.signature = keys.private_key.sign(b"libp2p-pubsub:" + message.SerializeToString())
             messages.append(message)

@@ -53,6 +53,7 @@ def forged(source, height, summary=None, **changes):
 
 async def height_reached(peers):
     """Of the executor, once the shard has come or the headers were asked for several times."""
+
     async def bring():
         await peers.joiner().bring(0, link)
         nursery.cancel_scope.cancel()

@@ -91,9 +91,7 @@ async def heard_by(witness):
     return msgspec.msgpack.decode(await witness.ask(Code("latest", bytes(20))))
 
 
-@pytest.mark.parametrize(
-    ("request_", "is_withdrawn"), [(Logs(LogFilter()), True), (Receipt(bytes(32)), True), (SetFinalized(1), False)]
-)
+@pytest.mark.parametrize(("request_", "is_withdrawn"), [(Logs(LogFilter()), True), (Receipt(bytes(32)), True), (SetFinalized(1), False)])
 async def test_a_question_that_nobody_waits_for_any_more_is_taken_back_unless_it_writes(start, request_, is_withdrawn):
     witness, asking = start(WITNESS), trio.CancelScope()
 

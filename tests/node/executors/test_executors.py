@@ -44,6 +44,8 @@ from tests.node.executors.support import GENESIS, NEVER_MS, add_block, build, ex
 from tests.shard.executor.support import LOGGER, LOOP, RECURSION, RICH, address, context, outbox_transfer, receipts, transfer, without_time
 
 CALL = CallToSimulate(address(0), LOGGER, None, None, *[b""] * 4)
+
+
 def committing(block, **change):
     """A block with another body, to which its header commits."""
     block = dataclasses.replace(block, **change)

@@ -56,8 +56,15 @@ def test_peers_are_pardoned_by_refusing_them_for_no_time(tmp_path):
 @pytest.mark.parametrize(
     "order",
     [
-        "", "[]", '{"refuse": ["nobody"]}', '{"refuse_seconds": -1}', '{"delay_ms": 1e9}', '{"burn": true}', '{"refuse": "a"}',
-        '{"bundles": [{"kind": "burn", "source": 0, "destination": 1, "seconds": 5}]}', '{"bundles": [{"kind": "drop"}]}',
+        "",
+        "[]",
+        '{"refuse": ["nobody"]}',
+        '{"refuse_seconds": -1}',
+        '{"delay_ms": 1e9}',
+        '{"burn": true}',
+        '{"refuse": "a"}',
+        '{"bundles": [{"kind": "burn", "source": 0, "destination": 1, "seconds": 5}]}',
+        '{"bundles": [{"kind": "drop"}]}',
         " " * (ORDER_BYTES_MAX + 1),
     ],
 )

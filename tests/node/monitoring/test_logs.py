@@ -73,8 +73,7 @@ def test_a_block_is_a_line_for_people_and_an_object_for_machines(lines):
 
 
 @pytest.mark.parametrize(
-    ("name", "level"),
-    [("block_final", "INFO"), ("chain_halted", "ERROR"), ("blocks_rejected", "WARNING"), ("penalties", "DEBUG")],
+    ("name", "level"), [("block_final", "INFO"), ("chain_halted", "ERROR"), ("blocks_rejected", "WARNING"), ("penalties", "DEBUG")]
 )
 def test_what_should_not_happen_stands_out(lines, name, level):
     log_observation(name, {"chain": "1"})

@@ -79,6 +79,7 @@ async def test_what_a_peer_tells_is_heard_and_not_answered():
 
 async def test_parts_of_a_state_are_read_one_at_a_time(autojump_clock):
     """The node's own reads go through the same queue, and must not wait for all that peers ask for."""
+
     class Slow:
         reading = most = 0
 

@@ -63,9 +63,7 @@ def call_deadline_ms():
 async def node(nursery, request, call_deadline_ms):
     pool_limits = getattr(request, "param", PoolLimits())
     core = make_core(genesis=genesis(), limits=pool_limits)
-    links = {
-        shard: InlineExecutor(core.context.genesis, shard, MemoryDatabase(), call_deadline_ms=call_deadline_ms) for shard in range(2)
-    }
+    links = {shard: InlineExecutor(core.context.genesis, shard, MemoryDatabase(), call_deadline_ms=call_deadline_ms) for shard in range(2)}
     for link in links.values():
         await link.start(nursery)
     core.start()

@@ -110,9 +110,7 @@ class Peer:
 )
 async def test_peers_answer_for_shards_that_do_not_run_here(client, answer, gas):
     client.node.shards[1] = None
-    client.app = Application(
-        client.node, version="test", allowed_hosts=["node.example"], observe=client.observer, elsewhere=Peer(answer)
-    )
+    client.app = Application(client.node, version="test", allowed_hosts=["node.example"], observe=client.observer, elsewhere=Peer(answer))
     _, second = (await client.result("shard_getLoad"))["shards"]
     assert (second["load"] and second["load"]["gas"]) == gas
 

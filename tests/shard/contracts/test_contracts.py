@@ -61,8 +61,7 @@ def test_transfer_records_logs_and_leaves_with_the_block(shard):
 
 
 @pytest.mark.parametrize(
-    ("refund_to", "kind"),
-    [(BOB, ReceiptKind.CALL_REFUND_THERE), (CONTRACT, ReceiptKind.CALL), (DELEGATED, ReceiptKind.CALL_REFUND_THERE)],
+    ("refund_to", "kind"), [(BOB, ReceiptKind.CALL_REFUND_THERE), (CONTRACT, ReceiptKind.CALL), (DELEGATED, ReceiptKind.CALL_REFUND_THERE)]
 )
 @pytest.mark.parametrize("data", [b"", b"\1" * 100])
 def test_send(shard, refund_to, kind, data):

@@ -147,8 +147,7 @@ def test_the_callback_comes_from_inbox_and_what_is_left_is_credited(crossing):
 
 
 @pytest.mark.parametrize(
-    ("to", "gas", "returned"),
-    [(REFUSING, GAS, (42).to_bytes(32, "big")), (SILENT, GAS, b""), (ANSWERING, 21_000, b"")],
+    ("to", "gas", "returned"), [(REFUSING, GAS, (42).to_bytes(32, "big")), (SILENT, GAS, b""), (ANSWERING, 21_000, b"")]
 )
 def test_a_failing_call_brings_the_amount_back_with_its_words(crossing, to, gas, returned):
     receipt = crossing.call(to=to, gas=gas, refund_to=REFUND_TO)

@@ -16,12 +16,7 @@ from tests.shard.engine.test_callbacks import AMOUNT, CALLBACK_GAS, CALLEES, ESC
 BURNER, RECORDER, LEAKING, PERSON = (bytes([0xC1 + i]) * 20 for i in range(4))
 # Counts up slot 0 of transient storage, and adds what it is then to its storage.
 _LEAKING = caller(bytes.fromhex("5f5c6001015f5d" + "5f5c5f54015f5500"))
-CONTRACTS = {
-    BURNER: caller(BURNING),
-    RECORDER: caller(RECORDING),
-    LEAKING: _LEAKING,
-    PERSON: b"\xef\1\0" + RECORDER,
-}
+CONTRACTS = {BURNER: caller(BURNING), RECORDER: caller(RECORDING), LEAKING: _LEAKING, PERSON: b"\xef\1\0" + RECORDER}
 
 
 @pytest.fixture

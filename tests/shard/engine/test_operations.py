@@ -28,7 +28,14 @@ class Solo(Shard):
             nonce = self.nonces.get(sender, self.engine.account(self.root, sender).nonce)
             self.nonces[sender] = nonce + 1
         raw = encode_impersonated(
-            chain_id=self.parameters.chain_id(self.shard), sender=sender, nonce=nonce, fee=3 * GWEI, tip=GWEI, gas=gas, to=to, value=value,
+            chain_id=self.parameters.chain_id(self.shard),
+            sender=sender,
+            nonce=nonce,
+            fee=3 * GWEI,
+            tip=GWEI,
+            gas=gas,
+            to=to,
+            value=value,
             data=data,
         )
         transaction = decode_transaction(raw, impersonation=True)

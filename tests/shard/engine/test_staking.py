@@ -36,9 +36,7 @@ class Staker(Shard):
         """The end of an epoch: results as (kind, order, validator, amount). Returns the outcome and the order that leaves."""
         words = [amount | validator << 128 | order << 160 | kind << 192 for kind, order, validator, amount in results]
         data = STAKING_CONTRACT.encode_call("settleOrder", self.taken + 1, words)
-        receipt = CrossShardReceipt(
-            BEACON, 0, self.settlements, ReceiptKind.CALL, SYSTEM_ADDRESS, STAKING, wei, 50_000, 0, bytes(20), data
-        )
+        receipt = CrossShardReceipt(BEACON, 0, self.settlements, ReceiptKind.CALL, SYSTEM_ADDRESS, STAKING, wei, 50_000, 0, bytes(20), data)
         block = self.begin()
         outcome = block.deliver(receipt)
         result = self.finish(block)

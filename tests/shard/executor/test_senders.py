@@ -57,4 +57,3 @@ def test_the_memory_is_bounded_and_keeps_what_it_was_told_last(monkeypatch):
     memory.learn([(bytes([i]), b"a") for i in range(6)])
     memory.learn([(b"\6", b"b")])
     assert list(memory._known) == [b"\3", b"\4", b"\5", b"\6"]
-

@@ -47,8 +47,7 @@ def error(signature, *arguments):
 
 AGENT, OWNED = b"\x61" * 20, b"\x62" * 20
 AGENT_CODE = bytes.fromhex(
-    "5f3560e01c6031576020361015601157005b5f5f602036038060205f375f"
-    "345f355af13d5f5f3e602d573d5ffd5b3d5ff35b60015f5260205ff3"
+    "5f3560e01c6031576020361015601157005b5f5f602036038060205f375f345f355af13d5f5f3e602d573d5ffd5b3d5ff35b60015f5260205ff3"
 )
 """Answers 1 to every function, so that it permits every move. Otherwise it calls the account that its input begins with."""
 OWNED_CODE = bytes.fromhex("36600414600a575f5ffd5b5f545f5260205ff3")

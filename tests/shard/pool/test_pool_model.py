@@ -13,7 +13,12 @@ from tests.shard.pool.model import Model, RefusedError
 
 SENDERS = [address(n) for n in range(1, 5)]
 LIMITS = PoolLimits(
-    transactions_max=8, transactions_per_sender_max=4, bytes_max=1_200, queued_lifetime_ms=20, price_bump_percent=10, too_slow_hashes_max=2,
+    transactions_max=8,
+    transactions_per_sender_max=4,
+    bytes_max=1_200,
+    queued_lifetime_ms=20,
+    price_bump_percent=10,
+    too_slow_hashes_max=2,
     transactions_per_sender_protected=2,
 )
 senders = st.sampled_from(SENDERS)

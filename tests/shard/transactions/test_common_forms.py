@@ -18,6 +18,7 @@ DATA_BYTES = (0, 0, 1, 2, 55, 56, 68, 255, 256, 300)
 
 def random_fields(chance: random.Random, kind: int) -> list:
     """Signed fields within their bounds."""
+
     def number(bits: int) -> bytes:
         return integer(chance.getrandbits(chance.randrange(bits)))
 

@@ -234,7 +234,15 @@ def test_a_transaction_without_a_signature_is_for_whoever_wants_such(sender, non
     to = None if creates else b"\x12" * 20
     for access_list in ((), ((b"\x33" * 20, (bytes(32), b"\1" * 32)),)):
         raw = encode_impersonated(
-            chain_id=CHAIN_ID, sender=sender, nonce=nonce, fee=30, tip=tip, gas=99_999, to=to, value=value, data=data,
+            chain_id=CHAIN_ID,
+            sender=sender,
+            nonce=nonce,
+            fee=30,
+            tip=tip,
+            gas=99_999,
+            to=to,
+            value=value,
+            data=data,
             access_list=access_list,
         )
         assert refused(raw).reason is R.BAD_SIGNATURE

@@ -433,10 +433,7 @@ main(["status"])
 
 
 def test_an_interrupt_during_the_imports_is_no_traceback() -> None:
-    for module, code, said in (
-        ("click", -signal.SIGINT, ""),
-        ("shardnet.cli.status", 1, "\nerror: stopped before it was done\n"),
-    ):
+    for module, code, said in (("click", -signal.SIGINT, ""), ("shardnet.cli.status", 1, "\nerror: stopped before it was done\n")):
         done = subprocess.run([sys.executable, "-c", INTERRUPTED_IMPORT, module], capture_output=True, text=True, check=False)
         assert (done.returncode, done.stderr) == (code, said)
 

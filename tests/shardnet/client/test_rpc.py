@@ -23,8 +23,7 @@ def test_results_come_in_the_order_of_the_calls(client: Client, monkeypatch: pyt
 
 
 @pytest.mark.parametrize(
-    ("code", "told"),
-    [(-32005, r"\(-32005\): the node is busy, try again in a moment$"), (-32000, r"why not \(-32000\)$")],
+    ("code", "told"), [(-32005, r"\(-32005\): the node is busy, try again in a moment$"), (-32000, r"why not \(-32000\)$")]
 )
 def test_a_refusal_says_what_to_do_where_its_message_cannot(code: int, told: str, client: Client, monkeypatch: pytest.MonkeyPatch) -> None:
     body = json.dumps([{"id": 0, "error": {"code": code, "message": "why not"}}]).encode()

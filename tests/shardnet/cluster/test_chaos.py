@@ -1,6 +1,5 @@
 """Groups as a command names them, nodes that do not run, and networks that are stopped meanwhile."""
 
-
 import json
 import os
 import signal
@@ -22,21 +21,13 @@ from shardnet.cluster.supervisor import hold_folder
 OPTIONS = Options(nodes=2)
 
 
-
 @pytest.fixture
 def layout(tmp_path):
     write_network(tmp_path, OPTIONS)
     return Layout(tmp_path)
 
 
-@pytest.mark.parametrize(
-    ("text", "groups"),
-    [
-        ("0,1/2,3", [[0, 1], [2, 3]]),
-        ("3", [[3], [0, 1, 2]]),
-        ("0/1/2,3", [[0], [1], [2, 3]]),
-    ],
-)
+@pytest.mark.parametrize(("text", "groups"), [("0,1/2,3", [[0, 1], [2, 3]]), ("3", [[3], [0, 1, 2]]), ("0/1/2,3", [[0], [1], [2, 3]])])
 def test_groups(text, groups):
     assert parse_groups(text, 4) == groups
 

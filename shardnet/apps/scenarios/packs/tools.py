@@ -56,9 +56,7 @@ class Gateway:
     def settle(self, customers: list[Customer]) -> int:
         """Redeems the newest vouchers. Returns how many transactions that took."""
         owing = [customer for customer in customers if customer.paid > customer.settled]
-        self.stage.together(
-            self.owner.plans(self.meter, "redeem", one.actor, self.owner, COINS, one.paid, one.voucher) for one in owing
-        )
+        self.stage.together(self.owner.plans(self.meter, "redeem", one.actor, self.owner, COINS, one.paid, one.voucher) for one in owing)
         for customer in owing:
             customer.settled = customer.paid
         return len(owing)

@@ -18,7 +18,13 @@ COUNT = 4
 
 def info(height: int, parent: bytes | None = None) -> BlockInfo:
     return BlockInfo(
-        bytes([height]) * 32, bytes([height - 1]) * 32 if parent is None else parent, height, height, 0, 0, is_boundary=False  # type: ignore[arg-type]
+        bytes([height]) * 32,
+        bytes([height - 1]) * 32 if parent is None else parent,
+        height,
+        height,
+        0,
+        0,
+        is_boundary=False,  # type: ignore[arg-type]
     )
 
 

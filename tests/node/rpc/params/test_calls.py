@@ -14,10 +14,7 @@ WORD = "0x" + "07" * 32
 @pytest.mark.parametrize("method", ["eth_call", "eth_estimateGas", "eth_createAccessList"])
 async def test_overrides_are_passed_on(method):
     client = Client()
-    overrides = {
-        WHO: {"balance": "0x64", "nonce": "0x5", "code": "0x6000", "stateDiff": {WORD: WORD}},
-        AT: {"state": {}, "balance": None},
-    }
+    overrides = {WHO: {"balance": "0x64", "nonce": "0x5", "code": "0x6000", "stateDiff": {WORD: WORD}}, AT: {"state": {}, "balance": None}}
     await client.result(method, {"to": WHO}, "latest", overrides)
     assert client.shard.asked[-1].request.overrides == (
         AccountOverride(ALICE, big(100), 5, b"\x60\x00", ((b"\x07" * 32, b"\x07" * 32),), False),

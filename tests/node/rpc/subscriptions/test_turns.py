@@ -234,5 +234,3 @@ def test_receipts_find_those_who_want_them(wanted, is_told):
     assert topic.matching(outgoing(), b"\x51" * 32) == ([wants] if is_told else [])
     session.close(1000, "")
     assert (len(topic), topic.matching(outgoing(), b"\x51" * 32), topic._wanting) == (0, [], {})
-
-

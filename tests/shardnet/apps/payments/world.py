@@ -34,8 +34,7 @@ class Members:
     def __init__(self, folder, home, **options):
         self.home = home
         self.parties = [
-            Party(key, 0, Store(folder / f"{i}.sqlite"), lambda shard: home, **options.get(str(i), {}))
-            for i, key in enumerate(KEYS)
+            Party(key, 0, Store(folder / f"{i}.sqlite"), lambda shard: home, **options.get(str(i), {})) for i, key in enumerate(KEYS)
         ]
         self.servers = [Server("127.0.0.1", 0, party.handlers) for party in self.parties]
 
