@@ -10,7 +10,6 @@ from eth_abi import encode as abi_encode
 
 from primitives.economy import STAKING
 from primitives.hashing import keccak256
-from primitives.rules import NEWEST
 from primitives.types import Address
 
 SYSTEM_ADDRESS = Address(bytes.fromhex("fffffffffffffffffffffffffffffffffffffffe"))

@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from primitives.errors import InvalidConfig, UserError
+from primitives.rules import NEWEST, VERSIONS
 from shardnet.client.rpc import Client
 
 LEAST_GAS = 21_000
@@ -74,9 +75,9 @@ def call(client: Client, path: str, shard: int, to: str, value: int, wanted: Cal
     _check(int(limits, 16), int(terms, 16), shard, wanted)
     if wanted.callback_gas is not None:
         attached = value + int(quoted, 16) * CALLBACK_QUOTE_PERCENT // 100
-        version = int(parameters.get("rulesVersion", "0x1"), 16)
+        rules = VERSIONS.get(int(parameters.get("rulesVersion", "0x1"), 16), VERSIONS[NEWEST])
         details = (shard, to, value, wanted.gas, wanted.callback_gas, wanted.refund_to, wanted.data)
-        return Ordinary(OUTBOX_CONTRACT.address, attached, call_with_callback(version, *details))
+        return Ordinary(OUTBOX_CONTRACT.address, attached, call_with_callback(rules, *details))
     fee = FEE_MULTIPLE * int(quoted, 16)
     arguments = (shard, to, value, wanted.gas, wanted.refund_to, wanted.data)
     return Ordinary(OUTBOX_CONTRACT.address, value + fee, OUTBOX_CONTRACT.encode_call("send", *arguments))

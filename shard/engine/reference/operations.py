@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from primitives.rules import Rules
 from shard.contracts import DEVELOPER
 from shard.engine.reference.accounts import Accounts
 from shard.engine.reference.messages import Ran
