@@ -29,7 +29,7 @@ from benchmarks.load.target import Target, running_network
 from benchmarks.load.workload import SENDERS_MAX, Kind
 from primitives.errors import InvalidConfig, UserError
 from shardnet.apps.scenarios.packs import OF_CONTRACTS
-from shardnet.apps.scenarios.playing import Wanted, perform
+from shardnet.apps.scenarios.playing import PlayOptions, perform
 from shardnet.cli.main import CONTEXT_SETTINGS
 from shardnet.cli.options import SENDER, as_json
 from shardnet.client.rpc import Client
@@ -159,7 +159,7 @@ def _play_scenario(values: Mapping[str, Any], given: Collection[str], target: Ta
         raise InvalidConfig(flag(name), "a scenario sends what its story needs: leave it out")
     target.require_chain_ids()
     began = time.monotonic()
-    wanted = Wanted(values["profile"], values["payer"], load=SCENARIO_PLAYS)
+    wanted = PlayOptions(values["profile"], values["payer"], load=SCENARIO_PLAYS)
     outcome = perform(lambda: Client(values["rpc"]), wanted, partial(click.echo, err=True))
     seconds = time.monotonic() - began
     if not outcome.adds_up:

@@ -21,7 +21,7 @@ from shard.contracts.artefacts import artefact
 from shard.transactions.rlp import creation_address
 from shardnet.cli.token_deploy import deploy_everywhere
 from shardnet.client.rpc import Client
-from shardnet.client.tracker import NotDone
+from shardnet.client.tracker import NotCompleted
 
 EXAMPLES = Path(__file__).parents[2] / "docs" / "examples"
 HOME, AWAY = 0, 1
@@ -103,7 +103,7 @@ def _token(client: Client, first_chain: int, payer: coincurve.PrivateKey, shard:
     creation = artefact("token").creation(("Load", "LOAD", SUPPLY, address_of(payer), shard, first_chain))
     try:
         steps = list(deploy_everywhere(client, "0x" + payer.secret.hex(), creation, shards, SECONDS_MAX))
-    except NotDone as error:
+    except NotCompleted as error:
         raise UserError(f"the token of the profile was not deployed: {error}") from error
     return bytes.fromhex(str(steps[-1].details["address"])[2:])
 

@@ -9,7 +9,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from primitives.errors import UserError
-from shardnet.client.rpc import PASSING, CallRefused, Client
+from shardnet.client.rpc import BUSY_CODES, CallRefused, Client
 
 POLL_SECONDS = 0.05
 CALL_SECONDS_MAX = 60.0
@@ -101,7 +101,7 @@ class Watch:
             try:
                 self._look()
             except UserError as error:
-                if not (isinstance(error, CallRefused) and error.code in PASSING):
+                if not (isinstance(error, CallRefused) and error.code in BUSY_CODES):
                     self.error = error  # raised by the thread that measures
                     return
 

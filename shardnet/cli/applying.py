@@ -7,9 +7,9 @@ from collections.abc import Iterator, Sequence
 from typing import Any
 
 from primitives.errors import UserError
-from shardnet.client.outbox import Ordinary
-from shardnet.client.rpc import PASSING, CallRefused, Client, Unreachable
-from shardnet.client.tracker import POLL_SECONDS, Journey, NotDone, Step, Wanted
+from shardnet.client.outbox import SourceTransaction
+from shardnet.client.rpc import BUSY_CODES, CallRefused, Client, Unreachable
+from shardnet.client.tracker import POLL_SECONDS, NotCompleted, Step, TransactionRequest, TransactionTracker
 
 TRY_AGAIN_SECONDS = 1.0
 """After a transaction was refused, because tokens or storage have not come yet."""
@@ -142,7 +142,7 @@ class Application:
             try:
                 move = self._client.call("shard_getMove", move_id)
             except (CallRefused, Unreachable) as error:
-                if isinstance(error, CallRefused) and error.code not in PASSING:
+                if isinstance(error, CallRefused) and error.code not in BUSY_CODES:
                     raise
                 move, refusal = None, f" ({error})"
             for step in [] if move is None else move["steps"][told:]:
@@ -157,18 +157,18 @@ class Application:
                 if move["state"] == "cancelled" or int(move["steps"][-1]["shard"], 16) != int(move["target"], 16):
                     why = next((one["reason"] for one in move["steps"] if one.get("reason")), None)
                     told_why = f" ({REFUSALS.get(why, why)})" if why else ""
-                    raise NotDone(f"the move was cancelled{told_why}, and the contracts are open on shard {int(move['source'], 16)}")
+                    raise NotCompleted(f"the move was cancelled{told_why}, and the contracts are open on shard {int(move['source'], 16)}")
                 return
             for unsigned in [] if move is None else move["next"]:
                 try:
                     if unsigned["data"] not in sent and self._is_due(unsigned):
                         self._send(unsigned)
                         sent.add(unsigned["data"])
-                except (NotDone, CallRefused, Unreachable) as error:
+                except (NotCompleted, CallRefused, Unreachable) as error:
                     refusal = f" ({error})"
                     time.sleep(TRY_AGAIN_SECONDS)
             if time.monotonic() > self._deadline:
-                raise NotDone(f"move {move_id} has not ended after {self._seconds_max:g} s{refusal}: {again} continues it")
+                raise NotCompleted(f"move {move_id} has not ended after {self._seconds_max:g} s{refusal}: {again} continues it")
             time.sleep(POLL_SECONDS)
 
     def _is_due(self, unsigned: Any) -> bool:
@@ -182,16 +182,16 @@ class Application:
             NotDone: it was refused, or is in no block in time.
         """
         shard, value = int(unsigned["shard"], 16), int(unsigned["value"], 16)
-        through = Ordinary(bytes.fromhex(unsigned["to"][2:]), value, bytes.fromhex(unsigned["data"][2:]))
-        wanted = Wanted(self._key, unsigned["to"], value, shard, shard, b"", "included", through=through)
+        through = SourceTransaction(bytes.fromhex(unsigned["to"][2:]), value, bytes.fromhex(unsigned["data"][2:]))
+        wanted = TransactionRequest(self._key, unsigned["to"], value, shard, shard, b"", "included", through=through)
         sent = ""
         try:
-            for step in Journey(self._client, wanted, max(1.0, self._deadline - time.monotonic())).steps():
+            for step in TransactionTracker(self._client, wanted, max(1.0, self._deadline - time.monotonic())).steps():
                 sent = str(step.details["hash"]) if step.name == "sent" else sent
-        except NotDone as error:
+        except NotCompleted as error:
             refused = error.__cause__
             if isinstance(refused, CallRefused):
-                raise NotDone(f"Mover refuses this: {_reason(refused)}") from error
+                raise NotCompleted(f"Mover refuses this: {_reason(refused)}") from error
             raise
         return self._client.batch([("eth_getTransactionReceipt", (sent,))], f"/shard/{shard}")[0]
 

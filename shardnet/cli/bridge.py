@@ -14,10 +14,10 @@ from shardnet.apps.bridge.answers import sensible
 from shardnet.cli.options import ADDRESS, AMOUNT, CONTRACT, SENDER, SHARD, on_network, open_client, print_json
 from shardnet.cli.steps import told
 from shardnet.client.format import counted, show_coins
-from shardnet.client.hints import Place, own_command
+from shardnet.client.hints import CommandTarget, own_command
 
 if TYPE_CHECKING:
-    from shardnet.apps.bridge.relay import Road
+    from shardnet.apps.bridge.relay import Route
     from shardnet.apps.bridge.side import Settings, Side
 
 Command = TypeVar("Command", bound=Callable[..., Any])
@@ -59,10 +59,10 @@ def _sides(settings: Settings, folder: Path, node: int, url: str | None) -> tupl
     return Side(here, there.id, settings), Side(there, here.id, settings)
 
 
-def _roads(home: Side, away: Side) -> tuple[Road, Road]:
-    from shardnet.apps.bridge.relay import Road
+def _roads(home: Side, away: Side) -> tuple[Route, Route]:
+    from shardnet.apps.bridge.relay import Route
 
-    return Road(home, away), Road(away, home, is_back=True)
+    return Route(home, away), Route(away, home, is_back=True)
 
 
 @click.group(epilog="Example: shardnet bridge up --to http://127.0.0.1:20100")
@@ -130,7 +130,7 @@ def _connect(side: Side, other: Side, key: str, is_owner: bool, holders: tuple[s
     side.chain.act(key, GATEWAY, side.gateway, "connect", side.peer, witness)
 
 
-def _relay(roads: tuple[Road, ...], key: str, as_json: bool) -> None:
+def _relay(roads: tuple[Route, ...], key: str, as_json: bool) -> None:
     last = ""
     while True:
         for road in roads:
@@ -151,7 +151,7 @@ def _tell(as_json: bool, sentence: str) -> None:
     print_json({"event": sentence}) if as_json else click.echo(sentence)
 
 
-def _trust(road: Road) -> str:
+def _trust(road: Route) -> str:
     return f"{road.source.chain.name} to {road.destination.chain.name}: trusts {road.witness.trust()}"
 
 
@@ -174,7 +174,7 @@ def send(
         raise InvalidConfig("--amount", "must be more than 0")
     home, away = _sides(_settings(data_dir), data_dir, node, rpc)
     source, destination = (away, home) if back else (home, away)
-    for _ in told(cross(source, destination, key, Transfer(token, to, amount, back), timeout), Place(data_dir, node, rpc), as_json):
+    for _ in told(cross(source, destination, key, Transfer(token, to, amount, back), timeout), CommandTarget(data_dir, node, rpc), as_json):
         pass
 
 

@@ -9,7 +9,7 @@ import click
 from primitives.dev_accounts import GRANT_WEI
 from shardnet.cli.options import ADDRESS, SHARD, as_json, data_dir, node_choice, open_client, rpc
 from shardnet.cli.send import follow, timeout_option, wait_option
-from shardnet.client.tracker import Wanted
+from shardnet.client.tracker import TransactionRequest
 
 
 @click.command(epilog="Example: shardnet faucet 0x70997970C51812dc3A010C7d01b50e0d17dc79C8 --shard 1")
@@ -23,5 +23,5 @@ from shardnet.client.tracker import Wanted
 @as_json
 def faucet(address: str, shard: int, wait: str, timeout: float, data_dir: Path, node: int, rpc: str | None, as_json: bool) -> None:
     """Send 100 test coins to ADDRESS. ADDRESS may be the number of a test account."""
-    wanted = Wanted(None, address, GRANT_WEI, shard, shard, b"", wait)
+    wanted = TransactionRequest(None, address, GRANT_WEI, shard, shard, b"", wait)
     follow(open_client(data_dir, node, rpc), wanted, timeout, as_json)

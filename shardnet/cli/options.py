@@ -13,7 +13,7 @@ from click.core import ParameterSource
 
 from primitives.dev_accounts import COIN, FAUCET_ACCOUNT, TEST_ACCOUNTS
 from primitives.hashing import keccak256
-from shardnet.client.hints import Place
+from shardnet.client.hints import CommandTarget
 from shardnet.client.rpc import Client
 from shardnet.cluster.layout import SHARDS_MAX, Layout, Options, require_options
 from shardnet.cluster.ownership import ask_genesis_root, require_own
@@ -81,13 +81,13 @@ def open_client(folder: Path, node: int, url: str | None) -> Client:
         UserError: there is no such network, node or address, or another network answers at the node's port.
     """
     if url is not None:
-        return _closed_at_end(Client(url, place=Place(folder, node, url)))
+        return _closed_at_end(Client(url, place=CommandTarget(folder, node, url)))
     layout = Layout(folder)
     options = require_options(layout)
     if click.get_current_context().get_parameter_source("node") != ParameterSource.COMMANDLINE:
         node = options.here[0]
     require_node(layout, options, node)
-    place = Place(folder, node)
+    place = CommandTarget(folder, node)
     client = _closed_at_end(Client(options.url(node), place=place, hint=lambda: _advise(layout, options, node)))
     require_own(layout, client.url, ask_genesis_root(client))
     return client

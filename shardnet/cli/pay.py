@@ -15,7 +15,7 @@ import click
 from shardnet.cli.options import AMOUNT, COINS, SENDER, SHARD, on_network, open_client, print_json
 from shardnet.cli.steps import told
 from shardnet.client.format import counted, show_coins
-from shardnet.client.tracker import NotDone, Step, await_value
+from shardnet.client.tracker import NotCompleted, Step, wait_for_value
 
 if TYPE_CHECKING:
     from shardnet.apps.payments.party import Party
@@ -79,11 +79,11 @@ class _Account:
 @contextmanager
 def _served(account: _Account, host: str, port: int, handlers: Any, party: Party | None, tell: Callable[[str], None]) -> Iterator[str]:
     """Answers others and guards their money meanwhile. Gives the address."""
-    from shardnet.apps.payments.watchtower import Guard
+    from shardnet.apps.payments.watchtower import Watchtower
     from shardnet.apps.payments.wire import Server
 
     stopping = threading.Event()
-    guard = Guard(account.key, account.homes, account.store, party)
+    guard = Watchtower(account.key, account.homes, account.store, party)
     server = Server(host, port, handlers(guard))
     threads = [threading.Thread(target=server.serve_forever, daemon=True)]
     threads += [threading.Thread(target=guard.run, args=(shard, tell, stopping.wait), daemon=True) for shard in range(account.shards)]
@@ -181,7 +181,7 @@ def open_channel(
         if deposit:
             yield from place.deposit(key, channel.terms, channel.me, deposit, shard)
         is_ready = lambda: place.state(channel.terms.id, "finalized").deposits[channel.me] >= before + deposit or None  # noqa: E731
-        await_value(is_ready, "the deposit is in no final block", SECONDS_MAX)
+        wait_for_value(is_ready, "the deposit is in no final block", SECONDS_MAX)
         account.party.refresh(channel.terms.id)
         name = "0x" + channel.terms.id.hex()
         yield Step("open", f"{show_coins(before + deposit)} coins are ready in payment channel {name}", {"channel": name})
@@ -244,7 +244,7 @@ def list_channels(key: str, data_dir: Path, node: int, rpc: str | None, as_json:
 def close(channel: bytes, key: str, silent: bool, data_dir: Path, node: int, rpc: str | None, as_json: bool) -> None:
     """Pay both parties what they have, and end a payment channel."""
     from shardnet.apps.payments.home import SECONDS_MAX
-    from shardnet.apps.payments.watchtower import Guard
+    from shardnet.apps.payments.watchtower import Watchtower
 
     account = _Account(key, 0, data_dir, node, rpc)
     found = account.store.channel(channel)
@@ -255,9 +255,9 @@ def close(channel: bytes, key: str, silent: bool, data_dir: Path, node: int, rpc
             known, amounts, signatures = account.party.finish(channel)
             try:
                 yield from home.finish(key, known.terms, amounts, signatures)
-            except NotDone as error:
+            except NotCompleted as error:
                 if not home.state(channel).is_over:  # else the other party was faster
-                    raise NotDone(f"{error}; if somebody added coins meanwhile, use pay close again in a minute") from error
+                    raise NotCompleted(f"{error}; if somebody added coins meanwhile, use pay close again in a minute") from error
         elif not home.state(channel).until:
             yield from home.close(key, found.terms, found.me, account.party.key)
         state = home.state(channel)
@@ -265,14 +265,14 @@ def close(channel: bytes, key: str, silent: bool, data_dir: Path, node: int, rpc
         if not state.is_over and (seconds or blocks):
             left = f"waiting for the period to end: {seconds} s and at least {counted(blocks, 'blocks')} are left"
             yield Step("waiting", left, {"secondsLeft": seconds, "blocksLeft": blocks})
-        guard = Guard(key, account.homes, account.store, account.party)
+        guard = Watchtower(key, account.homes, account.store, account.party)
         for sentence in guard.end(channel, found.terms.period + SECONDS_MAX):
             yield Step("guarded", sentence, {"event": sentence})
         me, shard = found.terms.parties[found.me], found.terms.shards[found.me]
         if waiting := home.owed(me, shard):
             yield from home.withdraw(key, me, shard)
             if home.owed(me, shard):
-                raise NotDone(f"{show_coins(waiting)} coins cannot be paid to shard {shard} now: use pay close again later")
+                raise NotCompleted(f"{show_coins(waiting)} coins cannot be paid to shard {shard} now: use pay close again later")
         account.party.refresh(channel)
         yield Step("closed", f"payment channel 0x{channel.hex()} is over", {"channel": "0x" + channel.hex()})
 

@@ -15,7 +15,7 @@ from shardnet.cli.options import ADDRESS, AMOUNT, COINS, CONTRACT, SENDER, SHARD
 from shardnet.cli.steps import told
 from shardnet.client.format import counted, show_coins
 from shardnet.client.rpc import Client
-from shardnet.client.tracker import Journey, NotDone, Step, Wanted
+from shardnet.client.tracker import NotCompleted, Step, TransactionRequest, TransactionTracker
 
 if TYPE_CHECKING:
     from shardnet.apps.rollup.contract import Settlement
@@ -200,9 +200,9 @@ def withdraw(
 
     def steps() -> Iterator[Step]:
         through, outbox = transfer(CONTRACT, receiver, amount), "0x" + OUTBOX.hex()
-        wanted = Wanted(key, outbox, amount, ROLLUP, ROLLUP, b"", "included", through=through, chain="the rollup")
+        wanted = TransactionRequest(key, outbox, amount, ROLLUP, ROLLUP, b"", "included", through=through, chain="the rollup")
         hash = ""
-        for step in Journey(chain, wanted, 120.0).steps():
+        for step in TransactionTracker(chain, wanted, 120.0).steps():
             hash = str(step.details.get("hash", hash))
             yield step
         logs = chain.batch([("eth_getTransactionReceipt", (hash,))], path)[0]["logs"]
@@ -214,9 +214,9 @@ def withdraw(
             # Its code may need more gas than it gets together with others.
             try:
                 yield from settlement.call(key, "retry", receiver)
-            except NotDone as refused:
+            except NotCompleted as refused:
                 sentence = f"{receiver} does not accept coins: it can take them by calling withdraw of the contract {contract}"
-                raise NotDone(sentence) from refused
+                raise NotCompleted(sentence) from refused
         yield Step("paid", f"{show_coins(amount)} coins paid to {receiver} on shard {shard}", {"to": receiver, "amount": amount})
 
     for _ in told(steps(), settlement.client.place, as_json):

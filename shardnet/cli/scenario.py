@@ -58,7 +58,7 @@ def run(
     """
     from shardnet.apps.scenarios.chain import WrongNetwork
     from shardnet.apps.scenarios.packs import NAMES
-    from shardnet.apps.scenarios.playing import Wanted, perform
+    from shardnet.apps.scenarios.playing import PlayOptions, perform
     from shardnet.cli.staking import validator_key
 
     if name not in (*NAMES, ALL):
@@ -85,7 +85,7 @@ def run(
             announce()
             click.echo(f"{time.monotonic() - began:6.1f} s  {sentence}", err=as_json)
 
-        wanted = Wanted(each, key, seed, load or 0, timeout, partial(validator_key, data_dir), agrees)
+        wanted = PlayOptions(each, key, seed, load or 0, timeout, partial(validator_key, data_dir), agrees)
         try:
             outcome = perform(partial(open_client, data_dir, node, rpc), wanted, tell)
         except WrongNetwork as error:

@@ -10,7 +10,7 @@ from shardnet.cli.options import ADDRESS, COINS, SENDER, SHARD, as_json, data_di
 from shardnet.cli.steps import told
 from shardnet.client.outbox import Call
 from shardnet.client.rpc import Client
-from shardnet.client.tracker import Journey, Wanted
+from shardnet.client.tracker import TransactionRequest, TransactionTracker
 
 WAIT_HELP = (
     "Step to wait for. included, safe: the shard's committee has confirmed the block. finalized: a final beacon block records it, "
@@ -71,7 +71,7 @@ def send(
         raise click.BadParameter("this belongs to a call on another shard: add --to-shard, or leave this out", param_hint=hint)
     call = _call_of(key, value, data, gas, refund_to, callback_gas) if target != shard else None
     client = open_client(data_dir, node, rpc)
-    follow(client, Wanted(key, to, value, shard, target, data, wait, call, nonce), timeout, as_json)
+    follow(client, TransactionRequest(key, to, value, shard, target, data, wait, call, nonce), timeout, as_json)
 
 
 def _call_of(key: str, value: int, data: bytes, gas: int | None, refund_to: str | None, callback_gas: int | None) -> Call | None:
@@ -91,7 +91,7 @@ def _call_of(key: str, value: int, data: bytes, gas: int | None, refund_to: str 
     return None
 
 
-def follow(client: Client, wanted: Wanted, seconds_max: float, as_json: bool) -> None:
+def follow(client: Client, wanted: TransactionRequest, seconds_max: float, as_json: bool) -> None:
     """Prints each step of a transaction when it has happened; raises as `Journey.steps` does."""
-    for _ in told(Journey(client, wanted, seconds_max).steps(), client.place, as_json):
+    for _ in told(TransactionTracker(client, wanted, seconds_max).steps(), client.place, as_json):
         pass

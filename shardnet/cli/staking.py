@@ -12,9 +12,9 @@ import click
 
 from primitives.economy import COIN, STAKING
 from primitives.errors import InvalidConfig
-from shardnet.client.outbox import Ordinary
+from shardnet.client.outbox import SourceTransaction
 from shardnet.client.rpc import Client
-from shardnet.client.tracker import ADVICE, POLL_SECONDS, Journey, NotDone, Step, Wanted
+from shardnet.client.tracker import ADVICE, POLL_SECONDS, NotCompleted, Step, TransactionRequest, TransactionTracker
 
 Found = TypeVar("Found")
 REFUSALS = {
@@ -50,9 +50,9 @@ class Staking:
         """Calls Staking; the last step is `included`."""
         from shard.contracts import STAKING_CONTRACT
 
-        through = Ordinary(STAKING, value, STAKING_CONTRACT.encode_call(method, *arguments))
-        wanted = Wanted(key, "0x" + STAKING.hex(), value, self.shard, self.shard, b"", "included", through=through)
-        return Journey(self.client, wanted, self._seconds_max).steps()
+        through = SourceTransaction(STAKING, value, STAKING_CONTRACT.encode_call(method, *arguments))
+        wanted = TransactionRequest(key, "0x" + STAKING.hex(), value, self.shard, self.shard, b"", "included", through=through)
+        return TransactionTracker(self.client, wanted, self._seconds_max).steps()
 
     def validator(self, index: int) -> Any:
         """A validator as `beacon_getStakes` has it.
@@ -119,7 +119,7 @@ class Staking:
         deadline = time.monotonic() + self._seconds_max
         while not (found := ask()):
             if time.monotonic() > deadline:
-                raise NotDone(why)
+                raise NotCompleted(why)
             time.sleep(POLL_SECONDS)
         return found
 
@@ -132,7 +132,7 @@ class Staking:
         ask = lambda: self.client.call("beacon_getStakingOperation", operation)  # noqa: E731
         answer = self.wait(ask, f"the beacon chain has not answered yet: ask it later with beacon_getStakingOperation and {operation}")
         if not answer["done"]:
-            raise NotDone(f"the beacon chain refused it, and its coins return: {REFUSALS.get(answer['outcome'], answer['outcome'])}")
+            raise NotCompleted(f"the beacon chain refused it, and its coins return: {REFUSALS.get(answer['outcome'], answer['outcome'])}")
         validator = int(answer["validator"], 16)
         return Step("done", f"{what}: validator {validator}", {"validator": validator, "operation": operation})
 

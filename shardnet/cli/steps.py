@@ -8,11 +8,11 @@ from collections.abc import Iterable, Iterator
 import click
 
 from shardnet.cli.options import print_json
-from shardnet.client.hints import Place
-from shardnet.client.tracker import ADVICE, NotDone, Step
+from shardnet.client.hints import CommandTarget
+from shardnet.client.tracker import ADVICE, NotCompleted, Step
 
 
-def told(steps: Iterable[Step], place: Place, as_json: bool) -> Iterator[Step]:
+def told(steps: Iterable[Step], place: CommandTarget, as_json: bool) -> Iterator[Step]:
     """The steps, each printed when it has happened. Advice goes to standard error, and to nobody else.
 
     Raises:
@@ -35,4 +35,4 @@ def told(steps: Iterable[Step], place: Place, as_json: bool) -> Iterator[Step]:
     except KeyboardInterrupt:
         if sent is None:
             raise
-        raise NotDone(f"stopped watching: {sent} goes on without this command, and {place.status} shows the chains") from None
+        raise NotCompleted(f"stopped watching: {sent} goes on without this command, and {place.status} shows the chains") from None

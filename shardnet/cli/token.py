@@ -13,9 +13,9 @@ from shardnet.cli.options import ADDRESS, COINS, CONTRACT, SENDER, SHARD, as_jso
 from shardnet.cli.send import WAIT_HELP, timeout_option
 from shardnet.cli.steps import told
 from shardnet.client.format import show_coins
-from shardnet.client.outbox import CALLBACK_QUOTE_PERCENT, Ordinary
+from shardnet.client.outbox import CALLBACK_QUOTE_PERCENT, SourceTransaction
 from shardnet.client.rpc import Client
-from shardnet.client.tracker import Journey, Wanted
+from shardnet.client.tracker import TransactionRequest, TransactionTracker
 
 if TYPE_CHECKING:
     from shardnet.cli.token_contract import Token
@@ -102,9 +102,9 @@ def mint(contract: str, key: str, to: str, uri: str, timeout: float, data_dir: P
     (minter,) = things.ask(home, [("minter",)])
     if minter != int(Account.from_key(key).address, 16):
         raise UserError(f"only the deployer 0x{minter:040x} can create NFTs of {contract}: name its key with --from")
-    through = Ordinary(bytes.fromhex(contract[2:]), 0, things.interface.call("mint", (to, uri)))
-    creation = Wanted(key, contract, 0, home, home, b"", "safe", through=through)
-    steps = list(told(Journey(client, creation, timeout).steps(), client.place, as_json))
+    through = SourceTransaction(bytes.fromhex(contract[2:]), 0, things.interface.call("mint", (to, uri)))
+    creation = TransactionRequest(key, contract, 0, home, home, b"", "safe", through=through)
+    steps = list(told(TransactionTracker(client, creation, timeout).steps(), client.place, as_json))
     receipt = client.batch([("eth_getTransactionReceipt", (steps[0].details["hash"],))], f"/shard/{home}")[0]
     number = int(receipt["logs"][0]["topics"][3], 16)
     if as_json:
@@ -159,9 +159,9 @@ def send(
         pebbles.require_sendable(shard, number, holder)
     (price,) = pebbles.ask(shard, [("quoteTo", to_shard)])
     data = pebbles.interface.call("sendTo", (to_shard, to, amount if number is None else number))
-    through = Ordinary(bytes.fromhex(contract[2:]), price * CALLBACK_QUOTE_PERCENT // 100, data)
-    wanted = Wanted(key, contract, 0, shard, to_shard, b"", wait, through=through)
-    for _ in told(Journey(client, wanted, timeout).steps(), client.place, as_json):
+    through = SourceTransaction(bytes.fromhex(contract[2:]), price * CALLBACK_QUOTE_PERCENT // 100, data)
+    wanted = TransactionRequest(key, contract, 0, shard, to_shard, b"", wait, through=through)
+    for _ in told(TransactionTracker(client, wanted, timeout).steps(), client.place, as_json):
         pass
 
 

@@ -12,7 +12,7 @@ from typing import Any
 
 from primitives.hashing import keccak256
 from shardnet.client.rpc import Client
-from shardnet.client.tracker import BASE_FEE_MULTIPLE, POLL_SECONDS, TIP_WEI, Journey, NotDone, Step, Wanted
+from shardnet.client.tracker import BASE_FEE_MULTIPLE, POLL_SECONDS, TIP_WEI, NotCompleted, Step, TransactionRequest, TransactionTracker
 
 FUNDS_MULTIPLE = 2
 """Of what the creation may cost: the base fee may grow until the key is paid."""
@@ -42,8 +42,8 @@ def deploy_everywhere(client: Client, payer: str, data: bytes, shards: int, seco
         creation = {"from": deployer.address, "data": "0x" + data.hex()}
         gas, max_fee = _price(client, shard, creation)
         if _quantity(client, shard, deployer.address, "eth_getBalance") < gas * max_fee:
-            funds = Wanted(payer, deployer.address.lower(), gas * max_fee * FUNDS_MULTIPLE, shard, shard, b"", "included")
-            for _ in Journey(client, funds, seconds_max).steps():
+            funds = TransactionRequest(payer, deployer.address.lower(), gas * max_fee * FUNDS_MULTIPLE, shard, shard, b"", "included")
+            for _ in TransactionTracker(client, funds, seconds_max).steps():
                 pass
             told = f"the deployer {deployer.address} is paid on shard {shard}"
             yield Step("paid", told, {"shard": shard, "deployer": deployer.address})
@@ -57,7 +57,7 @@ def deploy_everywhere(client: Client, payer: str, data: bytes, shards: int, seco
         name = str(client.batch([("eth_sendRawTransaction", (raw,))], f"/shard/{shard}")[0])
         receipt = _await_receipt(client, shard, name, deadline)
         if receipt["status"] != "0x1":
-            raise NotDone(f"{name} failed on shard {shard}: begin again, which makes another address")
+            raise NotCompleted(f"{name} failed on shard {shard}: begin again, which makes another address")
         block = int(receipt["blockNumber"], 16)
         told = f"deployed on shard {shard} in block {block}: {address}"
         yield Step("deployed", told, {"shard": shard, "block": block, "address": address, "hash": name})
@@ -81,7 +81,7 @@ def _deployer(client: Client, payer: str, data: bytes, shards: int) -> tuple[Any
         # where its first transaction failed, nothing can come to this address any more
         if len(used) == len(done) < shards:
             return account, address, done
-    raise NotDone(f"there are {SAME_MAX} contracts of this kind by this payer: name another supply, --name or --symbol")
+    raise NotCompleted(f"there are {SAME_MAX} contracts of this kind by this payer: name another supply, --name or --symbol")
 
 
 def _quantity(client: Client, shard: int, address: str, method: str, block: str = "latest") -> int:
@@ -101,13 +101,13 @@ def _price(client: Client, shard: int, creation: dict[str, str]) -> tuple[int, i
 def _await_code(client: Client, shard: int, address: str, deadline: float) -> None:
     while _code(client, shard, address) == "0x":
         if time.monotonic() > deadline:
-            raise NotDone(f"{address} is not on shard {shard} in time: begin again when its blocks grow; {client.place.growth}")
+            raise NotCompleted(f"{address} is not on shard {shard} in time: begin again when its blocks grow; {client.place.growth}")
         time.sleep(POLL_SECONDS)
 
 
 def _await_receipt(client: Client, shard: int, name: str, deadline: float) -> Any:
     while (receipt := client.batch([("eth_getTransactionReceipt", (name,))], f"/shard/{shard}")[0]) is None:
         if time.monotonic() > deadline:
-            raise NotDone(f"{name} is in no block of shard {shard} in time: begin again when its blocks grow; {client.place.growth}")
+            raise NotCompleted(f"{name} is in no block of shard {shard} in time: begin again when its blocks grow; {client.place.growth}")
         time.sleep(POLL_SECONDS)
     return receipt

@@ -31,7 +31,7 @@ def node_command(config: Path) -> str:
 
 
 @dataclass(frozen=True, slots=True)
-class Place:
+class CommandTarget:
     """The network a command was told to act on: what it tells to do next is about the same one."""
 
     folder: Path = DEFAULT_FOLDER

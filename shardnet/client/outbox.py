@@ -34,7 +34,7 @@ class Call:
 
 
 @dataclass(frozen=True, slots=True)
-class Ordinary:
+class SourceTransaction:
     """The transaction on the source shard."""
 
     to: bytes
@@ -43,14 +43,14 @@ class Ordinary:
     data: bytes
 
 
-def transfer(shard: int, to: str, value: int) -> Ordinary:
+def transfer(shard: int, to: str, value: int) -> SourceTransaction:
     """Sends wei to an account of another shard."""
     from shard.contracts import OUTBOX_CONTRACT
 
-    return Ordinary(OUTBOX_CONTRACT.address, value, OUTBOX_CONTRACT.encode_call("transfer", shard, to))
+    return SourceTransaction(OUTBOX_CONTRACT.address, value, OUTBOX_CONTRACT.encode_call("transfer", shard, to))
 
 
-def call(client: Client, path: str, shard: int, to: str, value: int, wanted: Call) -> Ordinary:
+def call(client: Client, path: str, shard: int, to: str, value: int, wanted: Call) -> SourceTransaction:
     """Calls an account of another shard with `value` wei and a fee of `FEE_MULTIPLE` quotes, or what pays for it and a callback.
 
     Raises:
@@ -77,10 +77,10 @@ def call(client: Client, path: str, shard: int, to: str, value: int, wanted: Cal
         attached = value + int(quoted, 16) * CALLBACK_QUOTE_PERCENT // 100
         rules = VERSIONS.get(int(parameters.get("rulesVersion", "0x1"), 16), VERSIONS[NEWEST])
         details = (shard, to, value, wanted.gas, wanted.callback_gas, wanted.refund_to, wanted.data)
-        return Ordinary(OUTBOX_CONTRACT.address, attached, call_with_callback(rules, *details))
+        return SourceTransaction(OUTBOX_CONTRACT.address, attached, call_with_callback(rules, *details))
     fee = FEE_MULTIPLE * int(quoted, 16)
     arguments = (shard, to, value, wanted.gas, wanted.refund_to, wanted.data)
-    return Ordinary(OUTBOX_CONTRACT.address, value + fee, OUTBOX_CONTRACT.encode_call("send", *arguments))
+    return SourceTransaction(OUTBOX_CONTRACT.address, value + fee, OUTBOX_CONTRACT.encode_call("send", *arguments))
 
 
 def _check(limits: int, terms: int, shard: int, wanted: Call) -> None:

@@ -12,7 +12,7 @@ from urllib.parse import urlsplit
 
 from primitives.errors import InvalidConfig, UserError
 from primitives.json_depth import is_deeper_at_once
-from shardnet.client.hints import Place
+from shardnet.client.hints import CommandTarget
 
 ANSWER_BYTES_MAX = 32 * 1024 * 1024
 ANSWER_LEVELS_MAX = 4096
@@ -24,12 +24,12 @@ ADVICE = {
     -32005: "the node is busy, try again in a moment",
 }
 """What to do about an error, by its code (docs/reference/json-rpc.md, errors); most messages say it themselves."""
-PASSING = (-32002, -32005)
+BUSY_CODES = (-32002, -32005)
 """Codes of a busy node: the same call may succeed a moment later."""
 
 
 _WHERE = "the status command shows the addresses of a local network's nodes"
-_HERE = Place()
+_HERE = CommandTarget()
 
 
 class Unreachable(UserError):
@@ -50,7 +50,7 @@ class Client:
     """Calls one address; a connection that was lost is opened again by the next call."""
 
     def __init__(
-        self, url: str, seconds_max: float = CALL_SECONDS_MAX, place: Place = _HERE, hint: Callable[[], str] | None = None,
+        self, url: str, seconds_max: float = CALL_SECONDS_MAX, place: CommandTarget = _HERE, hint: Callable[[], str] | None = None,
         option: str = "--rpc",
     ) -> None:  # fmt: skip
         """`place` is where the command acts that asks; `hint` tells what to do when nobody answers; `option` gave the address.

@@ -31,11 +31,11 @@ PRECOMPILED_MAX = 0x1FF
 Value = TypeVar("Value")
 
 
-class NotDone(UserError):
+class NotCompleted(UserError):
     """The transaction did not get where it should."""
 
 
-def await_value(ask: Callable[[], Value | None], lack: str, seconds_max: float) -> Value:
+def wait_for_value(ask: Callable[[], Value | None], lack: str, seconds_max: float) -> Value:
     """The first answer that is not None.
 
     Raises:
@@ -44,19 +44,19 @@ def await_value(ask: Callable[[], Value | None], lack: str, seconds_max: float) 
     deadline = time.monotonic() + seconds_max
     while (answer := ask()) is None:
         if time.monotonic() > deadline:
-            raise NotDone(f"{lack} after {seconds_max:g} s")
+            raise NotCompleted(f"{lack} after {seconds_max:g} s")
         time.sleep(POLL_SECONDS)
     return answer
 
 
-def carry_out(steps: Iterable[object]) -> None:
+def run_steps(steps: Iterable[object]) -> None:
     """Does all steps without telling of them."""
     for _ in steps:
         pass
 
 
 @dataclass(frozen=True, slots=True)
-class Wanted:
+class TransactionRequest:
     """What to send."""
 
     key: str | None
@@ -73,7 +73,7 @@ class Wanted:
     """On another shard, unless only coins are sent there."""
     nonce: int | None = None
     """Of the transaction; None: the next one."""
-    through: outbox.Ordinary | None = None
+    through: outbox.SourceTransaction | None = None
     """The transaction to a contract of the source that sends the message itself; None: it goes to Outbox, or to the receiver."""
     gas: int | None = None
     """Gas limit of the transaction; None: the node estimates it."""
@@ -95,10 +95,10 @@ class Step:
     details: dict[str, object] = field(default_factory=dict)
 
 
-class Journey:
+class TransactionTracker:
     """One transaction from its signature to its end."""
 
-    def __init__(self, client: Client, wanted: Wanted, seconds_max: float) -> None:
+    def __init__(self, client: Client, wanted: TransactionRequest, seconds_max: float) -> None:
         self._client = client
         self._wanted = wanted
         self._deadline = time.monotonic() + seconds_max
@@ -129,7 +129,9 @@ class Journey:
         number = int(receipt["blockNumber"], 16)
         details = {"block": number, "block_hash": receipt["blockHash"], "gas_used": int(receipt["gasUsed"], 16)}
         if receipt["status"] != "0x1":
-            raise NotDone(f"{transaction_hash} is in block {number} of {where}, but failed there: its value was not moved, its gas is paid")
+            raise NotCompleted(
+                f"{transaction_hash} is in block {number} of {where}, but failed there: its value was not moved, its gas is paid"
+            )
         yield Step("included", f"included in block {number} of {where}", details)
         if wanted.wait != "included":
             self._await_tag("safe", number)
@@ -153,7 +155,9 @@ class Journey:
         if life["kind"] == WITH_CALLBACK:
             told = yield from self._way_home(life)
             if told is None or told["delivery"]["status"] != "0x1":
-                raise NotDone(f"the call succeeded on shard {self._wanted.to_shard}, but its callback failed on shard {self._wanted.shard}")
+                raise NotCompleted(
+                    f"the call succeeded on shard {self._wanted.to_shard}, but its callback failed on shard {self._wanted.shard}"
+                )
 
     def _delivery(self, name: str, shard: int) -> Generator[Step, None, dict[str, Any]]:
         """From a final block of the source to the delivery of what `name`, a transaction or receipt, sent to `shard`; its life."""
@@ -202,9 +206,9 @@ class Journey:
         source, there = self._wanted.shard, f"shard {self._wanted.to_shard}"
         refund = yield from self._way_home(life)
         if refund is None:
-            raise NotDone(f"the call failed on {there}: it had no value, and its whole fee was used up")
+            raise NotCompleted(f"the call failed on {there}: it had no value, and its whole fee was used up")
         coins, to = show_coins(int(refund["amount"], 16)), refund["refundTo" if refund["kind"] == RESULT else "to"]
-        raise NotDone(f"the call failed on {there}: {coins} coins returned to {to_checksum_address(to)} on shard {source}")
+        raise NotCompleted(f"the call failed on {there}: {coins} coins returned to {to_checksum_address(to)} on shard {source}")
 
     def _way_home(self, life: dict[str, Any]) -> Generator[Step, None, dict[str, Any] | None]:
         """Follows what a delivered call sent home; its life, or None where it sent nothing."""
@@ -313,7 +317,7 @@ class Journey:
             wanted = self._wanted
             target = wanted.to if wanted.through is not None or wanted.to_shard == wanted.shard else "the Outbox contract"
             refusal = f"{target} on {wanted.source} does not take this, nothing was sent ({error.message})"
-            raise NotDone(f"{refusal}: {self._advise()}") from error
+            raise NotCompleted(f"{refusal}: {self._advise()}") from error
 
     def _advise(self) -> str:
         """What to do about a receiver that does not take what it is sent."""
@@ -342,12 +346,12 @@ class Journey:
         has = f"account {address} has {show_coins(balance)} coins on {wanted.source}"
         raise UserError(f"{has} and needs at least {show_coins(cost)}: {advice}")
 
-    def _transaction(self) -> outbox.Ordinary:
+    def _transaction(self) -> outbox.SourceTransaction:
         wanted = self._wanted
         if wanted.through is not None:
             return wanted.through
         if wanted.to_shard == wanted.shard:
-            return outbox.Ordinary(bytes.fromhex(wanted.to[2:]), wanted.value, wanted.data)
+            return outbox.SourceTransaction(bytes.fromhex(wanted.to[2:]), wanted.value, wanted.data)
         if wanted.call is None:
             return outbox.transfer(wanted.to_shard, wanted.to, wanted.value)
         return outbox.call(self._client, self._path, wanted.to_shard, wanted.to, wanted.value, wanted.call)
@@ -370,6 +374,6 @@ class Journey:
         while (answer := ask()) is None:
             if time.monotonic() > self._deadline:
                 reason = explain() or self._client.place.growth
-                raise NotDone(f"the transaction is {lack} after {self._seconds_max:g} s: {reason}")
+                raise NotCompleted(f"the transaction is {lack} after {self._seconds_max:g} s: {reason}")
             time.sleep(POLL_SECONDS)
         return answer

@@ -17,7 +17,7 @@ from shard.contracts.artefacts import DEPLOYER, created_address
 from shardnet.apps.bridge.chain import SALT, Chain
 from shardnet.apps.bridge.side import GATEWAY, Settings, Side
 from shardnet.client.rpc import Client
-from shardnet.client.tracker import NotDone
+from shardnet.client.tracker import NotCompleted
 from tests.e2e.harness import make_options, running, wait_for
 
 COIN = 10**18
@@ -140,5 +140,5 @@ def _forge(cluster, url):
         forged = true.payload.replace((COIN // 2).to_bytes(32, "big"), COIN.to_bytes(32, "big"))
         assert forged != true.payload
         for payload in (forged, true.payload):
-            with pytest.raises(NotDone, match="nobody vouches for these messages"):
+            with pytest.raises(NotCompleted, match="nobody vouches for these messages"):
                 home.chain.act(TEST_ACCOUNTS[5].key, GATEWAY, home.gateway, "receive", [(true.sender, true.recipient, payload)])

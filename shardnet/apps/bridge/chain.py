@@ -11,8 +11,8 @@ from shard.contracts.artefacts import DEPLOYER, artefact, created_address
 from shardnet.client import outbox
 from shardnet.client.format import show_coins
 from shardnet.client.replacement import outbid
-from shardnet.client.rpc import ADVICE, PASSING, CallRefused, Client
-from shardnet.client.tracker import BASE_FEE_MULTIPLE, TIP_WEI, Journey, NotDone, Wanted, await_value
+from shardnet.client.rpc import ADVICE, BUSY_CODES, CallRefused, Client
+from shardnet.client.tracker import BASE_FEE_MULTIPLE, TIP_WEI, NotCompleted, TransactionRequest, TransactionTracker, wait_for_value
 
 SECONDS_MAX = 120.0
 """For a transaction."""
@@ -43,7 +43,7 @@ class Chain:
         try:
             self.parameters: dict[str, Any] | None = self.ask("beacon_getParameters")
         except CallRefused as error:
-            if error.code in PASSING:
+            if error.code in BUSY_CODES:
                 raise  # a busy shard is still one
             self.parameters = None
         """Of a shardnet network; None if it is another chain."""
@@ -128,7 +128,7 @@ class Chain:
         except CallRefused as error:
             if error.code == TIMEOUT and what in FOR_ANYBODY:
                 return self._send_from_another_shard(key, to, data, 0, what)
-            raise NotDone(f"{what} is refused on {self.name}: {error.message}") from error
+            raise NotCompleted(f"{what} is refused on {self.name}: {error.message}") from error
         block = self.ask("eth_getBlockByNumber", "latest", False)
         nonce = int(self.ask("eth_getTransactionCount", account.address, "pending"), 16)
         fees = BASE_FEE_MULTIPLE * int(block["baseFeePerGas"], 16) + TIP_WEI, TIP_WEI
@@ -137,10 +137,10 @@ class Chain:
         lack = f"{what} ({name}) is in no block of {self.name}"
         has_other_way = self._shards > 1 and what in FOR_ANYBODY
         try:
-            receipt: dict[str, Any] = await_value(
+            receipt: dict[str, Any] = wait_for_value(
                 lambda: self._outcome(name, raw), lack, SHORT_SECONDS_MAX if has_other_way else SECONDS_MAX
             )
-        except NotDone:
+        except NotCompleted:
             if not has_other_way:
                 raise
             # an empty transaction takes its place, or the next ones would wait behind it
@@ -151,7 +151,7 @@ class Chain:
         if not receipt:
             return self._send_from_another_shard(key, to, data, gas, what)
         if receipt["status"] != "0x1":
-            raise NotDone(f"{what} failed on {self.name}: {name}")
+            raise NotCompleted(f"{what} failed on {self.name}: {name}")
         return receipt
 
     def _sign(self, key: str, nonce: int, to: str, value: int, data: bytes, gas: int, fees: tuple[int, int]) -> str:
@@ -186,9 +186,9 @@ class Chain:
 
         gas_max = 0 if self.parameters is None else int(self.parameters["receiptGasMax"], 16)
         if self._shards == 1 or gas > gas_max or what not in FOR_ANYBODY:
-            raise NotDone(f"{what} takes too long for a transaction on {self.name}, and no other shard can call it")
+            raise NotCompleted(f"{what} takes too long for a transaction on {self.name}, and no other shard can call it")
         call = outbox.Call(gas_max, Account.from_key(key).address.lower(), data)
-        wanted = Wanted(key, to, 0, (self.shard + 1) % self._shards, self.shard, data, "finalized", call)
-        called = next(step for step in Journey(self._client, wanted, SECONDS_MAX).steps() if step.name == "called")
+        wanted = TransactionRequest(key, to, 0, (self.shard + 1) % self._shards, self.shard, data, "finalized", call)
+        called = next(step for step in TransactionTracker(self._client, wanted, SECONDS_MAX).steps() if step.name == "called")
         receipt: dict[str, Any] = self.ask("eth_getTransactionReceipt", called.details["hash"])
         return receipt

@@ -17,7 +17,7 @@ from shardnet.apps.bridge.witness import witness_of
 from shardnet.apps.scenarios.contracts import COINS
 from shardnet.client.format import show_coins
 from shardnet.client.hints import own_command
-from shardnet.client.tracker import NotDone, Step, await_value
+from shardnet.client.tracker import NotCompleted, Step, wait_for_value
 
 
 @dataclass(frozen=True, slots=True)
@@ -100,13 +100,15 @@ def _arrival(destination: Side, id: str, start: int, transfer: Transfer, seconds
     chain = destination.chain
     topics = [artefact(GATEWAY).topic("Received"), bytes.fromhex(id[2:])]
     lack = f"the message waits for {own_command('bridge up --to URL')}, and has not arrived on {chain.name}"
-    log = await_value(lambda: chain.logs(destination.gateway, topics, start) or None, lack, seconds_max)[0]
+    log = wait_for_value(lambda: chain.logs(destination.gateway, topics, start) or None, lack, seconds_max)[0]
     number, success = artefact(GATEWAY).event("Received", bytes.fromhex(log["data"][2:]))
     if not success:
-        raise NotDone(f"the call failed on {chain.name}, and the gateway keeps it: {retry_command(number, transfer.is_back)} repeats it")
+        raise NotCompleted(
+            f"the call failed on {chain.name}, and the gateway keeps it: {retry_command(number, transfer.is_back)} repeats it"
+        )
     arrived = "0x" + artefact(LOCKBOX).topic("Arrived").hex()
     receipt = chain.ask("eth_getTransactionReceipt", log["transactionHash"])
     if not any((each["address"].lower(), *each["topics"][:2]) == (destination.lockbox, arrived, id) for each in receipt["logs"]):
-        raise NotDone(f"{transfer.to} does not take it on {chain.name}: it returns to its sender")
+        raise NotCompleted(f"{transfer.to} does not take it on {chain.name}: it returns to its sender")
     where = {"block": int(log["blockNumber"], 16), "hash": log["transactionHash"]}
     return Step("arrived", f"arrived on {chain.name} in block {where['block']}: {where['hash']}", where)

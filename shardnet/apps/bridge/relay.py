@@ -10,7 +10,7 @@ from shardnet.apps.bridge.side import BATCH_MAX, GATEWAY, Side
 from shardnet.apps.bridge.witness import Witness, witness_of
 from shardnet.client.format import counted
 from shardnet.client.hints import own_command
-from shardnet.client.tracker import NotDone
+from shardnet.client.tracker import NotCompleted
 
 
 def counts(source: Side, destination: Side) -> tuple[int, int]:
@@ -35,7 +35,7 @@ def retry_command(number: int, is_back: bool) -> str:
     return own_command(f"bridge retry {number}{' --back' if is_back else ''}")
 
 
-class Road:
+class Route:
     """One direction of a bridge."""
 
     def __init__(self, source: Side, destination: Side, *, is_back: bool = False) -> None:
@@ -68,7 +68,7 @@ class Road:
             last = self.witness.vouch(key, received + 1, count_max)
             if last > received:
                 yield from self._deliver(key, received + 1, last)
-        except NotDone:
+        except NotCompleted:
             # Receivers can make a transaction fail that delivers more than theirs, with the gas and the time that they use.
             self._count_max = 1
             if self.counts()[1] == received:  # else another relayer was faster

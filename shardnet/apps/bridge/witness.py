@@ -14,7 +14,7 @@ from shardnet.apps.bridge.chain import SALT, SECONDS_MAX, Chain, Reverted
 from shardnet.apps.bridge.light import MEMBERS_MAX, MEMBERS_ON_SHARDS_MAX, Finality, change_arguments, creation_arguments
 from shardnet.apps.bridge.side import GATEWAY, Side, accumulator_slot
 from shardnet.client.hints import own_command
-from shardnet.client.tracker import await_value
+from shardnet.client.tracker import wait_for_value
 
 LIGHT, HOLDERS = "kit/beacon_light", "kit/holders"
 FINALITY_SECONDS_MAX = 20.0
@@ -55,7 +55,7 @@ def create_witness(key: str, source: Chain, there: Chain, holders: Sequence[str]
     if source.parameters is None:
         return there.create(key, HOLDERS, (list(holders), needed))
     lack = f"the network of {source.name} has no final beacon block"
-    found: dict[str, Any] = await_value(lambda: source.ask("beacon_getFinality", hex(source.shard)), lack, SECONDS_MAX)
+    found: dict[str, Any] = wait_for_value(lambda: source.ask("beacon_getFinality", hex(source.shard)), lack, SECONDS_MAX)
     count, most = len(found["members"]), MEMBERS_MAX if there.parameters is None else MEMBERS_ON_SHARDS_MAX
     if count > most:
         raise UserError(f"{source.name} is of a network with {count} validators, and a light client on {there.name} can follow {most}")
@@ -115,7 +115,7 @@ class Light:
         chain = self._source.chain
         lack = f"{chain.name} does not know the committee of epoch {epoch}, and may be of another network than this bridge,"
         # for a moment the newest block may be final without a signature of its own
-        return Finality(await_value(lambda: chain.ask("beacon_getFinality", hex(chain.shard), hex(epoch)), lack, FINALITY_SECONDS_MAX))
+        return Finality(wait_for_value(lambda: chain.ask("beacon_getFinality", hex(chain.shard), hex(epoch)), lack, FINALITY_SECONDS_MAX))
 
     def _age(self) -> int:
         """Epochs since the known committee last proved itself."""

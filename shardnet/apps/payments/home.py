@@ -11,9 +11,9 @@ import msgspec
 from primitives.errors import UserError
 from shard.contracts.artefacts import DEPLOYER, artefact, created_address
 from shardnet.apps.payments.terms import Signed, Terms, close_digest, sign, split
-from shardnet.client.outbox import Call, Ordinary
+from shardnet.client.outbox import Call, SourceTransaction
 from shardnet.client.rpc import Client
-from shardnet.client.tracker import Journey, Step, Wanted
+from shardnet.client.tracker import Step, TransactionRequest, TransactionTracker
 
 CONTRACT = "kit/payments"
 SALT = bytes(32)
@@ -59,7 +59,7 @@ class Home:
     def deploy(self, key: str) -> Iterator[Step]:
         """Creates the contract if the shard does not have it yet."""
         if self.ask("eth_getCode", self._to, "latest") == "0x":
-            through = Ordinary(bytes.fromhex(DEPLOYER[2:]), 0, SALT + self._creation)
+            through = SourceTransaction(bytes.fromhex(DEPLOYER[2:]), 0, SALT + self._creation)
             for step in self._send(key, DEPLOYER, through):
                 if step.name == "included":
                     yield Step("deployed", f"the contract of payment channels is on shard {self.shard} now", {"contract": self._to})
@@ -77,12 +77,12 @@ class Home:
         """Adds coins of an account, from whatever shard it has them on."""
         data = artefact(CONTRACT).call("deposit", (terms.as_arguments(), party))
         if from_shard == self.shard:
-            yield from self._send(key, self._to, Ordinary(self.address, value, data))
+            yield from self._send(key, self._to, SourceTransaction(self.address, value, data))
             return
         refund_to = "0x" + terms.parties[party].hex()
         call = Call(DEPOSIT_GAS, refund_to, data)
-        wanted = Wanted(key, self._to, value, from_shard, self.shard, data, "finalized", call)
-        yield from Journey(self.client, wanted, SECONDS_MAX).steps()
+        wanted = TransactionRequest(key, self._to, value, from_shard, self.shard, data, "finalized", call)
+        yield from TransactionTracker(self.client, wanted, SECONDS_MAX).steps()
 
     def close(self, key: str, terms: Terms, party: int, signer: Any) -> Iterator[Step]:
         """Begins the period."""
@@ -164,11 +164,11 @@ class Home:
         return found
 
     def _call(self, key: str, method: str, *arguments: object) -> Iterator[Step]:
-        yield from self._send(key, self._to, Ordinary(self.address, 0, artefact(CONTRACT).call(method, arguments)))
+        yield from self._send(key, self._to, SourceTransaction(self.address, 0, artefact(CONTRACT).call(method, arguments)))
 
-    def _send(self, key: str, to: str, through: Ordinary) -> Iterator[Step]:
-        wanted = Wanted(key, to, through.value, self.shard, self.shard, b"", "included", through=through)
-        yield from Journey(self.client, wanted, SECONDS_MAX).steps()
+    def _send(self, key: str, to: str, through: SourceTransaction) -> Iterator[Step]:
+        wanted = TransactionRequest(key, to, through.value, self.shard, self.shard, b"", "included", through=through)
+        yield from TransactionTracker(self.client, wanted, SECONDS_MAX).steps()
 
 
 def require_contract(home: Home, terms: Terms) -> None:

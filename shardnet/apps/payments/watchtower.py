@@ -14,7 +14,7 @@ from shardnet.apps.payments.terms import LOCKS_MAX, Terms, has_signed, voucher_d
 from shardnet.apps.payments.wire import Agreed, Handlers
 from shardnet.client.format import counted, show_coins
 from shardnet.client.rpc import Unreachable
-from shardnet.client.tracker import NotDone, Step, carry_out
+from shardnet.client.tracker import NotCompleted, Step, run_steps
 
 POLL_SECONDS = 1.0
 TOWER_SECONDS = 10
@@ -27,7 +27,7 @@ TOLD_MAX = 10_000
 """Errors that are remembered, so that each is reported once."""
 
 
-class Guard:
+class Watchtower:
     """Acts for payees with the coins of one key."""
 
     def __init__(self, key: str, homes: Callable[[int], Home], store: Store, party: Party | None) -> None:
@@ -154,7 +154,7 @@ class Guard:
                 if time.monotonic() > latest:
                     raise
             if time.monotonic() > latest:
-                raise NotDone("the period is not over, because the shard makes no blocks: use pay close again later")
+                raise NotCompleted("the period is not over, because the shard makes no blocks: use pay close again later")
             time.sleep(POLL_SECONDS)
 
     def _look_after(self, kept: Kept, now: int) -> Iterator[str]:
@@ -196,7 +196,7 @@ class Guard:
             ways.append(home.claim(self._key, claim.terms, claim.signed, claim.taken))
         try:
             _carry_out_together(ways)
-        except NotDone:
+        except NotCompleted:
             if home.state(claim.terms.id).versions[voucher.payer] < voucher.version:  # else somebody else has claimed it
                 raise
         if secrets:
@@ -206,8 +206,8 @@ class Guard:
 
     def _settle(self, home: Home, terms: Terms) -> Iterator[str]:
         try:
-            carry_out(home.settle(self._key, terms))
-        except NotDone:
+            run_steps(home.settle(self._key, terms))
+        except NotCompleted:
             if not home.state(terms.id).is_over:  # else the other party was faster
                 raise
         yield f"settled {_name(terms.id)}"
@@ -228,4 +228,4 @@ def _carry_out_together(ways: list[Iterator[Step]]) -> None:
             if step.name == "sent":
                 break
     for way in ways:
-        carry_out(way)
+        run_steps(way)

@@ -16,9 +16,9 @@ from shard.rollup.rules import CONTRACT, ROLLUP
 from shard.system import REPLAY_GAS_SLOT
 from shardnet.apps.rollup.posted import Batch, read_post
 from shardnet.apps.rollup.urgent import send_urgently
-from shardnet.client.outbox import Ordinary
+from shardnet.client.outbox import SourceTransaction
 from shardnet.client.rpc import CallRefused, Client
-from shardnet.client.tracker import Journey, Step, Wanted
+from shardnet.client.tracker import Step, TransactionRequest, TransactionTracker
 
 NAME = "kit/rollup"
 SALT = bytes(32)
@@ -205,9 +205,9 @@ class Settlement:
 
     def send(self, key: str, to: str, value: int, data: bytes, gas: int | None = None, seconds_max: float = SECONDS_MAX) -> Iterator[Step]:
         """A transaction to the shard, followed into a block."""
-        through = Ordinary(bytes.fromhex(to[2:]), value, data)
-        wanted = Wanted(key, to, value, self.shard, self.shard, b"", "included", through=through, gas=gas)
-        yield from Journey(self.client, wanted, seconds_max).steps()
+        through = SourceTransaction(bytes.fromhex(to[2:]), value, data)
+        wanted = TransactionRequest(key, to, value, self.shard, self.shard, b"", "included", through=through, gas=gas)
+        yield from TransactionTracker(self.client, wanted, seconds_max).steps()
 
     def call(
         self, key: str, method: str, *arguments: object, value: int = 0, gas: int | None = None, seconds_max: float = SECONDS_MAX

@@ -9,7 +9,7 @@ from shardnet.apps.rollup.contract import Settlement, State
 from shardnet.apps.rollup.ledger import Ledger
 from shardnet.apps.rollup.posted import Batch
 from shardnet.client.format import counted, show_coins
-from shardnet.client.tracker import NotDone, carry_out
+from shardnet.client.tracker import NotCompleted, run_steps
 
 CHALLENGE_GAS = 9_000_000
 """Of the largest witness: data, memory and Replay."""
@@ -145,7 +145,7 @@ class Follower:
         elif settlement.is_over(index):
             yield f"the challenge of batch {index} came too late: the window was over"
         else:
-            raise NotDone(f"the challenge of batch {index} failed: it is sent again")
+            raise NotCompleted(f"the challenge of batch {index} failed: it is sent again")
 
     def _settle(self, state: State) -> Iterator[str]:
         """Pays withdrawals of the oldest batch if its window is over."""
@@ -158,8 +158,8 @@ class Follower:
         paid = [(r.kind, r.sender, r.to, r.amount, r.gas_limit, r.fee, r.refund_to, r.data) for r in now]
         following = [receipt.identity(form) for receipt in later]
         try:
-            carry_out(self._settlement.call(self._key, "settle", batch.argument, paid, following, seconds_max=SETTLE_SECONDS))
-        except NotDone:
+            run_steps(self._settlement.call(self._key, "settle", batch.argument, paid, following, seconds_max=SETTLE_SECONDS))
+        except NotCompleted:
             if self._settlement.state()[1:] == state[1:]:
                 raise
             return  # somebody else was faster

@@ -30,7 +30,7 @@ THREADS_MAX = 32
 
 
 @dataclass(frozen=True, slots=True)
-class Wanted:
+class PlayOptions:
     """What to play."""
 
     name: str
@@ -83,7 +83,7 @@ class Outcome:
         }  # fmt: skip
 
 
-def perform(client: Callable[[], Asking], wanted: Wanted, tell: Callable[[str], None]) -> Outcome:
+def perform(client: Callable[[], Asking], wanted: PlayOptions, tell: Callable[[str], None]) -> Outcome:
     """Plays a scenario. `client` opens a connection of its own for each play; `tell` takes the sentences of the first.
 
     Raises:

@@ -3,7 +3,7 @@
 from collections.abc import Callable, Sequence
 from typing import Any
 
-from shardnet.client.hints import Place
+from shardnet.client.hints import CommandTarget
 from shardnet.client.rpc import Client
 
 
@@ -12,7 +12,7 @@ class FakeClient(Client):
 
     def __init__(self, answers: dict[str, Callable[..., Any]]) -> None:
         self.answers = answers
-        self.place = Place()
+        self.place = CommandTarget()
         self.asked: list[tuple[str, Sequence[object], str | None]] = []
 
     def batch(self, calls: Sequence[tuple[str, Sequence[object]]], path: str | None = None) -> list[Any]:

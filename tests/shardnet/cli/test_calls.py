@@ -10,9 +10,9 @@ from eth_utils import to_checksum_address
 from primitives.dev_accounts import TEST_ACCOUNTS
 from primitives.errors import UserError
 from shard.contracts import CLOSED, OUTBOX, OUTBOX_CONTRACT, RETURN_CLOSED
-from shardnet.client import tracker as journey
+from shardnet.client import tracker
 from shardnet.client.outbox import Call
-from shardnet.client.tracker import Journey, NotDone
+from shardnet.client.tracker import NotCompleted, TransactionTracker
 from tests.shardnet.cli.fake_rpc import FakeClient
 from tests.shardnet.cli.test_commands import Captured, run
 from tests.shardnet.client.test_tracker import DELIVERED, HASH, TO, client, names, sent, wanted
@@ -26,7 +26,7 @@ CROSSLINK = {"block": {"number": "0x9", "hash": HASH}}
 
 @pytest.fixture(autouse=True)
 def _no_waiting(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(journey.time, "sleep", lambda seconds: None)
+    monkeypatch.setattr(tracker.time, "sleep", lambda seconds: None)
 
 
 def life(kind: str, status: str, name: str, amount: int = 5, **more: Any) -> dict[str, Any]:
@@ -57,7 +57,7 @@ def call(gas: int = GAS, data: bytes = b"\x01\x02", refund_to: str = ME, callbac
 
 def test_a_call_is_sent_with_twice_the_quote_and_its_success_told() -> None:
     fake = calling({HASH: life("0x2", "0x1", DELIVERED)})
-    steps = list(Journey(fake, call(), 60.0).steps())
+    steps = list(TransactionTracker(fake, call(), 60.0).steps())
     assert [step.name for step in steps] == ["sent", "included", "safe", "crosslinked", "called", "finalized"]
     assert steps[4].sentence == f"the call succeeded on shard 1 in block 6, 21000 gas for 0.000021 coins: {DELIVERED}"
     assert steps[4].details["gas_used"] == 21_000
@@ -75,7 +75,7 @@ def test_a_call_is_sent_with_twice_the_quote_and_its_success_told() -> None:
 def test_a_call_to_an_account_without_code_is_no_success() -> None:
     fake = calling({HASH: life("0x2", "0x1", DELIVERED)})
     fake.answers["eth_getCode"] = lambda address, block: "0x"
-    steps = list(Journey(fake, call(), 60.0).steps())
+    steps = list(TransactionTracker(fake, call(), 60.0).steps())
     receiver, caller = to_checksum_address(TO), to_checksum_address(ME)
     assert steps[0].sentence == f"warning: no code at {receiver} on shard 1, so the call runs nothing"
     told = f"the call ran nothing (no code at {caller}) on shard 1 in block 6, 21000 gas for 0.000021 coins: {DELIVERED}"
@@ -86,8 +86,8 @@ def test_a_call_to_an_account_without_code_is_no_success() -> None:
 def test_a_failed_call_is_followed_until_its_refund_is_back() -> None:
     log = {"address": "0x" + OUTBOX.hex(), "topics": ["0x" + OUTBOX_CONTRACT.topics["Sent"].hex(), REFUND_ID]}
     fake = calling({HASH: life("0x2", "0x0", DELIVERED), REFUND_ID: life("0x0", "0x1", REFUNDED, COIN * 3 // 2)}, [log])
-    steps, sentences = Journey(fake, call(), 60.0).steps(), []
-    with pytest.raises(NotDone) as failed:
+    steps, sentences = TransactionTracker(fake, call(), 60.0).steps(), []
+    with pytest.raises(NotCompleted) as failed:
         sentences.extend(step.sentence for step in steps)
     assert str(failed.value) == f"the call failed on shard 1: 1.5 coins returned to {to_checksum_address(ME)} on shard 0"
     assert sentences[3:] == [
@@ -107,7 +107,7 @@ def test_a_call_with_a_callback_is_followed_until_its_sender_was_told() -> None:
     # A callee that has sent a message of its own; what comes back is the last.
     onward = SENT_HOME | {"topics": [SENT_HOME["topics"][0], "0x" + "0d" * 32]}
     fake = calling(lives, [onward, SENT_HOME])
-    steps = list(Journey(fake, call(callback_gas=50_000), 60.0).steps())
+    steps = list(TransactionTracker(fake, call(callback_gas=50_000), 60.0).steps())
     assert [step.name for step in steps] == [
         "sent", "included", "safe", "crosslinked", "called", "finalized", "crosslinked", "callback", "finalized",
     ]  # fmt: skip
@@ -124,7 +124,7 @@ def test_a_call_with_a_callback_is_followed_until_its_sender_was_told() -> None:
 
 def test_on_new_networks_the_receiver_of_a_call_with_a_callback_gets_the_value_alone() -> None:
     fake = calling({HASH: life("0x3", "0x1", DELIVERED), REFUND_ID: life("0x4", "0x1", REFUNDED)}, [SENT_HOME], rulesVersion="0x2")
-    assert list(Journey(fake, call(callback_gas=50_000), 60.0).steps())
+    assert list(TransactionTracker(fake, call(callback_gas=50_000), 60.0).steps())
     selector, kinds = OUTBOX_CONTRACT.methods["callWithCallback"]
     data = bytes(sent(fake)[0]["data"])
     assert data[:4] == selector
@@ -133,23 +133,23 @@ def test_on_new_networks_the_receiver_of_a_call_with_a_callback_gets_the_value_a
 
 def test_a_callback_that_failed_ends_in_words() -> None:
     lives = {HASH: life("0x3", "0x1", DELIVERED), REFUND_ID: life("0x4", "0x0", REFUNDED)}
-    steps, told = Journey(calling(lives, [SENT_HOME]), call(callback_gas=50_000), 60.0).steps(), []
-    with pytest.raises(NotDone, match=r"^the call succeeded on shard 1, but its callback failed on shard 0$"):
+    steps, told = TransactionTracker(calling(lives, [SENT_HOME]), call(callback_gas=50_000), 60.0).steps(), []
+    with pytest.raises(NotCompleted, match=r"^the call succeeded on shard 1, but its callback failed on shard 0$"):
         told.extend(step.name for step in steps)
     assert told[-2:] == ["callback failed", "finalized"]
 
 
 def test_a_failed_call_with_a_callback_tells_where_the_rest_went() -> None:
     lives = {HASH: life("0x3", "0x0", DELIVERED), REFUND_ID: life("0x4", "0x1", REFUNDED, COIN, refundTo="0x" + "77" * 20)}
-    steps, told = Journey(calling(lives, [SENT_HOME]), call(callback_gas=50_000), 60.0).steps(), []
-    with pytest.raises(NotDone) as failed:
+    steps, told = TransactionTracker(calling(lives, [SENT_HOME]), call(callback_gas=50_000), 60.0).steps(), []
+    with pytest.raises(NotCompleted) as failed:
         told.extend(step.name for step in steps)
     assert str(failed.value) == f"the call failed on shard 1: 1 coins returned to 0x{'77' * 20} on shard 0"
     assert told[4:] == ["failed", "crosslinked", "callback", "finalized"]
 
 
 def test_a_failed_call_that_leaves_nothing() -> None:
-    with pytest.raises(NotDone, match="it had no value, and its whole fee was used up"):
+    with pytest.raises(NotCompleted, match="it had no value, and its whole fee was used up"):
         names(calling({HASH: life("0x1", "0x0", DELIVERED)}), call())
 
 

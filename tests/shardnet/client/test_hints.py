@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from shardnet.client.hints import Place, node_command, own_command
+from shardnet.client.hints import CommandTarget, node_command, own_command
 
 
 @pytest.fixture
@@ -51,11 +51,11 @@ def test_a_folder_is_named_unless_it_is_the_default(program: Path) -> None:
 
 
 def test_what_is_told_next_is_about_the_network_that_was_named(program: Path) -> None:
-    assert Place().command("audit").endswith("shardnet audit")
-    assert Place(Path("../one"), node=2).command("faucet 0x1").endswith("shardnet faucet 0x1 --node 2 --data-dir ../one")
-    assert Place(Path("../one"), node=2).status.endswith("shardnet status --data-dir ../one"), "status has no --node"
-    assert Place(Path("../one")).growth.endswith("status --data-dir ../one shows whether the chains grow")
-    there = Place(Path("../one"), 2, "http://10.0.0.1:8545/shard/1")
+    assert CommandTarget().command("audit").endswith("shardnet audit")
+    assert CommandTarget(Path("../one"), node=2).command("faucet 0x1").endswith("shardnet faucet 0x1 --node 2 --data-dir ../one")
+    assert CommandTarget(Path("../one"), node=2).status.endswith("shardnet status --data-dir ../one"), "status has no --node"
+    assert CommandTarget(Path("../one")).growth.endswith("status --data-dir ../one shows whether the chains grow")
+    there = CommandTarget(Path("../one"), 2, "http://10.0.0.1:8545/shard/1")
     assert there.command("faucet 0x1").endswith("shardnet faucet 0x1 --rpc http://10.0.0.1:8545/shard/1")
     assert there.growth.startswith("http://10.0.0.1:8545/health ")
 

@@ -11,10 +11,10 @@ from hexbytes import HexBytes
 from primitives.dev_accounts import TEST_ACCOUNTS
 from primitives.errors import InvalidConfig, UserError
 from shard.contracts import OUTBOX, OUTBOX_CONTRACT
-from shardnet.client import tracker as journey
-from shardnet.client.hints import Place
+from shardnet.client import tracker
+from shardnet.client.hints import CommandTarget
 from shardnet.client.rpc import CallRefused
-from shardnet.client.tracker import ADVICE, Journey, NotDone, Wanted
+from shardnet.client.tracker import ADVICE, NotCompleted, TransactionRequest, TransactionTracker
 from tests.shardnet.cli.fake_rpc import FakeClient
 
 HASH, DELIVERED = "0x" + "aa" * 32, "0x" + "bb" * 32
@@ -24,14 +24,14 @@ TO = TEST_ACCOUNTS[1].address.lower()
 
 @pytest.fixture(autouse=True)
 def _no_waiting(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(journey.time, "sleep", lambda seconds: None)
+    monkeypatch.setattr(tracker.time, "sleep", lambda seconds: None)
 
 
-def wanted(**changes: Any) -> Wanted:
+def wanted(**changes: Any) -> TransactionRequest:
     fields: dict[str, Any] = {
         "key": TEST_ACCOUNTS[0].key, "to": TO, "value": 5, "shard": 0, "to_shard": 0, "data": b"", "wait": "finalized",
     }  # fmt: skip
-    return Wanted(**(fields | changes))
+    return TransactionRequest(**(fields | changes))
 
 
 def client(**answers: Any) -> FakeClient:
@@ -56,8 +56,8 @@ def sent(fake: FakeClient) -> tuple[dict[str, Any], str]:
     return TypedTransaction.from_bytes(HexBytes(raw)).as_dict(), Account.recover_transaction(raw)
 
 
-def names(fake: FakeClient, what: Wanted) -> list[str]:
-    return [step.name for step in Journey(fake, what, 60.0).steps()]
+def names(fake: FakeClient, what: TransactionRequest) -> list[str]:
+    return [step.name for step in TransactionTracker(fake, what, 60.0).steps()]
 
 
 def test_within_a_shard() -> None:
@@ -73,7 +73,7 @@ def test_within_a_shard() -> None:
 @pytest.mark.parametrize("wait", ["included", "safe"])
 def test_no_further_than_wanted(wait: str) -> None:
     assert names(client(), wanted(wait=wait))[-1] == wait
-    *_, last, advice = Journey(client(), wanted(wait=wait, to_shard=1), 60.0).steps()
+    *_, last, advice = TransactionTracker(client(), wanted(wait=wait, to_shard=1), 60.0).steps()
     assert last.name == wait
     assert (advice.name, advice.sentence) == (ADVICE, "not delivered on shard 1 yet; --wait finalized follows a message to its end")
 
@@ -81,7 +81,7 @@ def test_no_further_than_wanted(wait: str) -> None:
 def test_a_call_within_a_shard_to_an_account_without_code_is_told_before_it_is_sent() -> None:
     fake = client(eth_getCode=lambda *a: "0x")
     assert names(fake, wanted(wait="included")) == ["sent", "included"]
-    advice, *others = Journey(fake, wanted(data=b"\x01", wait="included"), 60.0).steps()
+    advice, *others = TransactionTracker(fake, wanted(data=b"\x01", wait="included"), 60.0).steps()
     assert advice.sentence == f"warning: no code at {TEST_ACCOUNTS[1].address} on shard 0, so the call runs nothing"
     assert [step.name for step in others] == ["sent", "included"]
     assert names(fake, wanted(to="0x" + "00" * 19 + "04", data=b"\x01", wait="included")) == ["sent", "included"]
@@ -98,7 +98,7 @@ def test_across_shards_every_step_when_it_happens() -> None:
         repeat({"receipts": [{"kind": "0x0", "crosslink": crosslink, "delivery": delivery | {"finalized": True}}]}),
     )
     fake = client(shard_getCrossShardTransaction=lambda hash: next(lives))
-    steps = list(Journey(fake, wanted(to_shard=1), 60.0).steps())
+    steps = list(TransactionTracker(fake, wanted(to_shard=1), 60.0).steps())
     assert [step.name for step in steps] == ["sent", "included", "safe", "crosslinked", "received", "credited", "finalized"]
     assert "beacon block 9" in steps[3].sentence
     assert steps[4].details == {"shard": 1, "time_ms": 7}
@@ -113,13 +113,13 @@ def test_across_shards_every_step_when_it_happens() -> None:
 
 def test_a_failed_transaction_is_a_failure() -> None:
     fake = client(eth_getTransactionReceipt=lambda hash: {"blockNumber": "0x5", "blockHash": HASH, "status": "0x0", "gasUsed": "0x1"})
-    with pytest.raises(NotDone, match="failed there"):
+    with pytest.raises(NotCompleted, match="failed there"):
         names(fake, wanted())
 
 
 def test_time_runs_out() -> None:
-    with pytest.raises(NotDone, match=r"in no block of shard 0 after 0 s"):
-        list(Journey(client(eth_getTransactionReceipt=lambda hash: None), wanted(), 0.0).steps())
+    with pytest.raises(NotCompleted, match=r"in no block of shard 0 after 0 s"):
+        list(TransactionTracker(client(eth_getTransactionReceipt=lambda hash: None), wanted(), 0.0).steps())
 
 
 @pytest.mark.parametrize(
@@ -172,12 +172,12 @@ def test_what_blocks_it_is_told_at_once_and_at_the_end(due: int, pool: dict[str,
         eth_getTransactionReceipt=lambda hash: None, txpool_contentFrom=lambda sender: pool,
         eth_getTransactionCount=lambda account, tag: hex(3 if tag == "pending" else due),
     )  # fmt: skip
-    steps = Journey(fake, wanted(), 0.0).steps()
+    steps = TransactionTracker(fake, wanted(), 0.0).steps()
     assert next(steps).name == "sent"
     blocked = next(steps)
     assert blocked.name == "waits"
     assert re.match(told, blocked.sentence)
-    with pytest.raises(NotDone, match="after 0 s: " + told):
+    with pytest.raises(NotCompleted, match="after 0 s: " + told):
         next(steps)
 
 
@@ -187,8 +187,8 @@ def test_nothing_blocks_it(due: int, pool: dict[str, Any]) -> None:
         eth_getTransactionReceipt=lambda hash: None, txpool_contentFrom=lambda sender: pool,
         eth_getTransactionCount=lambda account, tag: hex(3 if tag == "pending" else due),
     )  # fmt: skip
-    with pytest.raises(NotDone, match="shows whether the chains grow"):
-        list(Journey(fake, wanted(), 0.0).steps())
+    with pytest.raises(NotCompleted, match="shows whether the chains grow"):
+        list(TransactionTracker(fake, wanted(), 0.0).steps())
 
 
 def test_a_nonce_replaces_what_waits_with_it() -> None:
@@ -215,13 +215,13 @@ def refuse(call: Any) -> Any:
 )
 def test_a_receiver_that_takes_nothing(changes: dict[str, Any], advice: str) -> None:
     fake = client(eth_estimateGas=refuse)
-    with pytest.raises(NotDone, match=advice):
+    with pytest.raises(NotCompleted, match=advice):
         names(fake, wanted(**changes))
     assert "eth_sendRawTransaction" not in {method for method, _, _ in fake.asked}
 
 
 def test_what_is_told_next_asks_the_same_node() -> None:
     fake = client()
-    fake.place = Place(url="http://10.0.0.1:9545")
+    fake.place = CommandTarget(url="http://10.0.0.1:9545")
     with pytest.raises(UserError, match=r"faucet 0x\w{40} --shard 0 --rpc http://10.0.0.1:9545$"):
         names(fake, wanted(value=2 * 10**18))

@@ -5,7 +5,7 @@ from node.rpc.methods.beacon import get_finality, get_parameters
 from shard.contracts.artefacts import DEPLOYER
 from shardnet.apps.bridge.chain import Chain
 from shardnet.client.rpc import CallRefused
-from shardnet.client.tracker import NotDone
+from shardnet.client.tracker import NotCompleted
 from tests.shard.contracts.kit.test_beacon_light import LENGTH, state_header
 from tests.shard.contracts.kit.world import World
 from tests.shard.engine.support import address, key
@@ -97,7 +97,7 @@ class LocalChain(Chain):
         i, target = KEYS.index(key), bytes.fromhex(to[2:])
         answer = self.world.call(target, data, address(i), value)
         if not answer.success:
-            raise NotDone(f"{what} is refused: {answer.output[68:].rstrip(bytes(1)).decode(errors='replace')}")
+            raise NotCompleted(f"{what} is refused: {answer.output[68:].rstrip(bytes(1)).decode(errors='replace')}")
         outcome = self.world._run(i, target, value, data, 9_000_000)
         assert outcome.status == 1, what
         block = hex(self.world.shard.height)

@@ -8,7 +8,7 @@ from primitives.errors import UserError
 from shardnet.apps.bridge.answers import sensible
 from shardnet.apps.bridge.chain import Chain
 from shardnet.client.rpc import CallRefused
-from shardnet.client.tracker import NotDone
+from shardnet.client.tracker import NotCompleted
 from tests.shardnet.apps.bridge.evm import KEYS
 
 TO = "0x" + "11" * 20
@@ -61,7 +61,7 @@ def test_answers_that_make_no_sense_are_told_in_a_sentence(nonsense):
 def test_a_transaction_that_is_too_slow_is_told_at_once():
     refusal = CallRefused("", -32000, "execution too slow for this network")
     slow = ready(eth_getTransactionByHash=None, eth_sendRawTransaction=["0xaa", refusal])
-    with pytest.raises(NotDone, match="receive takes too long for a transaction on chain 7"):
+    with pytest.raises(NotCompleted, match="receive takes too long for a transaction on chain 7"):
         Chain(slow).send(KEYS[0], TO, b"", 0, "receive")
 
 
@@ -78,5 +78,5 @@ def test_one_that_no_leader_takes_makes_way_and_comes_from_another_shard(monkeyp
     empty = TypedTransaction.from_bytes(HexBytes(node.sent[-1])).as_dict()
     assert (empty["nonce"], bytes(empty["data"]), empty["maxFeePerGas"] > 11 * 10**9) == (0, b"", True)
     monkeypatch.setattr("shardnet.apps.bridge.chain.SECONDS_MAX", 0)
-    with pytest.raises(NotDone, match=r"approve .* is in no block of shard 0"):
+    with pytest.raises(NotCompleted, match=r"approve .* is in no block of shard 0"):
         Chain(node).send(KEYS[0], TO, b"", 0, "approve")

@@ -9,10 +9,10 @@ from shard.contracts.artefacts import artefact
 from shardnet.apps.bridge import crossing
 from shardnet.apps.bridge.crossing import Transfer, cross
 from shardnet.apps.bridge.light import creation_arguments
-from shardnet.apps.bridge.relay import Road
+from shardnet.apps.bridge.relay import Route
 from shardnet.apps.bridge.side import GATEWAY, LOCKBOX, MODEL, Settings, Side, accumulator_slot
 from shardnet.apps.bridge.witness import create_witness
-from shardnet.client.tracker import NotDone
+from shardnet.client.tracker import NotCompleted
 from tests.shard.contracts.kit.test_beacon_light import Beacon
 from tests.shard.engine.support import address
 from tests.shardnet.apps.bridge.evm import KEYS, LOG_BLOCKS_MAX, LocalChain, finished
@@ -37,11 +37,11 @@ class Local:
     @property
     def out(self):
         """A new relayer that knows nothing."""
-        return Road(self.home, self.away)
+        return Route(self.home, self.away)
 
     @property
     def back(self):
-        return Road(self.away, self.home)
+        return Route(self.away, self.home)
 
     def send(self, amount, to=FRIEND):
         self.home.chain.act(USER, LOCKBOX, self.home.lockbox, "send", COINS, to, amount, value=amount)
@@ -165,7 +165,7 @@ def test_after_two_final_blocks_of_one_height_nothing_is_paid():
     with pytest.raises(UserError, match=r"stopped for ever: make another bridge with .* --name"):
         relay(bridge.out)
     [message] = bridge.home.messages(1, 1)
-    with pytest.raises(NotDone, match="frozen"):
+    with pytest.raises(NotCompleted, match="frozen"):
         bridge.away.chain.act(USER, GATEWAY, bridge.away.gateway, "receive", [(message.sender, message.recipient, message.payload)])
     # whoever comes later keeps everything
     with pytest.raises(UserError, match="stopped for ever"):
@@ -228,11 +228,11 @@ def test_a_receiver_that_makes_batches_fail_holds_up_nobody():
     def fail(what, data):
         # as if the first receiver took all the gas or time
         if what == "receive" and len(artefact(GATEWAY).arguments("receive", data)[0]) > 1 and bridge.out.counts()[1] == 0:
-            raise NotDone("too little gas")
+            raise NotCompleted("too little gas")
 
     bridge.away.chain.before = fail
     road = bridge.out
-    with pytest.raises(NotDone):
+    with pytest.raises(NotCompleted):
         relay(road)
     assert [relay(road)[0].split()[0] for _ in range(2)] == ["1", "2"]
     assert bridge.minted() == 15
@@ -271,7 +271,7 @@ def test_an_owner_whose_own_contract_vouches_is_told(is_forged):
         side.chain.act(OWNER, GATEWAY, side.gateway, "connect", side.peer, witness)
     for source, destination in (sides, sides[::-1]):
         with pytest.raises(UserError, match="the owner of this bridge can forge messages from"):
-            _ = Road(source, destination), Road(destination, source)
+            _ = Route(source, destination), Route(destination, source)
         with pytest.raises(UserError, match="the owner of this bridge can forge messages from"):
             list(cross(source, destination, USER, Transfer(COINS, FRIEND, 5, False), 5))
 
@@ -286,7 +286,7 @@ def test_an_owner_that_connected_another_chain_is_told():
         side.chain.act(OWNER, GATEWAY, side.gateway, "connect", 4242, witness)
     for source, destination in ((home, away), (away, home)):
         with pytest.raises(UserError, match=r"the owner of this bridge can forge messages from .* named another chain"):
-            Road(source, destination)
+            Route(source, destination)
 
 
 @pytest.fixture
@@ -310,7 +310,7 @@ def test_tokens_and_coins_of_a_user_are_followed_to_their_arrival(relayed):
         assert [step.name for step in steps] == ["sent", "arrived"] * 2
         assert home.chain.read(LOCKBOX, home.lockbox, "locked", what) == 200
     assert token.ask("balanceOf", bytes.fromhex(FRIEND[2:])) == home.chain.world.balance(bytes.fromhex(FRIEND[2:])) == 100
-    with pytest.raises(NotDone, match=r"does not take it .* it returns to its sender"):
+    with pytest.raises(NotCompleted, match=r"does not take it .* it returns to its sender"):
         list(cross(away, home, USER, Transfer(coins, home.gateway, 5, True), 5))
     with pytest.raises(UserError, match=r"has 0\.0{15}195 of these coins on .*: send less"):
         list(cross(away, home, USER, Transfer(coins, FRIEND, 500, True), 5))

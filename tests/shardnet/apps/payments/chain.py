@@ -5,8 +5,8 @@ from contextlib import contextmanager
 from shardnet.apps.payments.home import Home
 from shardnet.apps.payments.party import Party
 from shardnet.apps.payments.store import Store
-from shardnet.apps.payments.watchtower import Guard
-from shardnet.client.tracker import NotDone, Step, carry_out
+from shardnet.apps.payments.watchtower import Watchtower
+from shardnet.client.tracker import NotCompleted, Step, run_steps
 from tests.shard.contracts.kit.world import FIRST_CHAIN, World
 from tests.shardnet.apps.payments.world import ADDRESSES, members
 from tests.shardnet.cli.fake_rpc import FakeClient
@@ -48,11 +48,11 @@ class ChainHome(Home):
 
     def _send(self, key, to, through):
         if self.is_still:
-            raise NotDone("the transaction is in no block of shard 0 after 120 s: the shard stands still")
+            raise NotCompleted("the transaction is in no block of shard 0 after 120 s: the shard stands still")
         outcome = self.world._run(2, through.to, through.value, through.data)
         self.sent += 1
         if outcome.status != 1:
-            raise NotDone("it failed there")
+            raise NotCompleted("it failed there")
         for log in outcome.logs:
             told = {"topics": ["0x" + topic.hex() for topic in log.topics], "data": "0x" + log.data.hex()}
             self.logs.append((self.world.shard.height, told))
@@ -66,12 +66,12 @@ class Play:
     def __init__(self, folder, all_, home):
         self.all, self.home, self.servers = all_, home, all_.servers
         self.alice, self.hub, self.bob = self.parties = all_.parties
-        self.guards = [Guard("", lambda _: home, party.store, party) for party in self.parties]
-        self.tower = Guard("", lambda _: home, Store(folder / "tower.sqlite"), None)
+        self.guards = [Watchtower("", lambda _: home, party.store, party) for party in self.parties]
+        self.tower = Watchtower("", lambda _: home, Store(folder / "tower.sqlite"), None)
 
     def open(self, payer, payee, coins=100, period=600):
         channel = self.parties[payer].open(self.servers[payee].url, 0, period)
-        carry_out(self.home.deposit("", channel.terms, channel.me, coins * COIN, 0))
+        run_steps(self.home.deposit("", channel.terms, channel.me, coins * COIN, 0))
         for each in (payer, payee):
             self.parties[each].refresh(channel.terms.id)
         return channel.terms.id
@@ -82,7 +82,7 @@ class Play:
     def closes(self, party, id):
         """A party closes without a word to the other."""
         terms = self.terms(id)
-        carry_out(self.home.close("", terms, terms.party(ADDRESSES[party]), self.parties[party].key))
+        run_steps(self.home.close("", terms, terms.party(ADDRESSES[party]), self.parties[party].key))
 
     def look(self, *parties):
         """What the parties' guards do now."""
@@ -93,7 +93,7 @@ class Play:
         self.home.pass_seconds(self.terms(id).period + 1)
         self.look(*parties)
         if not self.home.state(id).is_over:
-            carry_out(self.home.settle("", self.terms(id)))
+            run_steps(self.home.settle("", self.terms(id)))
 
     def coins(self):
         """What the contract has paid to Alice, the hub and Bob."""

@@ -12,7 +12,7 @@ from shardnet.apps.payments.rules import Refused, next_voucher
 from shardnet.apps.payments.store import Kept, Store
 from shardnet.apps.payments.terms import Lock, Voucher, close_digest, finish_digest, sign, voucher_digest
 from shardnet.apps.payments.wire import Agreed, Bill, Finish, Held, Locked, Offer, Pay, Secret, Server
-from shardnet.client.tracker import carry_out
+from shardnet.client.tracker import run_steps
 from tests.shardnet.apps.payments.chain import COIN, playing
 from tests.shardnet.apps.payments.world import KEYS
 
@@ -53,7 +53,7 @@ def refuse(message):
 def ends(play, id):
     """Both agree to end it."""
     known, amounts, signatures = play.parties[ALICE].finish(id)
-    carry_out(play.home.finish("", known.terms, amounts, signatures))
+    run_steps(play.home.finish("", known.terms, amounts, signatures))
     return play.coins()
 
 
@@ -197,7 +197,7 @@ def test_a_lock_of_another_payer_does_not_change_what_the_hub_can_claim(play, mo
     message = replace(lock(play, ALICE, first, 40, hash, 90), onward=play.bob.address)
     with pytest.raises(Refused, match="not now"):
         play.hub.open_lock(message)
-    carry_out(play.home.reveal("", play.bob.store.secret(hash)[0]))
+    run_steps(play.home.reveal("", play.bob.store.secret(hash)[0]))
     play.look(HUB)
     play.home.pass_seconds(76)
     play.look(HUB)

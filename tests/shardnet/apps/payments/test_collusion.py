@@ -11,7 +11,7 @@ from shardnet.apps.payments.home import State
 from shardnet.apps.payments.rules import Refused
 from shardnet.apps.payments.terms import Signed, Terms, Voucher, sign, voucher_digest
 from shardnet.apps.payments.wire import Offer, Pay, Secret
-from shardnet.client.tracker import carry_out
+from shardnet.client.tracker import run_steps
 from tests.shardnet.apps.payments.chain import COIN, playing
 from tests.shardnet.apps.payments.test_cheats import ALICE, BOB, FORWARDS, HUB, answers, bill, lock, refuse
 from tests.shardnet.apps.payments.world import ADDRESSES, KEYS, OPEN, FakeHome, members
@@ -96,7 +96,7 @@ def test_a_payee_cannot_change_the_home_shard_of_an_offer(play, monkeypatch):
 
 def test_a_watchtower_pays_no_gas_for_a_voucher_that_no_deposit_covers(play):
     terms, voucher = play.alice.open(play.servers[BOB].url, 0, 600).terms, Voucher(0, 1, 100 * COIN)
-    carry_out(play.home.deposit("", terms, 0, 1, 0))
+    run_steps(play.home.deposit("", terms, 0, 1, 0))
     given, taken = (sign(KEYS[each], voucher_digest(terms, terms.id, voucher)) for each in (ALICE, BOB))
     play.tower.keep(store.Kept(terms, Signed(voucher, given), taken))
     play.closes(ALICE, terms.id)

@@ -8,7 +8,7 @@ from shard.transactions import decode_transaction, recover_sender
 from shard.views import CallRequest, TransactionView
 from shardnet.apps.rollup.contract import Settlement
 from shardnet.client.rpc import CallRefused
-from shardnet.client.tracker import NotDone
+from shardnet.client.tracker import NotCompleted
 from tests.shard.engine.support import address, key
 
 
@@ -118,7 +118,7 @@ class DirectSettlement(Settlement):
         account = next(i for i in range(3) if secret(i) == key)
         outcome = world._run(account, bytes.fromhex(to[2:]), value, data, gas or 3_000_000)
         if not outcome.status:
-            raise NotDone("failed")
+            raise NotCompleted("failed")
         yield from ()
 
 

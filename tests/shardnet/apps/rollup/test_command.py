@@ -7,11 +7,11 @@ from click.testing import CliRunner
 
 from node.rpc.transport.server import require_free
 from shardnet.cli import rollup as command
-from shardnet.client.hints import Place
+from shardnet.client.hints import CommandTarget
 
 
 def test_a_sequencer_that_does_not_answer_is_told_with_its_option(monkeypatch):
-    monkeypatch.setattr(command, "_settlement", lambda *_: SimpleNamespace(client=SimpleNamespace(place=Place())))
+    monkeypatch.setattr(command, "_settlement", lambda *_: SimpleNamespace(client=SimpleNamespace(place=CommandTarget())))
     with socket.socket() as silent:
         silent.bind(("127.0.0.1", 0))  # and does not listen
         url = f"http://127.0.0.1:{silent.getsockname()[1]}"

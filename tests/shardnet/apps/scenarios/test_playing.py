@@ -6,7 +6,7 @@ import pytest
 
 from shardnet.apps.scenarios.chain import NotPlayed, WrongNetwork
 from shardnet.apps.scenarios.packs import OF_CONTRACTS, OF_NETWORK
-from shardnet.apps.scenarios.playing import Wanted, perform
+from shardnet.apps.scenarios.playing import PlayOptions, perform
 from shardnet.client.rpc import CallRefused, Unreachable
 from tests.shardnet.apps.scenarios.network import PAYER, Network
 
@@ -14,7 +14,7 @@ INTEREST_MAX = {"lending": 10**16}
 
 
 def play(name, network, tell=lambda sentence: None, **options):
-    return perform(lambda: network, Wanted(name, PAYER, **options), tell)
+    return perform(lambda: network, PlayOptions(name, PAYER, **options), tell)
 
 
 def figures(outcome):
@@ -93,7 +93,7 @@ def test_networks_and_payers_that_cannot_play_are_told_what_to_do():
     network.eth_getCode = lambda chain, address, tag: "0x"
     with pytest.raises(NotPlayed, match="start a new one with shardnet up"):
         play("art", network)
-    poor = Wanted("art", "0x" + "11" * 32, seconds_max=0.3)
+    poor = PlayOptions("art", "0x" + "11" * 32, seconds_max=0.3)
     with pytest.raises(NotPlayed, match="coins on shard 0: name a richer account with --from"):
         perform(lambda: Network(1), poor, lambda sentence: None)
 
