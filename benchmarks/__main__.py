@@ -34,7 +34,7 @@ from benchmarks.simulation import measure_simulation
 from benchmarks.state_sync import measure_state_sync
 from benchmarks.statistics import Figure
 from benchmarks.tracing import measure_tracing
-from shardnet.cli.main import CONTEXT_SETTINGS, run_to_end
+from shardnet.cli.main import CONTEXT_SETTINGS, run_and_exit
 
 WITHOUT_NETWORK: dict[str, Callable[[], list[Figure]]] = {
     "economy": measure_economy, "engines": measure_engines, "inbound-worst": measure_inbound_worst, "load-cost": measure_load_cost,
@@ -118,5 +118,5 @@ if __name__ == "__main__":
         # as Ctrl-C: the network that is measured is stopped before the end
         signal.signal(number, signal.default_int_handler)
     if (command := OWN_COMMANDS.get("".join(sys.argv[1:2]))) is not None:
-        run_to_end(command, f"shardnet bench {sys.argv[1]}", sys.argv[2:])
-    run_to_end(main, "shardnet bench", sys.argv[1:])
+        run_and_exit(command, f"shardnet bench {sys.argv[1]}", sys.argv[2:])
+    run_and_exit(main, "shardnet bench", sys.argv[1:])

@@ -11,7 +11,7 @@ from primitives.dev_accounts import TEST_ACCOUNTS
 from primitives.genesis import Genesis, GenesisAccount
 from shard.contracts import MOVER, MOVER_CONTRACT
 from shard.transactions.rlp import creation_address
-from shardnet.cli.applying import Application
+from shardnet.cli.placement_apply import ContractMove
 from shardnet.client.rpc import Client
 from shardnet.cluster.files import write_network
 from shardnet.cluster.layout import Layout, Options
@@ -60,7 +60,7 @@ def _move(cluster: Cluster, contract: bytes, slots: int) -> list[Figure]:
     requested = _send(cluster, SOURCE, 10**18, MOVER_CONTRACT.encode_call("request", [contract], [], TARGET))
     move_id = requested["logs"][-1]["topics"][1]  # type: ignore[index]
     client = Client(cluster.url(0, SOURCE), SECONDS_MAX)
-    steps = Application(client, TEST_ACCOUNTS[0].key, SECONDS_MAX).follow(move_id, "")
+    steps = ContractMove(client, TEST_ACCOUNTS[0].key, SECONDS_MAX).follow(move_id, "")
     times = {step.name: step.details.get("timestamp") for step in steps}
     client.close()
     closed, opened = times["closed"], times["opened"]

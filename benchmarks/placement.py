@@ -20,7 +20,7 @@ from benchmarks.statistics import Figure
 from primitives.dev_accounts import FAUCET_ACCOUNT
 from primitives.errors import UserError
 from shard.contracts import OUTBOX, OUTBOX_CONTRACT
-from shardnet.cli.applying import Application
+from shardnet.cli.placement_apply import ContractMove
 from shardnet.client.rpc import Client
 
 SHARDS, EPOCH_LENGTH = 4, 10
@@ -73,7 +73,7 @@ def _apply_first(node: Client, moves: list[Any]) -> float:
         raise UserError("the node advises no move for this load: run the benchmark again on an idle machine")
     move = moves[0]
     group = [end["address"] for end in move["contracts"]]
-    list(Application(node, FAUCET_ACCOUNT.key, SECONDS_MAX).steps(group, int(move["target"], 16), []))
+    list(ContractMove(node, FAUCET_ACCOUNT.key, SECONDS_MAX).steps(group, int(move["target"], 16), []))
     return 100 * int(move["after"]["crossing"], 16) / int(move["after"]["transactions"], 16)
 
 

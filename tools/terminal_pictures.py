@@ -21,7 +21,7 @@ from rich.text import Text
 
 from shardnet.cli.display import make_table
 from shardnet.cluster.layout import Layout, require_options
-from shardnet.cluster.status import Watcher
+from shardnet.cluster.status import StatusPoller
 
 ROOT = Path(__file__).parent.parent
 IMAGES = ROOT / "docs" / "images"
@@ -59,9 +59,9 @@ def running(folder: Path) -> Iterator[str]:
 def table(folder: Path) -> str:
     """The live table of `up`, as it stands now."""
     options = require_options(Layout(folder / ".shardnet"))
-    watcher = Watcher(options)
+    watcher = StatusPoller(options)
     drawn = Console(width=COLUMNS, file=io.StringIO(), record=True)
-    drawn.print(make_table(options.here, watcher.ask_all()))
+    drawn.print(make_table(options.here, watcher.poll_all()))
     watcher.close()
     return drawn.export_text()
 

@@ -20,7 +20,7 @@ BUSY, BUSY_RETRIES_MAX, BUSY_PAUSE_SECONDS = -32005, 60, 0.5
 """A node that says it is busy is asked again this often, after this pause."""
 SUPPLY_TRIES_MAX = 10
 """How often supply and crosslinks are asked for until both are of the same beacon block."""
-_HELD = ("stakes", "unclaimed", "feePool", "treasury")
+_BEACON_TERMS = ("stakes", "unclaimed", "feePool", "treasury")
 
 
 @click.command(epilog="Example: shardnet audit --json")
@@ -31,11 +31,11 @@ _HELD = ("stakes", "unclaimed", "feePool", "treasury")
 def audit(data_dir: Path, node: int, rpc: str | None, as_json: bool) -> int:
     """Add up all accounts of all shards and compare them with the recorded supply."""
     client = open_client(data_dir, node, rpc)
-    supply, crosslinks = _ask_supply(client)
+    supply, crosslinks = _fetch_supply(client)
     shards = []
     for number, (recorded, crosslink) in enumerate(zip(supply["shards"], crosslinks, strict=True)):
         height = int(crosslink["number"], 16)
-        accounts, total = _walk(client, number, height, show_progress=not as_json)
+        accounts, total = _sum_accounts(client, number, height, show_progress=not as_json)
         shards.append(
             {
                 "shard": number,
@@ -56,7 +56,7 @@ def audit(data_dir: Path, node: int, rpc: str | None, as_json: bool) -> int:
     return 0 if is_sound else 1
 
 
-def _ask_supply(client: Client) -> tuple[dict[str, Any], list[dict[str, Any]]]:
+def _fetch_supply(client: Client) -> tuple[dict[str, Any], list[dict[str, Any]]]:
     """Supply and crosslinks as of one and the same beacon block."""
     for _ in range(SUPPLY_TRIES_MAX):
         supply, head = client.batch([("shard_getSupply", ()), ("beacon_getHead", ())])
@@ -79,7 +79,7 @@ def _page(client: Client, shard: int, height: int, after: str | None) -> dict[st
     raise AssertionError("the last attempt returns or raises")
 
 
-def _walk(client: Client, shard: int, height: int, show_progress: bool) -> tuple[int, int]:
+def _sum_accounts(client: Client, shard: int, height: int, show_progress: bool) -> tuple[int, int]:
     """How many accounts a shard had after a block, and the wei they held."""
     accounts, total, after = 0, 0, None
     is_terminal = show_progress and sys.stderr.isatty()
@@ -108,11 +108,11 @@ def _add_up(supply: dict[str, Any]) -> dict[str, int]:
     terms = {
         "shards": sum(int(value, 16) for value in supply["shards"]),
         "in_flight": sum(int(channel["value"], 16) for channel in supply["inFlight"]),
-        **{_snake(name): int(supply[name], 16) for name in _HELD},
+        **{_snake(name): int(supply[name], 16) for name in _BEACON_TERMS},
     }
-    held = sum(terms.values())
+    total = sum(terms.values())
     sources = {name: int(supply[name], 16) for name in ("genesis", "issued", "burned")}
-    return terms | sources | {"imbalance": held - (sources["genesis"] + sources["issued"] - sources["burned"])}
+    return terms | sources | {"imbalance": total - (sources["genesis"] + sources["issued"] - sources["burned"])}
 
 
 def _snake(name: str) -> str:

@@ -21,9 +21,9 @@ _FIELDS = {"shard": "shard", "chain_id": "chainId", "wei": "balance", "nonce": "
 @as_json
 def balance(address: str, tag: str, data_dir: Path, node: int, rpc: str | None, as_json: bool) -> None:
     """Show the balance of an account on every shard. ADDRESS may be the number of a test account."""
-    answer = open_client(data_dir, node, rpc).call("shard_getBalances", address, tag)
-    entries = [{name: _number(entry[key]) for name, key in _FIELDS.items()} for entry in answer["shards"]]
-    total = int(answer["total"], 16)
+    response = open_client(data_dir, node, rpc).call("shard_getBalances", address, tag)
+    entries = [{name: _number(entry[key]) for name, key in _FIELDS.items()} for entry in response["shards"]]
+    total = int(response["total"], 16)
     if as_json:
         # Wei as text: most readers of JSON hold numbers in 53 bits.
         texts = [None if entry["wei"] is None else str(entry["wei"]) for entry in entries]
@@ -31,8 +31,8 @@ def balance(address: str, tag: str, data_dir: Path, node: int, rpc: str | None, 
         print_json({"address": address, "shards": shown, "total": str(total)})
         return
     for entry in entries:
-        held = "not hosted by this node" if entry["wei"] is None else f"{show_coins(entry['wei'])} coins, nonce {entry['nonce']}"
-        click.echo(f"shard {entry['shard']} (chain id {entry['chain_id']}): {held}")
+        amount = "not hosted by this node" if entry["wei"] is None else f"{show_coins(entry['wei'])} coins, nonce {entry['nonce']}"
+        click.echo(f"shard {entry['shard']} (chain id {entry['chain_id']}): {amount}")
     click.echo(f"total: {show_coins(total)} coins")
 
 

@@ -12,7 +12,7 @@ import click
 from primitives.errors import InvalidConfig, UserError
 from shardnet.apps.bridge.answers import sensible
 from shardnet.cli.options import ADDRESS, AMOUNT, CONTRACT, SENDER, SHARD, on_network, open_client, print_json
-from shardnet.cli.steps import told
+from shardnet.cli.steps import print_steps
 from shardnet.client.format import counted, show_coins
 from shardnet.client.hints import CommandTarget, own_command
 
@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from shardnet.apps.bridge.side import Settings, Side
 
 Command = TypeVar("Command", bound=Callable[..., Any])
-LOOK_SECONDS = 1.0
+POLL_SECONDS = 1.0
 """Between two looks at the chains."""
 HOLDERS_MAX = 16
 COIN_ORIGIN = "0x" + "00" * 20
@@ -112,8 +112,8 @@ def up(
     _file(data_dir).write_bytes(msgspec.json.encode(settings))
     roads = _roads(home, away)
     for road in roads:
-        _tell(as_json, _trust(road))
-    _tell(as_json, "the bridge is open")
+        _report(as_json, _trust(road))
+    _report(as_json, "the bridge is open")
     _relay(roads, key, as_json)
 
 
@@ -137,17 +137,17 @@ def _relay(roads: tuple[Route, ...], key: str, as_json: bool) -> None:
             try:
                 with sensible():
                     for sentence in road.step(key):
-                        _tell(as_json, sentence)
+                        _report(as_json, sentence)
                         last = ""
             except UserError as error:
                 # a chain that is away comes back, and what lacks is found on the chains then
                 if str(error) != last:
                     last = str(error)
-                    _tell(as_json, f"waiting: {last}")
-        time.sleep(LOOK_SECONDS)
+                    _report(as_json, f"waiting: {last}")
+        time.sleep(POLL_SECONDS)
 
 
-def _tell(as_json: bool, sentence: str) -> None:
+def _report(as_json: bool, sentence: str) -> None:
     print_json({"event": sentence}) if as_json else click.echo(sentence)
 
 
@@ -174,8 +174,7 @@ def send(
         raise InvalidConfig("--amount", "must be more than 0")
     home, away = _sides(_settings(data_dir), data_dir, node, rpc)
     source, destination = (away, home) if back else (home, away)
-    for _ in told(cross(source, destination, key, Transfer(token, to, amount, back), timeout), CommandTarget(data_dir, node, rpc), as_json):
-        pass
+    print_steps(cross(source, destination, key, Transfer(token, to, amount, back), timeout), CommandTarget(data_dir, node, rpc), as_json)
 
 
 @bridge.command(epilog="Example: shardnet bridge retry 3")
@@ -198,7 +197,7 @@ def retry(number: int, back: bool, key: str, data_dir: Path, node: int, rpc: str
     [message] = source.messages(number, number)
     call = message.sender, message.recipient, message.payload
     receipt = destination.chain.act(key, GATEWAY, destination.gateway, "retry", number, call)
-    _tell(as_json, f"message {number} arrived on {destination.chain.name}: {receipt['transactionHash']}")
+    _report(as_json, f"message {number} arrived on {destination.chain.name}: {receipt['transactionHash']}")
 
 
 @bridge.command(epilog="Example: shardnet bridge status")
@@ -209,27 +208,27 @@ def status(data_dir: Path, node: int, rpc: str | None, as_json: bool) -> None:
     from shardnet.apps.bridge.side import LOCKBOX, MODEL
 
     home, away = _sides(_settings(data_dir), data_dir, node, rpc)
-    answer: dict[str, Any] = {"gateway": home.gateway, "lockbox": home.lockbox, "directions": []}
+    summary: dict[str, Any] = {"gateway": home.gateway, "lockbox": home.lockbox, "directions": []}
     for road in _roads(home, away):
         sent, received = road.counts()
         warning, oldest = road.witness.warning(), None
         if sent > received:
             block = road.source.chain.ask("eth_getBlockByNumber", hex(road.source.ask("sentAt", received + 1)), False)
             oldest = max(0, int(time.time()) - int(block["timestamp"], 16))
-        answer["directions"].append({"trust": _trust(road), "sent": sent, "received": received, "oldest": oldest, "warning": warning})
+        summary["directions"].append({"trust": _trust(road), "sent": sent, "received": received, "oldest": oldest, "warning": warning})
     token = away.chain.read(LOCKBOX, away.lockbox, "tokenOf", COIN_ORIGIN)
-    answer["locked"] = home.chain.read(LOCKBOX, home.lockbox, "locked", COIN_ORIGIN)
-    answer["minted"] = away.chain.read(MODEL, token, "totalSupply") or 0
-    answer["token"] = token
+    summary["locked"] = home.chain.read(LOCKBOX, home.lockbox, "locked", COIN_ORIGIN)
+    summary["minted"] = away.chain.read(MODEL, token, "totalSupply") or 0
+    summary["token"] = token
     if as_json:
-        print_json(answer)
+        print_json(summary)
         return
-    for each in answer["directions"]:
+    for each in summary["directions"]:
         click.echo(each["trust"])
         waiting = each["sent"] - each["received"]
         since = f", the oldest for {each['oldest']} s" if waiting else ""
         click.echo(f"  {counted(each['received'], 'messages')} arrived, {waiting} wait{since}")
         if each["warning"] is not None:
             click.echo(f"  warning: {each['warning']}")
-    locked, minted = show_coins(answer["locked"]), show_coins(answer["minted"])
+    locked, minted = show_coins(summary["locked"]), show_coins(summary["minted"])
     click.echo(f"{locked} coins are locked on {home.chain.name}, {minted} minted on {away.chain.name}")

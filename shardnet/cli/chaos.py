@@ -15,10 +15,10 @@ import click
 from primitives.errors import InvalidConfig, UserError
 from shardnet.cli.options import as_json, data_dir, print_json, require_node
 from shardnet.client.hints import own_command
-from shardnet.cluster.chaos import Fault, Kill, Partition, Pause, Slow, await_progress, newest_final, parse_groups
+from shardnet.cluster.chaos import Fault, Kill, Partition, Pause, Slow, await_progress, finalized_heights, parse_groups
 from shardnet.cluster.layout import Layout, Options, require_options
 
-_WAYS = {"own": "pages from executors", "push": "into gossip", "answer": "in answers to peers"}
+_PATHS = {"own": "pages from executors", "push": "into gossip", "answer": "in answers to peers"}
 SECONDS_MIN, SECONDS_MAX = 0.1, 3600.0
 _UNITS = {"ms": 0.001, "s": 1.0, "m": 60.0, "": 1.0}
 
@@ -67,7 +67,7 @@ def chaos() -> None:
 def partition(groups: str, seconds: float, data_dir: Path, as_json: bool) -> None:
     """Separate nodes into GROUPS without connections between them, such as 0,1/2,3."""
     layout, options = require_devnet(data_dir)
-    suffer(Partition(layout, options, parse_groups(groups, options.nodes)), seconds, as_json)
+    run_fault(Partition(layout, options, parse_groups(groups, options.nodes)), seconds, as_json)
 
 
 @chaos.command(short_help="Kill a node, and start it again.", epilog="Example: shardnet chaos kill 2 --for 10s")
@@ -78,7 +78,7 @@ def partition(groups: str, seconds: float, data_dir: Path, as_json: bool) -> Non
 def kill(node: int, seconds: float, data_dir: Path, as_json: bool) -> None:
     """Kill the process of NODE, as kill -9 does, and start it again after a while."""
     layout, options = require_devnet(data_dir, node)
-    suffer(Kill(layout, options, node), seconds, as_json)
+    run_fault(Kill(layout, options, node), seconds, as_json)
 
 
 @chaos.command(short_help="Pause a node.", epilog="Example: shardnet chaos pause 1 --for 15s")
@@ -89,7 +89,7 @@ def kill(node: int, seconds: float, data_dir: Path, as_json: bool) -> None:
 def pause(node: int, seconds: float, data_dir: Path, as_json: bool) -> None:
     """Pause the process of NODE."""
     layout, options = require_devnet(data_dir, node)
-    suffer(Pause(layout, options, node), seconds, as_json)
+    run_fault(Pause(layout, options, node), seconds, as_json)
 
 
 @chaos.command(short_help="Delay the messages of a node.", epilog="Example: shardnet chaos slow 3 --delay 800ms --for 1m")
@@ -103,7 +103,7 @@ def slow(node: int, delay: float, seconds: float, data_dir: Path, as_json: bool)
     if delay > 60:
         raise InvalidConfig("--delay", "must be at most 60s: for longer, use shardnet chaos pause")
     layout, options = require_devnet(data_dir, node)
-    suffer(Slow(layout, options, node, round(delay * 1000)), seconds, as_json)
+    run_fault(Slow(layout, options, node, round(delay * 1000)), seconds, as_json)
 
 
 def require_devnet(folder: Path, node: int = 0) -> tuple[Layout, Options]:
@@ -119,37 +119,37 @@ def require_devnet(folder: Path, node: int = 0) -> tuple[Layout, Options]:
     if options.only is not None or options.hosts is not None:
         raise UserError(f"other machines run nodes of the network in {folder}: failures can be caused only where one machine runs all")
     require_node(layout, options, node, "NODE")
-    if not newest_final(layout, options):
+    if not finalized_heights(layout, options):
         raise UserError(f"no node of {folder} answers: start the network with {own_command('up', folder)}")
     return layout, options
 
 
-def suffer(fault: Fault, seconds: float, as_json: bool) -> None:
+def run_fault(fault: Fault, seconds: float, as_json: bool) -> None:
     """Begins a fault, ends it after its time, and tells about it and what came after."""
 
-    def tell(event: str, sentence: str, **fields: object) -> None:
+    def report(event: str, sentence: str, **fields: object) -> None:
         if as_json:
             print_json({"event": event} | fields)
         else:
             click.echo(sentence)
 
-    before = newest_final(fault.layout, fault.options)
-    with _orderly_end():
+    before = finalized_heights(fault.layout, fault.options)
+    with _sigterm_as_interrupt():
         try:
-            fault.begin(seconds)
-            tell("began", f"{fault.sentence}, for {seconds:g} s; Ctrl-C ends it at once", fault=fault.sentence, seconds=seconds)
+            fault.inject(seconds)
+            report("began", f"{fault.sentence}, for {seconds:g} s; Ctrl-C ends it at once", fault=fault.sentence, seconds=seconds)
             fault.wait(seconds)
         except KeyboardInterrupt:
-            tell("interrupted", "ended before its time")
-        if met := fault.met():
-            tell("met", "it met " + ", ".join(f"{pages} {_WAYS[way]}" for way, pages in met.items()), pages=met)
+            report("interrupted", "ended before its time")
+        if met := fault.affected_pages():
+            report("met", "it met " + ", ".join(f"{pages} {_PATHS[way]}" for way, pages in met.items()), pages=met)
         _end(fault)
         # a lone node that was killed is still starting
-        since = newest_final(fault.layout, fault.options) or before
+        since = finalized_heights(fault.layout, fault.options) or before
         pace = f"an idle chain has one every {fault.options.idle_block_time_ms / 1000:g} s"
-        tell("ended", f"whole again; next is a new final block of each chain at every node ({pace})", final=since)
+        report("ended", f"whole again; next is a new final block of each chain at every node ({pace})", final=since)
         for chain, taken in await_progress(fault, since):
-            tell("went_on", f"{chain} has it after {taken:.1f} s", chain=chain, seconds=round(taken, 2))
+            report("went_on", f"{chain} has it after {taken:.1f} s", chain=chain, seconds=round(taken, 2))
 
 
 def _end(fault: Fault) -> None:
@@ -166,7 +166,7 @@ def _end(fault: Fault) -> None:
 
 
 @contextmanager
-def _orderly_end() -> Iterator[None]:
+def _sigterm_as_interrupt() -> Iterator[None]:
     """SIGTERM makes the network whole again, as Ctrl-C does."""
 
     def interrupt(number: int, frame: FrameType | None) -> None:

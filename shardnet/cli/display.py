@@ -13,7 +13,7 @@ from shardnet.cli.options import print_json
 from shardnet.client.format import show_gas_price
 from shardnet.cluster.layout import Layout, Options
 from shardnet.cluster.status import NodeStatus
-from shardnet.cluster.supervisor import Observer, Statuses
+from shardnet.cluster.supervisor import Statuses, SupervisorObserver
 
 if TYPE_CHECKING:
     from rich.live import Live
@@ -145,7 +145,7 @@ class TableDisplay:
 
     def __init__(self, layout: Layout, options: Options) -> None:
         self._layout, self._options = layout, options
-        self._silent = "starting"
+        self._placeholder = "starting"
         self._live = self._open()
 
     @staticmethod
@@ -159,11 +159,11 @@ class TableDisplay:
 
     def polled(self, statuses: Statuses) -> None:
         """The table anew."""
-        self._live.update(make_table(self._options.here, statuses, self._silent), refresh=True)
+        self._live.update(make_table(self._options.here, statuses, self._placeholder), refresh=True)
 
     def ready(self, seconds: float) -> None:
         """The addresses, above the table."""
-        self._silent = "no answer"
+        self._placeholder = "no answer"
         self._live.stop()
         print_addresses(self._layout, self._options)
         click.echo(ready_after(self._options, seconds, "Ctrl-C"))
@@ -179,14 +179,14 @@ class TableDisplay:
         self._live.stop()
 
 
-def make_table(names: Sequence[object], statuses: Statuses, silent: str = "no answer") -> Table:
+def make_table(names: Sequence[object], statuses: Statuses, placeholder: str = "no answer") -> Table:
     """How every node and chain stands; `silent` is said of nodes that do not answer."""
     from rich.table import Column, Table
 
     table = Table(Column("node", no_wrap=True), "chain", "head", "safe", "finalized", "base fee", "pending", "peers")
     for name, status in zip(map(str, names), statuses, strict=True):
         if status is None:
-            table.add_row(name, silent)
+            table.add_row(name, placeholder)
             continue
         for i, chain in enumerate(status.chains):
             table.add_row(
@@ -202,7 +202,7 @@ def make_table(names: Sequence[object], statuses: Statuses, silent: str = "no an
     return table
 
 
-def choose_display(layout: Layout, options: Options, as_json: bool) -> Observer:
+def choose_display(layout: Layout, options: Options, as_json: bool) -> SupervisorObserver:
     """What fits where the output goes."""
     if as_json:
         return JsonDisplay(layout, options)

@@ -36,7 +36,7 @@ def economy(context: click.Context, epochs: int, data_dir: Path, node: int, rpc:
     """
     if context.invoked_subcommand is not None:
         return 0
-    from shardnet.cli.accounts import show_accounts
+    from shardnet.cli.epoch_accounts import show_accounts
 
     return show_accounts(open_client(data_dir, node, rpc), epochs, as_json)
 

@@ -8,7 +8,7 @@ from pathlib import Path
 import click
 
 from primitives.errors import InvalidConfig
-from shardnet.cli.chaos import Duration, for_seconds, require_devnet, suffer
+from shardnet.cli.chaos import Duration, for_seconds, require_devnet, run_fault
 from shardnet.cli.options import as_json, data_dir, require_node
 from shardnet.cluster.bundle_faults import KINDS, ChannelFault
 
@@ -46,7 +46,7 @@ def fault(
         raise InvalidConfig("--delay", f"this belongs to shardnet fault delay: leave it out with {kind}")
     for node in nodes:
         require_node(layout, options, node)
-    suffer(ChannelFault(layout, options, sorted(set(nodes)) or list(range(options.nodes)), order), seconds, as_json)
+    run_fault(ChannelFault(layout, options, sorted(set(nodes)) or list(range(options.nodes)), order), seconds, as_json)
 
 
 def parse_channel(text: str, shards: int) -> dict[str, object]:

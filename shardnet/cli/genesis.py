@@ -12,7 +12,7 @@ from click.core import ParameterSource
 
 from primitives.errors import InvalidConfig
 from shardnet.cli.options import as_json, given_options, network_options, print_json
-from shardnet.cli.warnings import warn_of_deafness, warn_of_reach
+from shardnet.cli.warnings import warn_if_exposed, warn_if_unreachable
 from shardnet.client.hints import node_command
 from shardnet.cluster.addresses import is_host
 from shardnet.cluster.hosts import parse_hosts, write_hosts
@@ -63,7 +63,7 @@ def _write_manifests(folder: Path, options: Options, image: str, as_json: bool) 
         print_json({"manifests": str(folder), "genesis_root": root, "command": command} | _odds(options))
     else:
         click.echo(f"genesis {root}; start with: {command}")
-        _tell_odds(options)
+        _print_odds(options)
 
 
 def _odds(options: Options) -> dict[str, object]:
@@ -76,7 +76,7 @@ def _odds(options: Options) -> dict[str, object]:
     return {"bad_committee_chances": [round(chance, 6) for chance in chances]}
 
 
-def _tell_odds(options: Options) -> None:
+def _print_odds(options: Options) -> None:
     if options.is_sampled:
         from shardnet.cluster.odds import describe_odds
 
@@ -90,18 +90,18 @@ def _write_files(out: Path, options: Options, names: Sequence[str] | None, as_js
     if layout.hosts.exists() and not layout.genesis.exists():
         raise InvalidConfig("--out", f"{layout.hosts} exists already: remove it, or name another folder")
     written = write_network(out, options, names)
-    warn_of_reach(options)
-    warn_of_deafness(options, names or [])
+    warn_if_exposed(options)
+    warn_if_unreachable(options, names or [])
     machines = write_hosts(layout, names or [])
     configs = [layout.config(index) for index in range(options.nodes)]
     if as_json:
         written_to = [str(path) for path in configs]
         folders = [{"host": one.name, "nodes": one.nodes, "folder": str(one.folder), "command": one.command} for one in machines]
-        told = {"genesis": str(layout.genesis), "genesis_root": "0x" + written.root.hex(), "configurations": written_to}
-        print_json(told | ({"hosts": folders} if machines else {}) | _odds(options))
+        summary = {"genesis": str(layout.genesis), "genesis_root": "0x" + written.root.hex(), "configurations": written_to}
+        print_json(summary | ({"hosts": folders} if machines else {}) | _odds(options))
         return
     click.echo(f"genesis 0x{written.root.hex()} in {layout.genesis}")
-    _tell_odds(options)
+    _print_odds(options)
     for one in machines:
         click.echo(f"{one.name}: copy {one.folder} there, and start it with: {one.command}")
     for config in [] if machines else configs:

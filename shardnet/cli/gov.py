@@ -10,8 +10,8 @@ import click
 
 from primitives.economy import BP, Policy
 from shardnet.cli.options import ADDRESS, COINS, SHARD, as_json, data_dir, node_choice, open_client, print_json, rpc
-from shardnet.cli.staking import KEYS, Staking, validator_key
-from shardnet.cli.steps import told
+from shardnet.cli.staking_client import KEYS, StakingClient, validator_key
+from shardnet.cli.steps import print_steps
 from shardnet.client.format import show_coins
 from shardnet.client.rpc import Client
 from shardnet.client.tracker import ADVICE, Step
@@ -79,10 +79,9 @@ def propose(
         fields = {"target": len(PARAMETERS), "value": pay, "shard": shard, "to": bytes.fromhex(to[2:])}
     else:
         raise click.UsageError("name a parameter with --parameter and --value, or a payment with --pay and --to")
-    staking = Staking(open_client(data_dir, node, rpc), 0, timeout)
+    staking = StakingClient(open_client(data_dir, node, rpc), 0, timeout)
     steps = staking.instruct(validator_key(data_dir, validator, keys), validator, "PROPOSE", **fields)
-    for _ in told(_proposed(staking.client, steps, validator, pay), staking.client.place, as_json):
-        pass
+    print_steps(_proposed(staking.client, steps, validator, pay), staking.client.place, as_json)
 
 
 def _proposed(client: Client, steps: Iterable[Step], validator: int, pay: int | None) -> Iterator[Step]:
@@ -115,7 +114,6 @@ def vote(
     as_json: bool,
 ) -> None:  # fmt: skip
     """Vote on a proposal. It passes with more than half of all votes."""
-    staking = Staking(open_client(data_dir, node, rpc), 0, timeout)
+    staking = StakingClient(open_client(data_dir, node, rpc), 0, timeout)
     steps = staking.instruct(validator_key(data_dir, validator, keys), validator, "VOTE", target=proposal, value=int(not against))
-    for _ in told(steps, staking.client.place, as_json):
-        pass
+    print_steps(steps, staking.client.place, as_json)

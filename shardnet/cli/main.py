@@ -75,7 +75,7 @@ class _LazyGroup(click.Group):
 
     def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
         with formatter.section("Commands"):
-            formatter.write_dl([(name, sentence) for name, (_, sentence) in _COMMANDS.items()])
+            formatter.write_dl([(name, message) for name, (_, message) in _COMMANDS.items()])
 
 
 @click.group(cls=_LazyGroup, context_settings=CONTEXT_SETTINGS, epilog="Example: shardnet up --nodes 4 --shards 2")
@@ -86,10 +86,10 @@ def cli() -> None:
 
 def main(arguments: Sequence[str] | None = None) -> NoReturn:
     """Runs the command line and exits."""
-    run_to_end(cli, NAME, sys.argv[1:] if arguments is None else arguments)
+    run_and_exit(cli, NAME, sys.argv[1:] if arguments is None else arguments)
 
 
-def run_to_end(command: click.Command, name: str, arguments: Sequence[str]) -> NoReturn:
+def run_and_exit(command: click.Command, name: str, arguments: Sequence[str]) -> NoReturn:
     """Runs a command and exits: 0 success, 1 a command that failed, 2 a wrong setting, option or a refused start."""
     try:
         code = _run(command, name, arguments)
@@ -109,21 +109,21 @@ def _run(command: click.Command, name: str, arguments: Sequence[str]) -> int:
         error.show()
         return error.exit_code
     except click.ClickException as error:
-        return _explain(arguments, _sentence(error), error.exit_code)
+        return _report_error(arguments, _usage_message(error), error.exit_code)
     except (click.Abort, KeyboardInterrupt):
-        return _explain(arguments, "stopped before it was done", 1)
+        return _report_error(arguments, "stopped before it was done", 1)
     except UserError as error:
-        return _explain(arguments, str(error), error.exit_code)
+        return _report_error(arguments, str(error), error.exit_code)
     except BrokenPipeError:
         raise
     except OSError as error:
         if error.filename is None:
             raise
-        return _explain(arguments, f"{error.filename}: {error.strerror}; choose another place, or make this one usable", 1)
+        return _report_error(arguments, f"{error.filename}: {error.strerror}; choose another place, or make this one usable", 1)
     return code if isinstance(code, int) else 0
 
 
-def _sentence(error: click.ClickException) -> str:
+def _usage_message(error: click.ClickException) -> str:
     """What is wrong with the command line, and which command tells more."""
     text = " ".join(error.format_message().split()).rstrip(".")
     context = error.ctx if isinstance(error, click.UsageError) else None
@@ -131,11 +131,11 @@ def _sentence(error: click.ClickException) -> str:
     return f"{text[:1].lower()}{text[1:]}" + (f" ({own_command(words)} tells more)" if words else "")
 
 
-def _explain(arguments: Sequence[str], sentence: str, code: int) -> int:
+def _report_error(arguments: Sequence[str], message: str, code: int) -> int:
     """The exit code, after the sentence; for programs it is JSON too."""
-    click.echo(f"error: {sentence}", err=True)
+    click.echo(f"error: {message}", err=True)
     if "--json" in arguments:
-        click.echo(json.dumps({"error": sentence}))
+        click.echo(json.dumps({"error": message}))
     return code
 
 

@@ -14,11 +14,11 @@ from primitives.errors import StartupRefused, UserError
 from shardnet.cli.options import as_json, data_dir, print_json, require_node
 from shardnet.client.hints import own_command
 from shardnet.cluster.layout import Layout, how_to_start, require_options
-from shardnet.cluster.logfiles import Follower, has_said, parse_line, read_lines
+from shardnet.cluster.logfiles import LogFollower, has_log, parse_line, read_lines
 from shardnet.cluster.processes import find_nodes, terminate
 from shardnet.cluster.supervisor import find_supervisor
 
-STOP_SECONDS_MAX = 30.0
+STOP_TIMEOUT_SECONDS = 30.0
 """For a supervisor to stop its nodes and itself. It ends nodes by force after 9 s, and needs longer only on a busy machine."""
 _WATCH_SECONDS = 0.1
 
@@ -33,7 +33,7 @@ def down(data_dir: Path, as_json: bool) -> None:
     supervisor = find_supervisor(layout)
     if supervisor is not None:
         os.kill(supervisor, signal.SIGTERM)
-        deadline = time.monotonic() + STOP_SECONDS_MAX
+        deadline = time.monotonic() + STOP_TIMEOUT_SECONDS
         while find_supervisor(layout) is not None:
             if time.monotonic() > deadline:
                 again = own_command("down", data_dir)
@@ -60,11 +60,11 @@ def logs(data_dir: Path, node: int | None, lines: int, follow: bool, as_json: bo
     options = require_options(layout)
     if node is not None:
         require_node(layout, options, node)
-    chosen = [index for index in (options.here if node is None else [node]) if has_said(layout, index)]
+    chosen = [index for index in (options.here if node is None else [node]) if has_log(layout, index)]
     if not chosen:
         raise StartupRefused(f"no node of {data_dir} has a log yet: {how_to_start(layout)}")
     # opened before the last lines are read: nothing that is said in between is missed
-    with closing(Follower(layout, chosen if follow else [])) as follower:
+    with closing(LogFollower(layout, chosen if follow else [])) as follower:
         for line in read_lines(layout, chosen, lines):
             _print_line(line.node, line.text, as_json, is_alone=node is not None)
         for index, text in follower.lines() if follow else ():

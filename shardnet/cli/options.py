@@ -16,7 +16,7 @@ from primitives.hashing import keccak256
 from shardnet.client.hints import CommandTarget
 from shardnet.client.rpc import Client
 from shardnet.cluster.layout import SHARDS_MAX, Layout, Options, require_options
-from shardnet.cluster.ownership import ask_genesis_root, require_own
+from shardnet.cluster.ownership import fetch_genesis_root, require_same_network
 
 Command = TypeVar("Command", bound=Callable[..., Any])
 
@@ -81,15 +81,15 @@ def open_client(folder: Path, node: int, url: str | None) -> Client:
         UserError: there is no such network, node or address, or another network answers at the node's port.
     """
     if url is not None:
-        return _closed_at_end(Client(url, place=CommandTarget(folder, node, url)))
+        return _close_on_exit(Client(url, place=CommandTarget(folder, node, url)))
     layout = Layout(folder)
     options = require_options(layout)
     if click.get_current_context().get_parameter_source("node") != ParameterSource.COMMANDLINE:
         node = options.here[0]
     require_node(layout, options, node)
     place = CommandTarget(folder, node)
-    client = _closed_at_end(Client(options.url(node), place=place, hint=lambda: _advise(layout, options, node)))
-    require_own(layout, client.url, ask_genesis_root(client))
+    client = _close_on_exit(Client(options.url(node), place=place, hint=lambda: _unreachable_hint(layout, options, node)))
+    require_same_network(layout, client.url, fetch_genesis_root(client))
     return client
 
 
@@ -104,18 +104,18 @@ def require_node(layout: Layout, options: Options, node: int, option: str = "--n
         raise click.BadParameter(f"the network in {layout.folder} has {nodes}", param_hint=f"'{option}'")
 
 
-def _closed_at_end(client: Client) -> Client:
+def _close_on_exit(client: Client) -> Client:
     """The client, whose connection ends with the command."""
     click.get_current_context().call_on_close(client.close)
     return client
 
 
-def _advise(layout: Layout, options: Options, node: int) -> str:
+def _unreachable_hint(layout: Layout, options: Options, node: int) -> str:
     # not before it is needed: most commands look for no processes
-    from shardnet.cluster.processes import find_nodes, why_silent
+    from shardnet.cluster.processes import explain_unresponsive, find_nodes
 
     others = "; another node is asked with --node" if len(options.here) > 1 else ""
-    return why_silent(layout, find_nodes(layout, options), node) + others
+    return explain_unresponsive(layout, find_nodes(layout, options), node) + others
 
 
 class Coins(click.ParamType[int]):

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any, TypeVar
 import click
 
 from shardnet.cli.options import AMOUNT, COINS, SENDER, SHARD, on_network, open_client, print_json
-from shardnet.cli.steps import told
+from shardnet.cli.steps import print_steps
 from shardnet.client.format import counted, show_coins
 from shardnet.client.tracker import NotCompleted, Step, wait_for_value
 
@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from shardnet.apps.payments.rules import Channel
 
 Command = TypeVar("Command", bound=Callable[..., Any])
-STOP_SECONDS_MAX = 5.0
+STOP_TIMEOUT_SECONDS = 5.0
 """For a transaction that is on its way when the command ends. It goes on without it."""
 _KEY = click.option("--from", "key", type=SENDER, required=True, help="Secret key, or number of a test account.")
 _PORT = click.option("--port", type=click.IntRange(0, 65_535), default=8700, show_default=True, help="Port for other parties; 0: any.")
@@ -77,7 +77,7 @@ class _Account:
 
 
 @contextmanager
-def _served(account: _Account, host: str, port: int, handlers: Any, party: Party | None, tell: Callable[[str], None]) -> Iterator[str]:
+def _serving(account: _Account, host: str, port: int, handlers: Any, party: Party | None, report: Callable[[str], None]) -> Iterator[str]:
     """Answers others and guards their money meanwhile. Gives the address."""
     from shardnet.apps.payments.watchtower import Watchtower
     from shardnet.apps.payments.wire import Server
@@ -86,7 +86,7 @@ def _served(account: _Account, host: str, port: int, handlers: Any, party: Party
     guard = Watchtower(account.key, account.homes, account.store, party)
     server = Server(host, port, handlers(guard))
     threads = [threading.Thread(target=server.serve_forever, daemon=True)]
-    threads += [threading.Thread(target=guard.run, args=(shard, tell, stopping.wait), daemon=True) for shard in range(account.shards)]
+    threads += [threading.Thread(target=guard.run, args=(shard, report, stopping.wait), daemon=True) for shard in range(account.shards)]
     try:
         for thread in threads:
             thread.start()
@@ -96,14 +96,14 @@ def _served(account: _Account, host: str, port: int, handlers: Any, party: Party
         server.shutdown()
         server.server_close()
         for thread in threads:
-            thread.join(STOP_SECONDS_MAX)
+            thread.join(STOP_TIMEOUT_SECONDS)
 
 
 def _serve(account: _Account, host: str, port: int, handlers: Any, party: Party | None, as_json: bool, what: str) -> None:
-    def tell(sentence: str) -> None:
+    def report(sentence: str) -> None:
         print_json({"event": sentence}) if as_json else click.echo(sentence)
 
-    with _served(account, host, port, handlers, party, tell) as url:
+    with _serving(account, host, port, handlers, party, report) as url:
         print_json({"url": url, "address": "0x" + account.party.address.hex()}) if as_json else click.echo(f"{what} at {url}")
         threading.Event().wait()
 
@@ -186,8 +186,7 @@ def open_channel(
         name = "0x" + channel.terms.id.hex()
         yield Step("open", f"{show_coins(before + deposit)} coins are ready in payment channel {name}", {"channel": name})
 
-    for _ in told(steps(), place.client.place, as_json):
-        pass
+    print_steps(steps(), place.client.place, as_json)
 
 
 @pay.command(epilog="Example: shardnet pay send 0x…id… --from 0 --amount 0.01 --count 1000")
@@ -202,13 +201,13 @@ def send(
 ) -> None:
     """Pay through a payment channel."""
     account = _Account(key, 0, data_dir, node, rpc)
-    began = time.monotonic()
+    started = time.monotonic()
     if url is None:
         for _ in account.party.pay(channel, amount, count):
             pass
     else:
         account.party.send_through(channel, amount, url, count)
-    seconds = time.monotonic() - began
+    seconds = time.monotonic() - started
     found = account.store.channel(channel)
     if as_json:
         print_json({"payments": count, "seconds": round(seconds, 3)} | _as_json(found))
@@ -276,8 +275,7 @@ def close(channel: bytes, key: str, silent: bool, data_dir: Path, node: int, rpc
         account.party.refresh(channel)
         yield Step("closed", f"payment channel 0x{channel.hex()} is over", {"channel": "0x" + channel.hex()})
 
-    for _ in told(steps(), home.client.place, as_json):
-        pass
+    print_steps(steps(), home.client.place, as_json)
 
 
 def _balances(channel: Channel) -> str:

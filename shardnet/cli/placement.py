@@ -11,7 +11,7 @@ import click
 
 from primitives.errors import UserError
 from shardnet.cli.options import ADDRESS, CONTRACT, SENDER, as_json, data_dir, node_choice, open_client, print_json, rpc
-from shardnet.cli.steps import told
+from shardnet.cli.steps import print_steps
 from shardnet.client.format import counted
 from shardnet.client.rpc import Client
 from shardnet.cluster.layout import SHARDS_MAX
@@ -21,7 +21,7 @@ LIMITS = {"gas": "gas", "inbound": "inbound receipts", "calls": "inbound calls"}
 TITLES = ("shard", "load", "fullest limit", "crossing", "split")
 
 
-class PlacedType(click.ParamType[tuple[str, int]]):
+class PlacementType(click.ParamType[tuple[str, int]]):
     """A contract and the shard where it would be."""
 
     name = "contract=shard"
@@ -91,15 +91,15 @@ def advise(data_dir: Path, node: int, rpc: str | None, as_json: bool) -> None:
 
     To follow the advice, use placement apply with its number, or deploy the contract anew on the shard named.
     """
-    answer = open_client(data_dir, node, rpc).call("shard_advisePlacement")
+    response = open_client(data_dir, node, rpc).call("shard_advisePlacement")
     if as_json:
-        print_json(answer)
+        print_json(response)
         return
-    for shard in answer["unknown"]:
+    for shard in response["unknown"]:
         click.echo(f"The load of shard {number(shard)} is unknown, because no node that runs it answers.")
-    if not answer["moves"]:
+    if not response["moves"]:
         click.echo("No contract would do better on another shard, as far as the load of the last epochs shows.")
-    for place, move in enumerate(answer["moves"], 1):
+    for place, move in enumerate(response["moves"], 1):
         click.echo("\n".join(_advice(place, move)))
 
 
@@ -126,17 +126,17 @@ def _advice(place: int, move: Any) -> list[str]:
 @as_json
 def choose(uses: tuple[str, ...], deployer: str, data_dir: Path, node: int, rpc: str | None, as_json: bool) -> None:
     """Choose the shard for a new contract."""
-    answer = open_client(data_dir, node, rpc).call("shard_chooseShard", deployer, list(uses))
+    response = open_client(data_dir, node, rpc).call("shard_chooseShard", deployer, list(uses))
     if as_json:
-        print_json(answer)
+        print_json(response)
         return
-    click.echo(f"shard {number(answer['shard'])}, chain id {number(answer['chainId'])}, endpoint {answer['endpoint']}")
-    for reason in answer["reasons"]:
+    click.echo(f"shard {number(response['shard'])}, chain id {number(response['chainId'])}, endpoint {response['endpoint']}")
+    for reason in response["reasons"]:
         click.echo(f"  {reason}")
 
 
 @placement.command(epilog="Example: shardnet placement simulate --move 0xe7f1725E7734CE288F8367e1Bb143E90bb3F0512=1 --epochs 12")
-@click.option("--move", "moves", type=PlacedType(), multiple=True, required=True, help="A contract and its new shard. May be repeated.")
+@click.option("--move", "moves", type=PlacementType(), multiple=True, required=True, help="A contract and its new shard. May be repeated.")
 @click.option("--epochs", type=click.IntRange(1, 1000), default=12, show_default=True, help="Newest epochs to replay, as far as recorded.")
 @data_dir
 @node_choice
@@ -144,7 +144,7 @@ def choose(uses: tuple[str, ...], deployer: str, data_dir: Path, node: int, rpc:
 @as_json
 def simulate(moves: tuple[tuple[str, int], ...], epochs: int, data_dir: Path, node: int, rpc: str | None, as_json: bool) -> None:
     """Replay the recorded load as if contracts were on other shards."""
-    from shardnet.cli.replaying import replay_moves
+    from shardnet.cli.placement_replay import replay_moves
 
     client: Client = open_client(data_dir, node, rpc)
     result = replay_moves(client, moves, epochs)
@@ -163,7 +163,7 @@ def simulate(moves: tuple[tuple[str, int], ...], epochs: int, data_dir: Path, no
 
 @placement.command(epilog="Example: shardnet placement apply 1 --from faucet")
 @click.argument("advice", type=click.IntRange(1), metavar="[NUMBER]", required=False)
-@click.option("--move", "moves", type=PlacedType(), multiple=True, help="A contract and its new shard, without NUMBER. May be repeated.")
+@click.option("--move", "moves", type=PlacementType(), multiple=True, help="A contract and its new shard, without NUMBER. May be repeated.")
 @click.option("--asset", "assets", type=CONTRACT, multiple=True, help="A token to take along, besides those that the contracts use.")
 @click.option("--only-assets", is_flag=True, help="Take along only the tokens that --asset names.")
 @click.option("--from", "key", type=SENDER, required=True, help="Key of the owner and creator, number of a test account, or faucet.")
@@ -178,23 +178,22 @@ def apply(
     timeout: float, data_dir: Path, node: int, rpc: str | None, as_json: bool,
 ) -> None:  # fmt: skip
     """Move contracts to another shard, as advice NUMBER says, and show the load before and after."""
-    from shardnet.cli.applying import Application, await_epochs
+    from shardnet.cli.placement_apply import ContractMove, await_epochs
 
     if (advice is None) != bool(moves):
         raise click.UsageError("name either the NUMBER of an advice, or contracts with --move")
     client = open_client(data_dir, node, rpc)
-    group, target = _wanted(client, advice, moves)
+    group, target = _select_move(client, advice, moves)
     before = client.call("shard_getLoad")
-    steps = Application(client, key, timeout).steps(group, target, assets, finds_tokens=not only_assets)
+    steps = ContractMove(client, key, timeout).steps(group, target, assets, finds_tokens=not only_assets)
     first = next(steps)  # what cannot move is refused before any figures
-    _tell_load(before, "before", as_json)
-    for _ in told(chain((first,), steps), client.place, as_json):
-        pass
+    _print_load(before, "before", as_json)
+    print_steps(chain((first,), steps), client.place, as_json)
     await_epochs(client, epochs)
-    _tell_load(client.call("shard_getLoad"), f"after {counted(epochs, 'more epochs')}" if epochs else "after", as_json)
+    _print_load(client.call("shard_getLoad"), f"after {counted(epochs, 'more epochs')}" if epochs else "after", as_json)
 
 
-def _wanted(client: Client, advice: int | None, moves: Sequence[tuple[str, int]]) -> tuple[list[str], int]:
+def _select_move(client: Client, advice: int | None, moves: Sequence[tuple[str, int]]) -> tuple[list[str], int]:
     """Contracts and their new shard."""
     if advice is None:
         if len({shard for _, shard in moves}) > 1:
@@ -210,7 +209,7 @@ def _wanted(client: Client, advice: int | None, moves: Sequence[tuple[str, int]]
     return [end["address"] for end in move["contracts"]], number(move["target"])
 
 
-def _tell_load(load: dict[str, Any], title: str, as_json: bool) -> None:
+def _print_load(load: dict[str, Any], title: str, as_json: bool) -> None:
     if as_json:
         print_json({"step": "load", "title": title, **load})
     else:

@@ -12,7 +12,7 @@ import click
 from primitives.dev_accounts import COIN
 from primitives.errors import InvalidConfig, UserError
 from shardnet.cli.options import ADDRESS, AMOUNT, COINS, CONTRACT, SENDER, SHARD, on_network, open_client, print_json
-from shardnet.cli.steps import told
+from shardnet.cli.steps import print_steps
 from shardnet.client.format import counted, show_coins
 from shardnet.client.rpc import Client
 from shardnet.client.tracker import NotCompleted, Step, TransactionRequest, TransactionTracker
@@ -41,7 +41,7 @@ def _address_of(key: str) -> str:
     return str(Account.from_key(key).address).lower()
 
 
-def _teller(as_json: bool) -> Callable[[str], None]:
+def _reporter(as_json: bool) -> Callable[[str], None]:
     return lambda sentence: print_json({"event": sentence}) if as_json else click.echo(sentence)
 
 
@@ -91,8 +91,7 @@ def start(
     chain_id = chain_id_of(first + shard, sequencer, window, window_blocks, bond)
     genesis = genesis_output(chain_id, gas_limit_on(client, shard))
     terms = Terms(chain_id, sequencer, genesis, window, window_blocks, bond)
-    for _ in told(Settlement.deploy(client, shard, key, terms), client.place, as_json):
-        pass
+    print_steps(Settlement.deploy(client, shard, key, terms), client.place, as_json)
     settlement = Settlement(client, shard, address_of(terms))
     folder = data_dir / "rollups" / settlement.address
 
@@ -104,7 +103,7 @@ def start(
             click.echo(f"rollup {settlement.address}: add {url} with chain id {chain_id} to a wallet")
 
     try:
-        trio.run(run, settlement, folder, key, sequencer, host, port, lie_at, _teller(as_json), started)
+        trio.run(run, settlement, folder, key, sequencer, host, port, lie_at, _reporter(as_json), started)
     except BaseExceptionGroup as group:
         cause: BaseException = group
         while isinstance(cause, BaseExceptionGroup):
@@ -122,22 +121,22 @@ def watch(contract: str, key: str, shard: int, data_dir: Path, node: int, rpc: s
     from shardnet.apps.rollup.follower import Follower, follow
     from shardnet.apps.rollup.ledger import Ledger
 
-    settlement, tell = _settlement(contract, shard, data_dir, node, rpc), _teller(as_json)
+    settlement, report = _settlement(contract, shard, data_dir, node, rpc), _reporter(as_json)
     folder = data_dir / "rollups" / f"{contract}-watched"
     ledger = Ledger(LevelDatabase(folder, "remove it and start again"), settlement.terms.chain_id, settlement.gas_limit)
     settlement.require(ledger.entry(0).id)
     follower = Follower(settlement, ledger, key)
-    tell(f"watching rollup {contract} on shard {shard}")
+    report(f"watching rollup {contract} on shard {shard}")
     safe = 0
     while True:
         try:
-            follow(follower, ledger, tell)
+            follow(follower, ledger, report)
             is_busy = follower.is_behind or follower.is_paying
         except UserError as error:
-            tell(f"cannot follow the rollup now: {error}")
+            report(f"cannot follow the rollup now: {error}")
             is_busy = False
         if follower.safe > safe:
-            tell(f"all blocks up to {follower.safe} are true")
+            report(f"all blocks up to {follower.safe} are true")
         safe = follower.safe
         if not is_busy:
             time.sleep(POLL_SECONDS)
@@ -166,8 +165,7 @@ def deposit(
             time.sleep(POLL_SECONDS)
         yield Step("credited", f"credited on the rollup, whose blocks up to {last[0]} are posted", {"block": last[0]})
 
-    for _ in told(steps(), settlement.client.place, as_json):
-        pass
+    print_steps(steps(), settlement.client.place, as_json)
 
 
 def _last(settlement: Settlement) -> tuple[int, int] | None:
@@ -219,8 +217,7 @@ def withdraw(
                 raise NotCompleted(sentence) from refused
         yield Step("paid", f"{show_coins(amount)} coins paid to {receiver} on shard {shard}", {"to": receiver, "amount": amount})
 
-    for _ in told(steps(), settlement.client.place, as_json):
-        pass
+    print_steps(steps(), settlement.client.place, as_json)
 
 
 @rollup.command(epilog="Example: shardnet rollup status 0x…address…")

@@ -59,7 +59,7 @@ def run(
     from shardnet.apps.scenarios.chain import WrongNetwork
     from shardnet.apps.scenarios.packs import NAMES
     from shardnet.apps.scenarios.playing import PlayOptions, perform
-    from shardnet.cli.staking import validator_key
+    from shardnet.cli.staking_client import validator_key
 
     if name not in (*NAMES, ALL):
         raise click.BadParameter(f"there is no scenario {name!r}: choose one of {', '.join(NAMES)}, or all", param_hint="'NAME'")
@@ -70,24 +70,24 @@ def run(
         if headings:
             click.echo(headings.pop(), err=as_json)
 
-    def agrees(question: str) -> bool:
+    def agrees(prompt: str) -> bool:
         announce()
-        return yes or click.confirm(question, err=as_json)
+        return yes or click.confirm(prompt, err=as_json)
 
     results: list[bool] = []
     left_out: dict[str, list[str]] = {}
     for each in NAMES if name == ALL else [name]:
-        began = time.monotonic()
+        started = time.monotonic()
         if name == ALL:
             headings[:] = [("\n" if results else "") + f"== {each}: {NAMES[each]}"]
 
-        def tell(sentence: str, began: float = began) -> None:
+        def report(sentence: str, started: float = started) -> None:
             announce()
-            click.echo(f"{time.monotonic() - began:6.1f} s  {sentence}", err=as_json)
+            click.echo(f"{time.monotonic() - started:6.1f} s  {sentence}", err=as_json)
 
         wanted = PlayOptions(each, key, seed, load or 0, timeout, partial(validator_key, data_dir), agrees)
         try:
-            outcome = perform(partial(open_client, data_dir, node, rpc), wanted, tell)
+            outcome = perform(partial(open_client, data_dir, node, rpc), wanted, report)
         except WrongNetwork as error:
             if name != ALL:
                 raise

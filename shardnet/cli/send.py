@@ -7,7 +7,7 @@ from pathlib import Path
 import click
 
 from shardnet.cli.options import ADDRESS, COINS, SENDER, SHARD, as_json, data_dir, node_choice, open_client, rpc
-from shardnet.cli.steps import told
+from shardnet.cli.steps import print_steps
 from shardnet.client.outbox import Call
 from shardnet.client.rpc import Client
 from shardnet.client.tracker import TransactionRequest, TransactionTracker
@@ -93,5 +93,4 @@ def _call_of(key: str, value: int, data: bytes, gas: int | None, refund_to: str 
 
 def follow(client: Client, wanted: TransactionRequest, seconds_max: float, as_json: bool) -> None:
     """Prints each step of a transaction when it has happened; raises as `Journey.steps` does."""
-    for _ in told(TransactionTracker(client, wanted, seconds_max).steps(), client.place, as_json):
-        pass
+    print_steps(TransactionTracker(client, wanted, seconds_max).steps(), client.place, as_json)

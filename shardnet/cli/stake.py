@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Callable, Generator, Iterable, Iterator
+from itertools import chain
 from pathlib import Path
 from typing import Any, TypeVar
 
@@ -11,8 +12,8 @@ import click
 
 from primitives.errors import InvalidConfig, UserError
 from shardnet.cli.options import ADDRESS, COINS, SENDER, SHARD, on_network, open_client, print_json
-from shardnet.cli.staking import KEYS, Staking, about, releases, shares_text, validator_key
-from shardnet.cli.steps import told
+from shardnet.cli.staking_client import KEYS, StakingClient, approximate_coins, release_epochs, shares_text, validator_key
+from shardnet.cli.steps import print_steps
 from shardnet.client.format import show_coins
 from shardnet.client.tracker import Step
 
@@ -25,9 +26,8 @@ _SHARD = click.option("--shard", type=SHARD, default=0, show_default=True, help=
 _TIMEOUT = click.option("--timeout", type=click.FloatRange(0.1, 864_000), default=7200.0, show_default=True, help="Seconds to wait.")
 
 
-def _run(staking: Staking, steps: Iterable[Step], as_json: bool) -> None:
-    for _ in told(steps, staking.client.place, as_json):
-        pass
+def _run(staking: StakingClient, steps: Iterable[Step], as_json: bool) -> None:
+    print_steps(steps, staking.client.place, as_json)
 
 
 def _address(key: str) -> str:
@@ -54,11 +54,11 @@ def list_validators(data_dir: Path, node: int, rpc: str | None, as_json: bool) -
         states = [name for name in ("leaving", "slashed") if v[name]] or ["idle"] * (not int(v["trust"], 16))
         rise = f", {int(v['nextCommission'], 16) / 100:g} % from epoch {int(v['nextCommissionEpoch'], 16)}" if v["nextCommission"] else ""
         click.echo(
-            f"validator {int(v['index'], 16)}: own stake {about(v['stake'])}, delegated {about(v['delegated'])}, "
+            f"validator {int(v['index'], 16)}: own stake {approximate_coins(v['stake'])}, delegated {approximate_coins(v['delegated'])}, "
             f"commission {int(v['commission'], 16) / 100:g} %{rise}, {100 * int(v['votes'], 16) / votes:.0f} % of the votes"
             + "".join(f", {state}" for state in states)
         )
-    click.echo(f"epoch {int(found['epoch'], 16)}; a new validator needs {about(found['bond'])} coins")
+    click.echo(f"epoch {int(found['epoch'], 16)}; a new validator needs {approximate_coins(found['bond'])} coins")
 
 
 @stake.command(epilog="Example: shardnet stake show 0")
@@ -71,7 +71,7 @@ def show(account: str, data_dir: Path, node: int, rpc: str | None, as_json: bool
     if as_json:
         print_json({"delegations": found})
         return
-    released = releases(client)
+    released = release_epochs(client)
     for entry in found:
         click.echo(shares_text(entry, released))
     if not found:
@@ -89,12 +89,14 @@ def delegate(
     key: str, validator: int, value: int, shard: int, timeout: float, data_dir: Path, node: int, rpc: str | None, as_json: bool
 ) -> None:
     """Delegate coins to a validator, and wait for the shares."""
-    staking = Staking(open_client(data_dir, node, rpc), shard, timeout)
+    staking = StakingClient(open_client(data_dir, node, rpc), shard, timeout)
     staking.require_active(validator)
     least = int(staking.client.call("beacon_getParameters")["economy"]["delegationMin"], 16)
     if value < least:
         raise InvalidConfig("--value", f"the smallest delegation is {show_coins(least)}: name at least as many coins")
-    _run(staking, _both(staking.call(key, "delegate", validator, value=value), staking.settled(key, _address(key), validator)), as_json)
+    _run(
+        staking, chain(staking.call(key, "delegate", validator, value=value), staking.settle_newest(key, _address(key), validator)), as_json
+    )
 
 
 @stake.command(epilog="Example: shardnet stake undelegate --from 0 --validator 1 --percent 50")
@@ -108,14 +110,14 @@ def undelegate(
     key: str, validator: int, percent: float, shard: int, timeout: float, data_dir: Path, node: int, rpc: str | None, as_json: bool
 ) -> None:
     """Take delegated coins back, and wait until they are paid. They can still be slashed until then."""
-    staking, account = Staking(open_client(data_dir, node, rpc), shard, timeout), _address(key)
+    staking, account = StakingClient(open_client(data_dir, node, rpc), shard, timeout), _address(key)
     mine = [entry for entry in staking.client.call("beacon_getDelegations", account)
             if (int(entry["shard"], 16), int(entry["validator"], 16)) == (shard, validator)]  # fmt: skip
     shares = int(mine[0]["shares"], 16) if mine else 0
     if not shares:
         raise UserError(f"{account} has no shares of validator {validator} on shard {shard}: shardnet stake show lists what it has")
     wanted = shares if percent == 100 else max(int(shares * percent / 100), 1)
-    _run(staking, _both(staking.call(key, "undelegate", validator, wanted), staking.settled(key, account, validator)), as_json)
+    _run(staking, chain(staking.call(key, "undelegate", validator, wanted), staking.settle_newest(key, account, validator)), as_json)
 
 
 @stake.command(epilog="Example: shardnet stake settle --from 0 --validator 1")
@@ -126,10 +128,10 @@ def undelegate(
 @on_network
 def settle(key: str, validator: int, shard: int, timeout: float, data_dir: Path, node: int, rpc: str | None, as_json: bool) -> None:
     """Wait for the newest delegation or undelegation, and turn it into shares or coins."""
-    staking, account = Staking(open_client(data_dir, node, rpc), shard, timeout), _address(key)
+    staking, account = StakingClient(open_client(data_dir, node, rpc), shard, timeout), _address(key)
     if not staking.tickets(account, validator):
         raise UserError(f"{account} has nothing to settle with validator {validator} on shard {shard}")
-    _run(staking, staking.settled(key, account, validator), as_json)
+    _run(staking, staking.settle_newest(key, account, validator), as_json)
 
 
 @stake.command(epilog="Example: shardnet stake deposit --from 0 --value 1000 --keys new-validator.json")
@@ -154,7 +156,7 @@ def deposit(
         raise InvalidConfig("--keys", f"{keys} exists already: name a new file, because a key belongs to one validator")
     owner, secret = bytes.fromhex(_address(key)[2:]), (1 + secrets.randbelow(CURVE_ORDER - 1)).to_bytes(32, "big")
     signer = SecretKey(secret)
-    staking = Staking(open_client(data_dir, node, rpc), shard, timeout)
+    staking = StakingClient(open_client(data_dir, node, rpc), shard, timeout)
     proof, rate = signer.sign(deposit_message(signer.public_key, shard, owner)), round(commission * 100)
 
     def steps() -> Iterator[Step]:
@@ -180,7 +182,7 @@ def top_up(
     key: str, validator: int, value: int, shard: int, timeout: float, data_dir: Path, node: int, rpc: str | None, as_json: bool
 ) -> None:
     """Add coins of the owner to a validator's stake."""
-    staking = Staking(open_client(data_dir, node, rpc), shard, timeout)
+    staking = StakingClient(open_client(data_dir, node, rpc), shard, timeout)
     staking.require_active(validator)
     _run(staking, _owner_call(staking, staking.call(key, "topUp", validator, value=value + staking.call_fee), "added"), as_json)
 
@@ -197,7 +199,7 @@ def leave(
     as_json: bool,
 ) -> None:  # fmt: skip
     """Take out the whole stake of a validator. Its node can stop once the coins are paid."""
-    staking = Staking(open_client(data_dir, node, rpc), shard, timeout)
+    staking = StakingClient(open_client(data_dir, node, rpc), shard, timeout)
     steps: Iterable[Step] = (
         staking.instruct(validator_key(data_dir, validator, keys), validator, "LEAVE") if key is None
         else _owner_call(staking, staking.call(key, "leave", validator, value=staking.call_fee), "leaves")
@@ -212,7 +214,7 @@ def _instruction(name: str, example: str, *options: Callable[[Any], Any]) -> Cal
         def run(
             validator: int, keys: Path | None, timeout: float, data_dir: Path, node: int, rpc: str | None, as_json: bool, **values: Any
         ) -> None:
-            staking = Staking(open_client(data_dir, node, rpc), 0, timeout)
+            staking = StakingClient(open_client(data_dir, node, rpc), 0, timeout)
             kind, more = fields(**values)
             _run(staking, staking.instruct(validator_key(data_dir, validator, keys), validator, kind, **more), as_json)
 
@@ -240,17 +242,12 @@ def commission(percent: float) -> Fields:
     return "COMMISSION", {"value": round(percent * 100)}
 
 
-def _both(first: Iterable[Step], then: Iterable[Step]) -> Iterator[Step]:
-    yield from first
-    yield from then
-
-
-def _owner_call(staking: Staking, steps: Iterable[Step], what: str) -> Generator[Step, None, Step]:
+def _owner_call(staking: StakingClient, steps: Iterable[Step], what: str) -> Generator[Step, None, Step]:
     """A call of an owner, up to the beacon chain's answer."""
     sent = ""
     for step in steps:
         sent = str(step.details["hash"]) if step.name == "sent" else sent
         yield step
-    done = staking.answered(staking.sent_id(sent), what)
+    done = staking.await_outcome(staking.sent_message_id(sent), what)
     yield done
     return done

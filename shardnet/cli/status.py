@@ -15,11 +15,11 @@ from shardnet.cli.options import as_json, data_dir, print_json
 from shardnet.client.format import show_coins
 from shardnet.client.hints import own_command
 from shardnet.cluster.bundle_faults import describe
-from shardnet.cluster.health import ask_health, ask_health_at
+from shardnet.cluster.health import fetch_health, fetch_health_at
 from shardnet.cluster.layout import Layout, Options, how_to_start, require_options
-from shardnet.cluster.ownership import require_own
-from shardnet.cluster.processes import find_nodes, why_silent
-from shardnet.cluster.status import ChainStatus, NodeStatus, Watcher, ask_at
+from shardnet.cluster.ownership import require_same_network
+from shardnet.cluster.processes import explain_unresponsive, find_nodes
+from shardnet.cluster.status import ChainStatus, NodeStatus, StatusPoller, fetch_status_at
 from shardnet.cluster.supervisor import find_supervisor, read_state
 
 
@@ -36,53 +36,55 @@ def status(data_dir: Path, observers: tuple[str, ...], rpc: str | None, as_json:
         return _show_one(rpc, as_json)
     layout = Layout(data_dir)
     options = require_options(layout)
-    others = [ask_at(url, "--observer") for url in observers]
-    watcher = Watcher(options)
-    statuses = watcher.ask_all(with_views=True)
-    watcher.close()
+    others = [fetch_status_at(url, "--observer") for url in observers]
+    poller = StatusPoller(options)
+    statuses = poller.poll_all(with_views=True)
+    poller.close()
     for node in filter(None, statuses):
-        require_own(layout, options.url(node.index), node.genesis_root)
+        require_same_network(layout, options.url(node.index), node.genesis_root)
     for url, observer in zip(observers, others, strict=True):
         if observer is not None:
-            require_own(layout, url, observer.genesis_root, "--observer")
-    healths = [None if status is None else ask_health(options, status.index) for status in statuses]
+            require_same_network(layout, url, observer.genesis_root, "--observer")
+    healths = [None if status is None else fetch_health(options, status.index) for status in statuses]
     pids, supervisor = find_nodes(layout, options), find_supervisor(layout)
     if as_json:
         state = read_state(layout).get("state", "unknown") if supervisor is not None else "stopped"
         known = zip(options.here, statuses, healths, strict=True)
-        entries = [_entry(layout, options, index, node, pids) | _wellness(health) for index, node, health in known]
+        entries = [_entry(layout, options, index, node, pids) | _health_fields(health) for index, node, health in known]
         error = {} if any(statuses) else {"error": _stopped(data_dir, pids)}
-        guests = [{"rpc": url, "answers": node is not None} | _standing(node) for url, node in zip(observers, others, strict=True)]
-        shown = {"nodes": entries} | ({"observers": guests} if guests else {})
+        observer_entries = [
+            {"rpc": url, "answers": node is not None} | _status_fields(node) for url, node in zip(observers, others, strict=True)
+        ]
+        shown = {"nodes": entries} | ({"observers": observer_entries} if observer_entries else {})
         print_json({"data_dir": str(data_dir), "supervisor": {"pid": supervisor, "state": state}} | shown | error)
     else:
         _print_status(layout, options, statuses, others, pids)
         for index, health in zip(options.here, healths, strict=True):
-            _print_wellness(f"node {index}", health)
+            _print_health(f"node {index}", health)
     if not any(statuses):
-        return _tell_stopped(data_dir, pids, as_json)
+        return _report_stopped(data_dir, pids, as_json)
     return 0
 
 
 def _show_one(url: str, as_json: bool) -> int:
     """Shows the node at an address; the exit code."""
-    node = ask_at(url, "--rpc")
-    health = None if node is None else ask_health_at(url)
+    node = fetch_status_at(url, "--rpc")
+    health = None if node is None else fetch_health_at(url)
     error = f"{url} does not answer as a node does: start the node, or correct the address"
     if as_json:
-        entry = {"rpc": url, "answers": node is not None} | _standing(node) | _wellness(health)
+        entry = {"rpc": url, "answers": node is not None} | _status_fields(node) | _health_fields(health)
         print_json({"nodes": [entry]} | ({} if node is not None else {"error": error}))
     elif node is not None:
         _print_table([""], [node])
         click.echo(f"{url}  {_views(node)}")
-        _print_wellness(url, health)
+        _print_health(url, health)
         _print_slashed([node])
     else:
         click.echo(f"error: {error}", err=True)
     return 0 if node is not None else UserError.exit_code
 
 
-def _tell_stopped(data_dir: Path, pids: Mapping[int, int], as_json: bool) -> int:
+def _report_stopped(data_dir: Path, pids: Mapping[int, int], as_json: bool) -> int:
     """The exit code; for programs the one document says it all."""
     if not as_json:
         click.echo(f"error: {_stopped(data_dir, pids)}", err=True)
@@ -98,9 +100,9 @@ def _stopped(data_dir: Path, pids: Mapping[int, int]) -> str:
 def _entry(layout: Layout, options: Options, index: int, status: NodeStatus | None, pids: Mapping[int, int]) -> dict[str, Any]:
     entry: dict[str, Any] = {
         "index": index, "pid": pids.get(index), "rpc": options.url(index), "peer": _peer(layout, options, index),
-        "answers": status is not None, "problem": None if status is not None else why_silent(layout, pids, index),
+        "answers": status is not None, "problem": None if status is not None else explain_unresponsive(layout, pids, index),
     }  # fmt: skip
-    return entry | _standing(status)
+    return entry | _status_fields(status)
 
 
 def _peer(layout: Layout, options: Options, index: int) -> str | None:
@@ -110,19 +112,19 @@ def _peer(layout: Layout, options: Options, index: int) -> str | None:
         return None
 
 
-def _standing(status: NodeStatus | None) -> dict[str, Any]:
+def _status_fields(status: NodeStatus | None) -> dict[str, Any]:
     if status is None:
         return {"ready": False, "peers": None, "chains": [], "slashed": []}
     slashed = [asdict(one) | {"stake": str(one.stake)} for one in status.slashed]
     return {"ready": status.is_ready, "peers": status.peers, "chains": [asdict(chain) for chain in status.chains], "slashed": slashed}
 
 
-def _wellness(health: dict[str, Any] | None) -> dict[str, Any]:
+def _health_fields(health: dict[str, Any] | None) -> dict[str, Any]:
     return {name: [] if health is None else health.get(name, []) for name in ("problems", "faults", "waiting", "joining")}
 
 
-def _print_wellness(name: str, health: dict[str, Any] | None) -> None:
-    known = _wellness(health)
+def _print_health(name: str, health: dict[str, Any] | None) -> None:
+    known = _health_fields(health)
     for problem in known["problems"]:
         click.echo(f"{name}  unhealthy: {problem}")
     for one in known["waiting"]:
@@ -143,7 +145,7 @@ def _print_status(
         click.echo(f"node {index}  process {_or_dash(pids.get(index))}  {options.url(index)}  {views}")
         click.echo(f"node {index}  peer address  {_peer(layout, options, index) or '-'}")
     for index in [index for index, node in zip(options.here, statuses, strict=True) if node is None and any(statuses)]:
-        click.echo(why_silent(layout, pids, index))
+        click.echo(explain_unresponsive(layout, pids, index))
     _print_slashed(statuses)
 
 

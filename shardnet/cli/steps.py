@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable
 
 import click
 
@@ -12,27 +12,28 @@ from shardnet.client.hints import CommandTarget
 from shardnet.client.tracker import ADVICE, NotCompleted, Step
 
 
-def told(steps: Iterable[Step], place: CommandTarget, as_json: bool) -> Iterator[Step]:
+def print_steps(steps: Iterable[Step], place: CommandTarget, as_json: bool) -> list[Step]:
     """The steps, each printed when it has happened. Advice goes to standard error, and to nobody else.
 
     Raises:
         NotDone: the user stopped it when something had been sent: that goes on, and the sentence says so.
         KeyboardInterrupt: the user stopped it before.
     """
-    began, sent = time.monotonic(), None
+    started, sent, printed = time.monotonic(), None, []
     try:
         for step in steps:
             if step.name == ADVICE:
                 click.echo(step.sentence, err=True)
                 continue
-            seconds = time.monotonic() - began
+            seconds = time.monotonic() - started
             if as_json:
                 print_json({"step": step.name, "seconds": round(seconds, 3), **step.details})
             else:
                 click.echo(f"{seconds:6.2f} s  {step.sentence}")
             sent = step.details["hash"] if step.name == "sent" else sent
-            yield step
+            printed.append(step)
     except KeyboardInterrupt:
         if sent is None:
             raise
         raise NotCompleted(f"stopped watching: {sent} goes on without this command, and {place.status} shows the chains") from None
+    return printed

@@ -11,7 +11,7 @@ import click
 from primitives.errors import InvalidConfig, UserError
 from shardnet.cli.options import ADDRESS, COINS, CONTRACT, SENDER, SHARD, as_json, data_dir, node_choice, open_client, print_json, rpc
 from shardnet.cli.send import WAIT_HELP, timeout_option
-from shardnet.cli.steps import told
+from shardnet.cli.steps import print_steps
 from shardnet.client.format import show_coins
 from shardnet.client.outbox import CALLBACK_QUOTE_PERCENT, SourceTransaction
 from shardnet.client.rpc import Client
@@ -63,7 +63,7 @@ def deploy(
     if royalty is not None and not nft:
         raise click.BadParameter("only NFTs have a royalty: add --nft, or leave it out", param_hint="'--royalty'")
     client = open_client(data_dir, node, rpc)
-    shards = _count(client, shard=shard)
+    shards = _shard_count(client, shard=shard)
     first_chain = int(client.batch([("eth_chainId", ())], "/shard/0")[0], 16)
     holder = (Account.from_key(key).address, shard, first_chain)
     if royalty is not None:
@@ -71,7 +71,7 @@ def deploy(
     else:
         data = artefact("nft").creation((name, symbol, *holder)) if nft else artefact("token").creation((name, symbol, supply, *holder))
     addresses = []
-    for step in told(deploy_everywhere(client, key, data, shards, timeout), client.place, as_json):
+    for step in print_steps(deploy_everywhere(client, key, data, shards, timeout), client.place, as_json):
         addresses += [str(step.details["address"])] if step.name == "deployed" else []
     Token(client, addresses[0]).require_same_code(list(range(shards)))
     if not as_json:
@@ -97,14 +97,14 @@ def mint(contract: str, key: str, to: str, uri: str, timeout: float, data_dir: P
     if len(uri.encode()) > 256:
         raise click.BadParameter("the URI is longer than 256 bytes: choose a shorter one", param_hint="'--uri'")
     client = open_client(data_dir, node, rpc)
-    things = _things(client, contract)
-    (home,) = things.ask(0, [("homeShard",)])
-    (minter,) = things.ask(home, [("minter",)])
+    nfts = _nft_contract(client, contract)
+    (home,) = nfts.ask(0, [("homeShard",)])
+    (minter,) = nfts.ask(home, [("minter",)])
     if minter != int(Account.from_key(key).address, 16):
         raise UserError(f"only the deployer 0x{minter:040x} can create NFTs of {contract}: name its key with --from")
-    through = SourceTransaction(bytes.fromhex(contract[2:]), 0, things.interface.call("mint", (to, uri)))
+    through = SourceTransaction(bytes.fromhex(contract[2:]), 0, nfts.interface.call("mint", (to, uri)))
     creation = TransactionRequest(key, contract, 0, home, home, b"", "safe", through=through)
-    steps = list(told(TransactionTracker(client, creation, timeout).steps(), client.place, as_json))
+    steps = print_steps(TransactionTracker(client, creation, timeout).steps(), client.place, as_json)
     receipt = client.batch([("eth_getTransactionReceipt", (steps[0].details["hash"],))], f"/shard/{home}")[0]
     number = int(receipt["logs"][0]["topics"][3], 16)
     if as_json:
@@ -144,25 +144,24 @@ def send(
     if shard == to_shard:
         raise click.BadParameter("the tokens are on this shard already: name another one", param_hint="'--to-shard'")
     client = open_client(data_dir, node, rpc)
-    _count(client, shard=shard, to_shard=to_shard)
-    pebbles = Token(client, contract) if number is None else _things(client, contract)
-    pebbles.require_same_code([shard, to_shard])
-    if number is None and pebbles.is_nft():
+    _shard_count(client, shard=shard, to_shard=to_shard)
+    asset = Token(client, contract) if number is None else _nft_contract(client, contract)
+    asset.require_same_code([shard, to_shard])
+    if number is None and asset.is_nft():
         raise UserError(f"{contract} is an NFT contract: name the NFT with --id")
     holder = str(Account.from_key(key).address)
     if number is None:
-        (held,) = pebbles.ask(shard, [("balanceOf", holder)])
-        if held < (amount or 1):
-            more, has = client.place.command(f"token balance {contract} {holder}"), show_coins(held)
+        (owned,) = asset.ask(shard, [("balanceOf", holder)])
+        if owned < (amount or 1):
+            more, has = client.place.command(f"token balance {contract} {holder}"), show_coins(owned)
             raise UserError(f"{holder} has {has} of the token on shard {shard}: send less, or find tokens on other shards with {more}")
     else:
-        pebbles.require_sendable(shard, number, holder)
-    (price,) = pebbles.ask(shard, [("quoteTo", to_shard)])
-    data = pebbles.interface.call("sendTo", (to_shard, to, amount if number is None else number))
+        asset.require_sendable(shard, number, holder)
+    (price,) = asset.ask(shard, [("quoteTo", to_shard)])
+    data = asset.interface.call("sendTo", (to_shard, to, amount if number is None else number))
     through = SourceTransaction(bytes.fromhex(contract[2:]), price * CALLBACK_QUOTE_PERCENT // 100, data)
     wanted = TransactionRequest(key, contract, 0, shard, to_shard, b"", wait, through=through)
-    for _ in told(TransactionTracker(client, wanted, timeout).steps(), client.place, as_json):
-        pass
+    print_steps(TransactionTracker(client, wanted, timeout).steps(), client.place, as_json)
 
 
 @token.command(epilog="Example: shardnet token balance 0x5FbDB2315678afecb367f032d93F642f64180aa3 0")
@@ -181,49 +180,49 @@ def balance(contract: str, account: str, data_dir: Path, node: int, rpc: str | N
 
     client = open_client(data_dir, node, rpc)
     blocks = [int(crosslink["number"], 16) for crosslink in client.call("beacon_getHead")["crosslinks"]]
-    pebbles = Token(client, contract)
-    pebbles.require_same_code(list(range(len(blocks))))
-    holdings = [pebbles.holding(shard, len(blocks), block, account) for shard, block in enumerate(blocks)]
-    everything, show = _all_there_is(client, pebbles, blocks)
-    flights = in_flight(holdings)
-    total, flying = sum(each.supply for each in holdings), sum(flights.values())
-    is_sound = total + flying == everything and all(amount >= 0 for amount in flights.values())
+    asset = Token(client, contract)
+    asset.require_same_code(list(range(len(blocks))))
+    holdings = [asset.holding(shard, len(blocks), block, account) for shard, block in enumerate(blocks)]
+    everything, show = _expected_supply(client, asset, blocks)
+    transfers = in_flight(holdings)
+    total, in_transit = sum(each.supply for each in holdings), sum(transfers.values())
+    is_sound = total + in_transit == everything and all(amount >= 0 for amount in transfers.values())
     if as_json:
         shown = [{"shard": e.shard, "block": e.block, "balance": str(e.balance), "supply": str(e.supply)} for e in holdings]
-        way = [{"from": a, "to": b, "amount": str(amount)} for (a, b), amount in flights.items()]
-        sums = {"balance": str(sum(each.balance for each in holdings)), "total": str(total + flying), "supply": str(everything)}
+        way = [{"from": a, "to": b, "amount": str(amount)} for (a, b), amount in transfers.items()]
+        sums = {"balance": str(sum(each.balance for each in holdings)), "total": str(total + in_transit), "supply": str(everything)}
         print_json({"ok": is_sound, "token": contract, "account": account, "shards": shown, "inFlight": way, **sums})
         return 0 if is_sound else 1
     for each in holdings:
         click.echo(f"shard {each.shard}, block {each.block}: {show(each.balance)} of {show(each.supply)} there")
-    for (a, b), amount in flights.items():
+    for (a, b), amount in transfers.items():
         click.echo(f"in flight from shard {a} to {b}: {show(amount)}")
     click.echo(f"account: {show(sum(each.balance for each in holdings))}")
     verdict = "as expected" if is_sound else f"but expected {show(everything)}: do not trust this token"
-    click.echo(f"all accounts and flights: {show(total + flying)}, {verdict}")
+    click.echo(f"all accounts and flights: {show(total + in_transit)}, {verdict}")
     return 0 if is_sound else 1
 
 
-def _things(client: Client, contract: str) -> Token:
+def _nft_contract(client: Client, contract: str) -> Token:
     """A contract of things that exist once; raises UserError if it is none."""
     from shardnet.cli.token_contract import Token
 
-    things = Token(client, contract, "nft")
-    if not things.is_nft():
+    nfts = Token(client, contract, "nft")
+    if not nfts.is_nft():
         raise UserError(f"{contract} is no NFT contract: use token send with --amount, or deploy with --nft")
-    return things
+    return nfts
 
 
-def _all_there_is(client: Client, pebbles: Token, blocks: list[int]) -> tuple[int, Callable[[int], str]]:
+def _expected_supply(client: Client, asset: Token, blocks: list[int]) -> tuple[int, Callable[[int], str]]:
     """How much of it there should be over all shards, and how that is shown."""
-    if not pebbles.is_nft():
-        return pebbles.ask(0, [("supplyEverywhere",)], hex(blocks[0]))[0], show_coins
-    things = _things(client, pebbles.address)
-    (home,) = things.ask(0, [("homeShard",)])
-    return things.ask(home, [("created",)], hex(blocks[home]))[0], str
+    if not asset.is_nft():
+        return asset.ask(0, [("supplyEverywhere",)], hex(blocks[0]))[0], show_coins
+    nfts = _nft_contract(client, asset.address)
+    (home,) = nfts.ask(0, [("homeShard",)])
+    return nfts.ask(home, [("created",)], hex(blocks[home]))[0], str
 
 
-def _count(client: Client, **named: int) -> int:
+def _shard_count(client: Client, **named: int) -> int:
     """How many shards there are; raises InvalidConfig if one that an option names is not."""
     count = int(client.call("shard_getNetwork")["shardCount"], 16)
     for option, shard in named.items():

@@ -14,13 +14,14 @@ from node.faults.personas.names import PERSONA_NAMES, check_personas, parse_pers
 from primitives.errors import StartupRefused
 from shardnet.cli.display import TableDisplay, choose_display, describe, print_addresses, ready_after
 from shardnet.cli.options import as_json, data_dir, given_options, network_options, print_json, require_node
-from shardnet.cli.warnings import warn_of_reach, warn_of_variables
+from shardnet.cli.warnings import warn_if_exposed, warn_of_ignored_variables
+from shardnet.client.format import counted
 from shardnet.client.hints import own_command
-from shardnet.cluster.configs import settle_configs
-from shardnet.cluster.layout import Layout, Options, how_to_start, merge_options, new_options, read_hosts, read_options, renew_options
+from shardnet.cluster.configs import update_configs
+from shardnet.cluster.layout import Layout, Options, fresh_options, how_to_start, merge_options, new_options, read_hosts, read_options
 from shardnet.cluster.processes import require_free_ports
-from shardnet.cluster.rebuilding import rebuild_nodes
-from shardnet.cluster.supervisor import Supervisor, hold_folder, start_detached
+from shardnet.cluster.rebuild import rebuild_nodes
+from shardnet.cluster.supervisor import Supervisor, lock_folder, start_detached
 
 
 @click.command(epilog='Example: shardnet up --nodes 4 --shards 2   (or: make up ARGS="--detach")')
@@ -55,9 +56,9 @@ def up(
     if read_hosts(layout) is not None:
         # a validator that runs twice loses its stake
         raise StartupRefused(f"the nodes in {data_dir} belong on several machines: {how_to_start(layout)}")
-    with hold_folder(layout):
+    with lock_folder(layout):
         stored = None if fresh else read_options(layout)
-        options = renew_options(layout, given) if stored is None else merge_options(stored, given)
+        options = fresh_options(layout, given) if stored is None else merge_options(stored, given)
         options.check()
         misbehaving = parse_personas(personas, options.nodes)
         for node in misbehaving:
@@ -71,11 +72,11 @@ def up(
         if fresh:
             _clear(layout, yes)
         _write(layout, options, stored)
-        settle_configs(layout, options, misbehaving, log_format)
-        warn_of_reach(options)
-        warn_of_variables()
+        update_configs(layout, options, misbehaving, log_format)
+        warn_if_exposed(options)
+        warn_of_ignored_variables()
         if not as_json:
-            click.echo(f"starting {_count(len(options.here), 'node')} with {_count(options.shards, 'shard')} in {layout.folder}")
+            click.echo(f"starting {counted(len(options.here), 'nodes')} with {counted(options.shards, 'shards')} in {layout.folder}")
             for node in followers:
                 click.echo(f"node {node} starts anew and does not vote, because its validator keys were deleted")
             for node, name in sorted(misbehaving.items()):
@@ -90,10 +91,6 @@ def up(
     else:
         print_addresses(layout, options)
         click.echo(ready_after(options, seconds, own_command("down", data_dir)))
-
-
-def _count(number: int, name: str) -> str:
-    return f"{number} {name}{'' if number == 1 else 's'}"
 
 
 def _run(layout: Layout, options: Options, as_json: bool) -> None:

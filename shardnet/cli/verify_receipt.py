@@ -21,7 +21,7 @@ from shardnet.client.format import show_coins
 STANDARD_INPUT = Path("-")
 PROOF_FILE_BYTES_MAX = 2 * PROOF_BYTES_MAX + 65_536
 """Of a file: the largest proof in hexadecimal digits, and what JSON puts around it."""
-_SAID_CHARACTERS_MAX = 500
+_ERROR_CHARACTERS_MAX = 500
 _TEXT_STARTS = b'{"0 \t\r\n\xef\xff\xfe'
 """First bytes of text, those of byte-order marks too, which shells of Windows write. A proof in bytes begins with an offset."""
 
@@ -37,7 +37,7 @@ def verify_receipt(file: Path, genesis: Path, as_json: bool) -> int:
     digits; - is the standard input. Exit code 0: it is valid; 1: it is not; 2: the genesis file or an option is wrong.
     """
     network = load_genesis(genesis)
-    encoded, told = read_proof(file)
+    encoded, document = read_proof(file)
     name = _name(file)
     try:
         proven = verify_receipt_proof(encoded, network)
@@ -45,7 +45,7 @@ def verify_receipt(file: Path, genesis: Path, as_json: bool) -> int:
         if error.reason is ProofReason.MALFORMED:
             raise UserError(f"{name} is no proof ({error.message}): save what shard_getReceiptProof answers, as it is") from error
         raise UserError(f"{name} proves nothing on the network of {genesis}: {error.message or error.reason.code}") from error
-    for field, value in told.items():
+    for field, value in document.items():
         if value != _claims(proven).get(field, value):
             raise UserError(f"{name} says {field} {value}, and its proof is of {_claims(proven)[field]}")
     if as_json:
@@ -71,16 +71,16 @@ def read_proof(file: Path) -> tuple[bytes, dict[str, Any]]:
         return content, {}
     try:
         text = decode_text(content).strip()
-        told = text if text.startswith("0x") else json.loads(text)
-        if isinstance(told, dict) and "error" in told:
-            raise UserError(f"{name} holds a refusal, no proof: {_said(told['error'])}")
-        if isinstance(told, dict) and "result" in told:
-            told = told["result"]
-        if isinstance(told, str):
-            told = {"proof": told}
-        if not isinstance(told, dict) or not str(told["proof"]).startswith("0x"):
+        document = text if text.startswith("0x") else json.loads(text)
+        if isinstance(document, dict) and "error" in document:
+            raise UserError(f"{name} holds a refusal, no proof: {_error_text(document['error'])}")
+        if isinstance(document, dict) and "result" in document:
+            document = document["result"]
+        if isinstance(document, str):
+            document = {"proof": document}
+        if not isinstance(document, dict) or not str(document["proof"]).startswith("0x"):
             raise ValueError
-        return bytes.fromhex(told["proof"][2:]), {name: value for name, value in told.items() if name != "proof"}
+        return bytes.fromhex(document["proof"][2:]), {name: value for name, value in document.items() if name != "proof"}
     except (ValueError, KeyError, TypeError, RecursionError) as error:
         raise UserError(f"{name} holds no proof: save what shard_getReceiptProof answers, as it is") from error
 
@@ -89,8 +89,8 @@ def _name(file: Path) -> str:
     return "the standard input" if file == STANDARD_INPUT else str(file)
 
 
-def _said(error: object) -> str:
-    return str(error.get("message", error) if isinstance(error, dict) else error)[:_SAID_CHARACTERS_MAX]
+def _error_text(error: object) -> str:
+    return str(error.get("message", error) if isinstance(error, dict) else error)[:_ERROR_CHARACTERS_MAX]
 
 
 def _claims(proven: SentReceipt) -> dict[str, str]:

@@ -12,7 +12,7 @@ from shardnet.cluster.environment import explain_ignored
 from shardnet.cluster.layout import Options
 
 
-def warn_of_reach(options: Options) -> None:
+def warn_if_exposed(options: Options) -> None:
     """Warns when the test accounts, whose keys are public, can be used from other machines."""
     if not _is_loopback(options.listen_host):
         click.echo(
@@ -22,7 +22,7 @@ def warn_of_reach(options: Options) -> None:
         )
 
 
-def warn_of_deafness(options: Options, hosts: Sequence[str]) -> None:
+def warn_if_unreachable(options: Options, hosts: Sequence[str]) -> None:
     """Warns when nodes on several machines listen where only their own machine reaches them."""
     if _is_loopback(options.listen_host) and not all(map(_is_loopback, hosts)):
         click.echo(f"warning: other machines cannot reach nodes that listen on {options.listen_host}: add --listen-host 0.0.0.0", err=True)
@@ -35,7 +35,7 @@ def _is_loopback(host: str) -> bool:
         return host == "localhost"
 
 
-def warn_of_variables() -> None:
+def warn_of_ignored_variables() -> None:
     """Warns of environment variables that the nodes of a local network do not get."""
     for sentence in explain_ignored(os.environ):
         click.echo(f"warning: {sentence}", err=True)

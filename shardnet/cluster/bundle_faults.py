@@ -6,18 +6,18 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from primitives.errors import UserError
-from shardnet.cluster.chaos import Ordered
-from shardnet.cluster.health import ask_health
+from shardnet.cluster.chaos import OrderedFault
+from shardnet.cluster.health import fetch_health
 from shardnet.cluster.layout import Layout, Options
 
-_DONE = {
+_EFFECTS = {
     "hold": "are held", "drop": "are dropped", "duplicate": "come twice", "reorder": "change places", "delay": "come later",
     "corrupt": "come with another amount",
 }  # fmt: skip
-KINDS = tuple(_DONE)
+KINDS = tuple(_EFFECTS)
 
 
-class ChannelFault(Ordered):
+class ChannelFault(OrderedFault):
     """A fault of one channel at some nodes."""
 
     def __init__(self, layout: Layout, options: Options, nodes: Sequence[int], fault: dict[str, object]) -> None:
@@ -29,7 +29,7 @@ class ChannelFault(Ordered):
     def sentence(self) -> str:
         """See `Fault`."""
         where = "every node" if len(self._nodes) == self.options.nodes else "node " + ", ".join(map(str, self._nodes))
-        return f"pages of receipts of channel {self._channel}{_which(self._fault)} {_done(self._fault)} at {where}"
+        return f"pages of receipts of channel {self._channel}{_match_text(self._fault)} {_effect(self._fault)} at {where}"
 
     @property
     def _channel(self) -> str:
@@ -41,23 +41,23 @@ class ChannelFault(Ordered):
 
     def check(self, node: int) -> None:
         """See `Ordered`."""
-        health = ask_health(self.options, node)
-        if health is not None and not any(self._is_this(one) for one in health["faults"]):
+        health = fetch_health(self.options, node)
+        if health is not None and not any(self._matches(one) for one in health["faults"]):
             raise UserError(f"node {node} has as many faults as it takes: wait until one ends, status shows them")
 
-    def met(self) -> dict[str, int]:
+    def affected_pages(self) -> dict[str, int]:
         """Pages that have met the fault so far, at all its nodes that answer, by where."""
         found: dict[str, int] = {}
-        for one in (one for node in self._nodes for one in self._active(node) if self._is_this(one)):
+        for one in (one for node in self._nodes for one in self._active(node) if self._matches(one)):
             for way, pages in one["pages"].items():
                 found[way] = found.get(way, 0) + pages
         return found
 
     def _active(self, node: int) -> list[dict[str, Any]]:
-        health = ask_health(self.options, node)
+        health = fetch_health(self.options, node)
         return [] if health is None else health["faults"]
 
-    def _is_this(self, one: dict[str, Any]) -> bool:
+    def _matches(self, one: dict[str, Any]) -> bool:
         return (one["kind"], one.get("channel")) == (self._fault["kind"], self._channel)
 
 
@@ -73,11 +73,11 @@ def describe(one: Mapping[str, Any]) -> str:
         if one["nonces"]:
             names |= {"first_nonce": one["nonces"][0], "last_nonce": one["nonces"][1]}
         pages = ", ".join(f"{count} {way}" for way, count in one["pages"].items()) or "none"
-        return f"{one['kind']}{later} on channel {one['channel']}{_which(names)}, {one['seconds_left']:g} s left, pages met: {pages}"
+        return f"{one['kind']}{later} on channel {one['channel']}{_match_text(names)}, {one['seconds_left']:g} s left, pages met: {pages}"
     return f"{what}, {one['seconds_left']:g} s left"
 
 
-def _which(fault: Mapping[str, object]) -> str:
+def _match_text(fault: Mapping[str, object]) -> str:
     if fault.get("receipt"):
         return f" with receipt {fault['receipt']}"
     if "first_nonce" not in fault:
@@ -86,7 +86,7 @@ def _which(fault: Mapping[str, object]) -> str:
     return f" with receipt {first}" if first == last else f" with receipts {first} to {last}"
 
 
-def _done(fault: Mapping[str, object]) -> str:
+def _effect(fault: Mapping[str, object]) -> str:
     if fault["kind"] == "delay":
         return f"come {fault['delay_ms']} ms later"
-    return _DONE[str(fault["kind"])]
+    return _EFFECTS[str(fault["kind"])]

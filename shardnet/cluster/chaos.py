@@ -15,14 +15,14 @@ import psutil
 from primitives.errors import InvalidConfig, UserError
 from shardnet.client.hints import node_command, own_command
 from shardnet.cluster.layout import Layout, Options
-from shardnet.cluster.orders import POLL_SECONDS, NotTaken, give, turn
-from shardnet.cluster.ownership import require_own
-from shardnet.cluster.processes import environment_of, find_nodes, start_node, terminate, why_silent
-from shardnet.cluster.restart_lock import promised
-from shardnet.cluster.status import Watcher
+from shardnet.cluster.orders import POLL_SECONDS, OrderNotAccepted, order_lock, send_order
+from shardnet.cluster.ownership import require_same_network
+from shardnet.cluster.processes import environment_of, explain_unresponsive, find_nodes, start_node, terminate
+from shardnet.cluster.restart_lock import restart_lock
+from shardnet.cluster.status import StatusPoller
 from shardnet.cluster.supervisor import find_supervisor, read_state
 
-GO_ON_SECONDS_MAX = 120.0
+RECOVERY_TIMEOUT_SECONDS = 120.0
 """From the end of a fault to a new final block of every chain at every node."""
 MARGIN_SECONDS = 5.0
 """How long after its time what nodes were ordered ends by itself, should nobody end it."""
@@ -48,7 +48,7 @@ class Fault(ABC):
         """What becomes of it where nobody ends it."""
 
     @abstractmethod
-    def begin(self, seconds: float) -> None:
+    def inject(self, seconds: float) -> None:
         """Makes it so; what nodes were ordered ends `MARGIN_SECONDS` after `seconds` by itself, should nobody end it.
 
         Raises:
@@ -63,17 +63,17 @@ class Fault(ABC):
             UserError: not all of it could be; names what is left and what to do.
         """
 
-    def met(self) -> dict[str, int]:
+    def affected_pages(self) -> dict[str, int]:
         """How many messages it has altered so far, by where, if it counts any."""
         return {}
 
     def wait(self, seconds: float) -> None:
         """Lets it last; until the network is gone at the longest."""
         deadline = time.monotonic() + seconds
-        while (left := deadline - time.monotonic()) > 0 and not self.is_gone():
+        while (left := deadline - time.monotonic()) > 0 and not self.is_network_stopped():
             time.sleep(min(left, WATCH_SECONDS))
 
-    def is_gone(self) -> bool:
+    def is_network_stopped(self) -> bool:
         """Whether the network was stopped meanwhile, or is being stopped: then nothing of it is to be started."""
         if self._supervisor is None:
             # nodes that were started by hand: a lone one that was killed leaves none
@@ -87,7 +87,7 @@ class Fault(ABC):
         Raises:
             UserError: it is.
         """
-        if self.is_gone():
+        if self.is_network_stopped():
             status = own_command("status", self.layout.folder)
             raise UserError(
                 f"the network in {self.layout.folder} was stopped meanwhile: what was broken ended with its nodes, "
@@ -95,7 +95,7 @@ class Fault(ABC):
             )
 
 
-class Ordered(Fault):
+class OrderedFault(Fault):
     """Something that nodes do as they are ordered."""
 
     def __init__(self, layout: Layout, options: Options) -> None:
@@ -121,22 +121,22 @@ class Ordered(Fault):
         seconds = max(1, math.ceil(self._until - time.monotonic()))
         return f"it ends there by itself within {seconds} s, {own_command('status', self.layout.folder)} shows it"
 
-    def begin(self, seconds: float) -> None:
+    def inject(self, seconds: float) -> None:
         """See `Fault`."""
         self._until = time.monotonic() + seconds + MARGIN_SECONDS
         running = find_nodes(self.layout, self.options)
         orders = self.orders(seconds)
         for node in orders:
             if node not in running:
-                raise UserError(f"there is nothing to break: {why_silent(self.layout, running, node)}")
+                raise UserError(f"there is nothing to break: {explain_unresponsive(self.layout, running, node)}")
         for node, order in orders.items():
             self._ordered[node] = running[node]
             try:
-                self._give(node, running[node], order | {"margin_seconds": MARGIN_SECONDS}, is_first=True)
+                self._send(node, running[node], order | {"margin_seconds": MARGIN_SECONDS}, is_first=True)
             except UserError as error:
-                if isinstance(error, NotTaken):
+                if isinstance(error, OrderNotAccepted):
                     del self._ordered[node]
-                raise UserError(f"{error}{self._end_others()}") from None
+                raise UserError(f"{error}{self._roll_back()}") from None
 
     def end(self) -> None:
         """See `Fault`."""
@@ -145,8 +145,8 @@ class Ordered(Fault):
         for node, process in list(self._ordered.items()):
             if running.get(node) == process:
                 try:
-                    self._give(node, process, orders[node])
-                except NotTaken as error:
+                    self._send(node, process, orders[node])
+                except OrderNotAccepted as error:
                     if psutil.pid_exists(process):
                         failed.append(error)
                         continue
@@ -154,7 +154,7 @@ class Ordered(Fault):
         if failed:
             raise UserError(f"not whole again: {'; '.join(map(str, failed))}; {self.remedy}")
 
-    def _end_others(self) -> str:
+    def _roll_back(self) -> str:
         if not self._ordered:
             return ""
         try:
@@ -163,11 +163,11 @@ class Ordered(Fault):
             return f"; {error}"
         return "; what was ordered at other nodes is ended"
 
-    def _give(self, node: int, process: int, order: dict[str, object], is_first: bool = False) -> None:
-        give(self.layout, self.options, node, process, order, (lambda: self.check(node)) if is_first else None)
+    def _send(self, node: int, process: int, order: dict[str, object], is_first: bool = False) -> None:
+        send_order(self.layout, self.options, node, process, order, (lambda: self.check(node)) if is_first else None)
 
 
-class Partition(Ordered):
+class Partition(OrderedFault):
     """Groups of nodes that do not hear each other."""
 
     def __init__(self, layout: Layout, options: Options, groups: Sequence[Sequence[int]]) -> None:
@@ -188,7 +188,7 @@ class Partition(Ordered):
         return [self.layout.peer_id(other).read_text().strip() for other in others]
 
 
-class Slow(Ordered):
+class Slow(OrderedFault):
     """A node whose gossip takes longer."""
 
     def __init__(self, layout: Layout, options: Options, node: int, delay_ms: int) -> None:
@@ -205,7 +205,7 @@ class Slow(Ordered):
         return {self._node: {"delay_ms": self._delay_ms if seconds else 0, "delay_seconds": seconds}}
 
 
-class _OfProcess(Fault):
+class _ProcessFault(Fault):
     """Something done to the process of a node."""
 
     def __init__(self, layout: Layout, options: Options, node: int) -> None:
@@ -216,11 +216,11 @@ class _OfProcess(Fault):
     def _find(self) -> int:
         running = find_nodes(self.layout, self.options)
         if self._node not in running:
-            raise UserError(f"there is nothing to break: {why_silent(self.layout, running, self._node)}")
+            raise UserError(f"there is nothing to break: {explain_unresponsive(self.layout, running, self._node)}")
         return running[self._node]
 
 
-class Pause(_OfProcess):
+class Pause(_ProcessFault):
     """A process that stands still."""
 
     @property
@@ -233,7 +233,7 @@ class Pause(_OfProcess):
         """See `Fault`."""
         return f"kill -CONT {self._process} has node {self._node} go on"
 
-    def begin(self, seconds: float) -> None:
+    def inject(self, seconds: float) -> None:
         """See `Fault`."""
         self._process = self._find()
         os.kill(self._process, signal.SIGSTOP)
@@ -244,13 +244,13 @@ class Pause(_OfProcess):
             os.kill(self._process, signal.SIGCONT)
 
 
-class Kill(_OfProcess):
+class Kill(_ProcessFault):
     """A process that is gone, and its executors with it."""
 
     def __init__(self, layout: Layout, options: Options, node: int) -> None:
         super().__init__(layout, options, node)
         self._environment: Mapping[str, str] | None = None
-        self._promise = ExitStack()
+        self._restart_lock = ExitStack()
 
     @property
     def sentence(self) -> str:
@@ -262,11 +262,11 @@ class Kill(_OfProcess):
         """See `Fault`."""
         return f"{node_command(self.layout.config(self._node))} starts node {self._node} again"
 
-    def begin(self, seconds: float) -> None:
+    def inject(self, seconds: float) -> None:
         """See `Fault`."""
         self._process = self._find()
         self._environment = environment_of(self._process)
-        self._promise.enter_context(promised(self.layout, self._node))
+        self._restart_lock.enter_context(restart_lock(self.layout, self._node))
         os.kill(self._process, signal.SIGKILL)
 
     def end(self) -> None:
@@ -274,17 +274,17 @@ class Kill(_OfProcess):
         if not self._process:
             return
         try:
-            with self._promise, turn(self.layout, self._node):
+            with self._restart_lock, order_lock(self.layout, self._node):
                 self._start()
-        except NotTaken as error:
+        except OrderNotAccepted as error:
             raise UserError(f"not whole again: {error}; {self.remedy}") from None
 
     def _start(self) -> None:
-        if self.is_gone() or self._node in find_nodes(self.layout, self.options):
+        if self.is_network_stopped() or self._node in find_nodes(self.layout, self.options):
             return
         started = start_node(self.layout, self._node, self._environment)
         # who stops the network from now on finds the node; who began before may not have
-        if self.is_gone():
+        if self.is_network_stopped():
             terminate([started.pid])
 
 
@@ -316,37 +316,37 @@ def await_progress(fault: Fault, since: Sequence[int]) -> Iterator[tuple[str, fl
     Raises:
         UserError: one has none in time, or the network is gone.
     """
-    watcher, began, told = Watcher(fault.options), time.monotonic(), set[int]()
+    poller, started, recovered = StatusPoller(fault.options), time.monotonic(), set[int]()
     try:
-        while len(told) < len(since):
-            statuses = watcher.ask_all()
-            seconds = time.monotonic() - began
+        while len(recovered) < len(since):
+            statuses = poller.poll_all()
+            seconds = time.monotonic() - started
             if not all(statuses):
                 fault.require_network()
-            if seconds > GO_ON_SECONDS_MAX:
+            if seconds > RECOVERY_TIMEOUT_SECONDS:
                 logs = own_command("logs", fault.layout.folder)
-                raise UserError(f"not every chain went on at every node within {GO_ON_SECONDS_MAX:g} s: {logs} tells more")
+                raise UserError(f"not every chain went on at every node within {RECOVERY_TIMEOUT_SECONDS:g} s: {logs} tells more")
             for chain, height in enumerate(since):
-                if chain in told or not all(status and status.chains[chain].finalized.number > height for status in statuses):
+                if chain in recovered or not all(status and status.chains[chain].finalized.number > height for status in statuses):
                     continue
-                told.add(chain)
+                recovered.add(chain)
                 known = next(status for status in statuses if status is not None)
                 yield known.chains[chain].name, seconds
             time.sleep(POLL_SECONDS)
     finally:
-        watcher.close()
+        poller.close()
 
 
-def newest_final(layout: Layout, options: Options) -> list[int]:
+def finalized_heights(layout: Layout, options: Options) -> list[int]:
     """The greatest height of a final block on each chain at any node that answers; nothing where none does.
 
     Raises:
         InvalidConfig: another network answers.
     """
-    watcher = Watcher(options)
-    statuses = [status for status in watcher.ask_all() if status is not None]
-    watcher.close()
+    poller = StatusPoller(options)
+    statuses = [status for status in poller.poll_all() if status is not None]
+    poller.close()
     for status in statuses:
-        require_own(layout, options.url(status.index), status.genesis_root)
+        require_same_network(layout, options.url(status.index), status.genesis_root)
     heights = [[chain.finalized.number for chain in status.chains] for status in statuses]
     return [max(column) for column in zip(*heights, strict=True)]

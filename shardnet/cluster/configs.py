@@ -11,10 +11,10 @@ from primitives.errors import InvalidConfig
 from primitives.texts import decode_text
 from shardnet.cluster.layout import Layout, Options, replace_file
 
-_DECIDED_ANEW = ("persona", "log_file", "log_format")
+_SET_AT_START = ("persona", "log_file", "log_format")
 
 
-def settle_configs(layout: Layout, options: Options, personas: Mapping[int, str], log_format: str | None = None) -> None:
+def update_configs(layout: Layout, options: Options, personas: Mapping[int, str], log_format: str | None = None) -> None:
     """Gives each node of a folder its log and its persona, and takes a persona from all others.
 
     Raises:
@@ -26,7 +26,7 @@ def settle_configs(layout: Layout, options: Options, personas: Mapping[int, str]
             settings = tomllib.loads(decode_text(path.read_bytes()))
         except (OSError, ValueError) as error:
             raise InvalidConfig("", f"{path} cannot be used ({error}): correct it, or delete it and start again") from error
-        changed = {name: value for name, value in settings.items() if name not in _DECIDED_ANEW}
+        changed = {name: value for name, value in settings.items() if name not in _SET_AT_START}
         changed["log_file"] = layout.log(node).name
         if log_format is not None:
             changed["log_format"] = log_format

@@ -10,13 +10,13 @@ SHARED = frozenset({
     "mempool_bytes_max", "mempool_transactions_max", "mempool_transactions_per_sender_max", "replay_blocks_max",
 })  # fmt: skip
 """Settings that mean the same for every node."""
-OF_ONE_NODE = frozenset({
+PER_NODE = frozenset({
     "data_dir", "genesis", "log_file", "metrics_port", "node_key", "p2p_port", "peers", "persona", "rpc_port", "shards", "validator_keys",
 })  # fmt: skip
 """Settings that cannot have one value for several nodes. `shards` is for observers only."""
-OPTION_OF_UP = "listen_host"
+HOST_SETTING = "listen_host"
 """The network's own commands must know it too, so `up` takes it as --host."""
-_OF_THE_BUILD = "vyper"
+_BUILD_SETTING = "vyper"
 
 
 def node_environment(environment: Mapping[str, str]) -> dict[str, str]:
@@ -27,8 +27,8 @@ def node_environment(environment: Mapping[str, str]) -> dict[str, str]:
 def explain_ignored(environment: Mapping[str, str]) -> list[str]:
     """One sentence for each kind of variable that no node gets."""
     names = sorted(name for name in environment if name.startswith(PREFIX))
-    own = [name for name in names if _setting(name) in OF_ONE_NODE]
-    unknown = [name for name in names if _setting(name) not in SHARED | OF_ONE_NODE | {OPTION_OF_UP, _OF_THE_BUILD}]
+    own = [name for name in names if _setting(name) in PER_NODE]
+    unknown = [name for name in names if _setting(name) not in SHARED | PER_NODE | {HOST_SETTING, _BUILD_SETTING}]
     sentences = []
     if own:
         sentences.append(f"{', '.join(own)} ignored: each node needs its own value, use the options of shardnet up or the node's node.toml")

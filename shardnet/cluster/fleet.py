@@ -14,7 +14,7 @@ from primitives.errors import UserError
 from shardnet.client.hints import node_command, own_command
 from shardnet.cluster.layout import Layout, Options, how_to_rebuild
 from shardnet.cluster.processes import find_nodes, last_lines, start_node, stop_nodes, terminate
-from shardnet.cluster.restart_lock import is_promised
+from shardnet.cluster.restart_lock import is_restart_pending
 
 LOG_LINES_SHOWN = 5
 
@@ -73,7 +73,7 @@ class Fleet:
         forced = stop_nodes(node.child for node in self._nodes)
         return len(forced + terminate(find_nodes(self._layout, self._options).values()))
 
-    def look(self, is_starting: bool) -> None:
+    def check_nodes(self, is_starting: bool) -> None:
         """Reports nodes that have ended or run again since the last look.
 
         Raises:
@@ -83,23 +83,23 @@ class Fleet:
         for node in ended:
             node.is_down = True
             if is_starting and node.successor is None and node.child.returncode > 0:
-                raise NetworkFailed(f"node {node.index} {node.cause()}{self._said_last(node)}")
+                raise NetworkFailed(f"node {node.index} {node.cause()}{self._last_output(node)}")
         down = [node for node in self._nodes if node.is_down]
         if not down:
             return
         # asked first: whoever takes a promise back has started the node by then
-        is_awaited = any(is_promised(self._layout, node.index) for node in down)
+        is_awaited = any(is_restart_pending(self._layout, node.index) for node in down)
         running = find_nodes(self._layout, self._options)
         if not running and not is_awaited and len(down) == len(self._nodes):
-            causes = "".join(f"node {node.index} {self._why(node)}; " for node in ended)
+            causes = "".join(f"node {node.index} {self._exit_reason(node)}; " for node in ended)
             again = own_command("up", self._layout.folder)
             raise NetworkFailed(f"{causes}no node is left: start again with {again}, the chains go on where they were")
         self._report_ended(ended, sum(node.index not in running for node in down))
         for node in down:
             if node.index in running:
-                self._take_over(node, running[node.index])
+                self._adopt(node, running[node.index])
 
-    def _take_over(self, node: _Node, process: int) -> None:
+    def _adopt(self, node: _Node, process: int) -> None:
         try:
             node.successor = psutil.Process(process)
         except psutil.NoSuchProcess:
@@ -107,14 +107,14 @@ class Fleet:
         node.is_down = False
         self._note(f"node {node.index} runs again (process {process})")
 
-    def _why(self, node: _Node) -> str:
+    def _exit_reason(self, node: _Node) -> str:
         """How it ended, with its last words if it failed."""
         output, log = self._layout.output(node.index), self._layout.log(node.index)
         has_failed = node.successor is None and node.child.returncode > 0
         words = (last_lines(output, 1) or last_lines(log, 1)) if has_failed else []
         return f"{node.cause()} ({words[0]})" if words else node.cause()
 
-    def _said_last(self, node: _Node) -> str:
+    def _last_output(self, node: _Node) -> str:
         output, log = self._layout.output(node.index), self._layout.log(node.index)
         lines = last_lines(output, LOG_LINES_SHOWN) or last_lines(log, LOG_LINES_SHOWN)
         return "; it said last:\n  " + "\n  ".join(lines) if lines else " and said nothing"
@@ -124,13 +124,13 @@ class Fleet:
         is_enough = 3 * down < self._options.nodes
         outlook = "the others go on" if is_enough else f"with {down} of {self._options.nodes} nodes down, a third or more, the chains wait"
         for node in ended:
-            sentence = f"node {node.index} {self._why(node)}; {outlook}. {self._how_to_return(node.index)}"
+            sentence = f"node {node.index} {self._exit_reason(node)}; {outlook}. {self._how_to_restart(node.index)}"
             with suppress(FileNotFoundError), self._layout.output(node.index).open("a") as output:
                 output.write(sentence + "\n")
             self._note(sentence)
 
-    def _how_to_return(self, node: int) -> str:
-        if is_promised(self._layout, node):
+    def _how_to_restart(self, node: int) -> str:
+        if is_restart_pending(self._layout, node):
             return "It will be started again"
         config = self._layout.config(node)
         if not config.exists():

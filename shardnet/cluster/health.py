@@ -9,21 +9,21 @@ from urllib.parse import urlsplit
 
 from shardnet.cluster.layout import Options
 
-HEALTH_SECONDS_MAX = 2.0
+HEALTH_TIMEOUT_SECONDS = 2.0
 """For one node to answer."""
 HEALTH_BYTES_MAX = 256 * 1024
 
 
-def ask_health(options: Options, node: int) -> dict[str, Any] | None:
+def fetch_health(options: Options, node: int) -> dict[str, Any] | None:
     """The document of a node's /health (docs/guide/operating.md) at its metrics port; None when it does not answer."""
-    return ask_health_at(options.metrics_url(node))
+    return fetch_health_at(options.metrics_url(node))
 
 
-def ask_health_at(url: str) -> dict[str, Any] | None:
+def fetch_health_at(url: str) -> dict[str, Any] | None:
     """The document of /health at any HTTP port of a node. Only that of the metrics port has `faults` and `waiting`."""
     parts = urlsplit(url)
     assert parts.hostname is not None, "the address was checked"
-    connection = http.client.HTTPConnection(parts.hostname, parts.port, timeout=HEALTH_SECONDS_MAX)
+    connection = http.client.HTTPConnection(parts.hostname, parts.port, timeout=HEALTH_TIMEOUT_SECONDS)
     try:
         connection.request("GET", "/health")
         health = json.loads(connection.getresponse().read(HEALTH_BYTES_MAX))

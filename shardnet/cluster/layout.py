@@ -30,7 +30,7 @@ GENESIS_OPTIONS = (
     "committees",
 )  # fmt: skip
 """Cannot change once there is a genesis."""
-_OF_THE_FOLDER = ("only", "hosts")
+_DERIVED_FIELDS = ("only", "hosts")
 """Fields of `Options` that are not stored, because the folder shows them."""
 _FLAGS = {"block_time_ms": "--block-time", "idle_block_time_ms": "--idle-block-time", "listen_host": "--host"}
 
@@ -129,7 +129,7 @@ class Options:
                 taken[port] = option
 
 
-_USUAL = Options()
+_DEFAULTS = Options()
 
 
 def _bracketed(host: str) -> str:
@@ -231,7 +231,7 @@ def read_options(layout: Layout) -> Options | None:
         return read_copied(layout)
     try:
         stored: Any = json.loads(layout.network.read_text())
-        options = Options(**{field.name: stored[field.name] for field in fields(Options) if field.name not in _OF_THE_FOLDER})
+        options = Options(**{field.name: stored[field.name] for field in fields(Options) if field.name not in _DERIVED_FIELDS})
         return replace(options, hosts=read_hosts(layout))
     except FileNotFoundError:
         return None
@@ -277,7 +277,7 @@ def require_options(layout: Layout) -> Options:
 
 def write_options(layout: Layout, options: Options) -> None:
     """Records the options; the file appears whole or not at all."""
-    stored = {name: value for name, value in asdict(options).items() if name not in _OF_THE_FOLDER}
+    stored = {name: value for name, value in asdict(options).items() if name not in _DERIVED_FIELDS}
     replace_file(layout.network, json.dumps(stored, indent=2) + "\n")
 
 
@@ -294,7 +294,7 @@ def replace_file(path: Path, text: str, mode: int = 0o644) -> None:
         raise
 
 
-def new_options(given: dict[str, Any], base: Options = _USUAL) -> Options:
+def new_options(given: dict[str, Any], base: Options = _DEFAULTS) -> Options:
     """The options of a new network, those of `base` where none is given; an idle one is never faster than a busy one."""
     options = replace(base, **given)
     if "idle_block_time_ms" not in given and options.block_time_ms > options.idle_block_time_ms:
@@ -302,7 +302,7 @@ def new_options(given: dict[str, Any], base: Options = _USUAL) -> Options:
     return options
 
 
-def renew_options(layout: Layout, given: dict[str, Any]) -> Options:
+def fresh_options(layout: Layout, given: dict[str, Any]) -> Options:
     """The options of a new network in a folder: those it had, where none is given.
 
     Raises:
@@ -320,7 +320,7 @@ def renew_options(layout: Layout, given: dict[str, Any]) -> Options:
             f"--fresh would delete keys of a network that runs on other machines too: continue it with {own_command('up', layout.folder)}, "
             "or choose another --data-dir for a new network"
         )
-    return new_options(given, stored or _USUAL)
+    return new_options(given, stored or _DEFAULTS)
 
 
 def merge_options(stored: Options, given: dict[str, Any]) -> Options:
@@ -361,13 +361,13 @@ def read_copied(layout: Layout) -> Options:
         hosted = len(json.loads((layout.node(node) / settings["validator_keys"]).read_bytes()))
         parameters, count = genesis["parameters"], len(genesis["validators"]) // hosted
         same = ("block_time_ms", "idle_block_time_ms", "epoch_length", "gas_limit", "chain_id_base")
-        usual = Options()
+        defaults = Options()
         return Options(
             nodes=count,
             validators_per_node=hosted,
             shards=parameters["shard_count"],
             listen_host=settings["listen_host"],
-            rpc_port=settings["rpc_port"] - usual.rpc_port_of(node) + usual.rpc_port,
+            rpc_port=settings["rpc_port"] - defaults.rpc_port_of(node) + defaults.rpc_port,
             p2p_port=settings["p2p_port"] - node,
             metrics_port=settings["metrics_port"] - node,
             only=nodes if len(nodes) < count else None,

@@ -47,7 +47,7 @@ def parse_line(text: str) -> str | dict[str, object]:
     return parsed if isinstance(parsed, dict) else text
 
 
-def has_said(layout: Layout, node: int) -> bool:
+def has_log(layout: Layout, node: int) -> bool:
     """Whether there is anything to read of a node."""
     return bool(rotated(layout.log(node))) or any(path.exists() and path.stat().st_size for path in (layout.log(node), layout.output(node)))
 
@@ -84,11 +84,11 @@ def _tail(path: Path, count: int) -> list[str]:
         return []
 
 
-class Follower:
+class LogFollower:
     """Goes on reading where each node's log ends now, and from one part of it to the next."""
 
     def __init__(self, layout: Layout, nodes: Iterable[int]) -> None:
-        self._logs = {node: _Followed(layout.log(node)) for node in nodes}
+        self._logs = {node: _FollowedLog(layout.log(node)) for node in nodes}
 
     def lines(self) -> Iterator[tuple[int, str]]:
         """Line after line, without end."""
@@ -104,7 +104,7 @@ class Follower:
             log.close()
 
 
-class _Followed:
+class _FollowedLog:
     """A log that is followed, wherever its file is moved to."""
 
     def __init__(self, path: Path) -> None:
@@ -118,7 +118,7 @@ class _Followed:
         """What was said since."""
         lines = self._read()
         # set aside: what was still written to it is read, then the new one from its start
-        if not lines and self._was_set_aside() and self._reopen():
+        if not lines and self._was_rotated() and self._reopen():
             lines = self._read()
         return lines
 
@@ -133,7 +133,7 @@ class _Followed:
         *lines, self._partial = (self._partial + self._file.read(READ_BYTES_MAX)).split("\n")
         return lines
 
-    def _was_set_aside(self) -> bool:
+    def _was_rotated(self) -> bool:
         try:
             return self._file is None or os.fstat(self._file.fileno()).st_ino != self._path.stat().st_ino
         except FileNotFoundError:

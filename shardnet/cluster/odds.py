@@ -23,7 +23,7 @@ def chances_of_bad_committee(validators: int, shards: int) -> list[float]:
     Returns one for each number of byzantine validators: 1, 2, ... up to the most that the beacon chain tolerates.
     """
     if validators < SEATS_MIN * shards:
-        return _tried(validators, shards)
+        return _estimate_by_trials(validators, shards)
     most = tolerated(validators)
     # Number of ways to choose 0, 1, ... byzantine validators, so that each shard gets less than a third.
     ways = [1]
@@ -38,17 +38,17 @@ def chances_of_bad_committee(validators: int, shards: int) -> list[float]:
     return [1 - ways[count] / comb(validators, count) for count in range(1, most + 1)]
 
 
-def _tried(validators: int, shards: int) -> list[float]:
+def _estimate_by_trials(validators: int, shards: int) -> list[float]:
     """The same by trial: each time the validators of one draw become byzantine one after the other, in random order."""
     random, most, seats = Random(1), tolerated(validators), draw_seats(range(validators), shards, bytes(32))
     serves = [[shard for shard, committee in enumerate(seats) if index in committee] for index in range(validators)]
     bad = [0] * (most + 1)
     for _ in range(TRIALS):
-        held = [0] * shards
+        seated = [0] * shards
         for count, index in enumerate(random.sample(range(validators), most), 1):
             for shard in serves[index]:
-                held[shard] += 1
-            if any(held[shard] > tolerated(len(seats[shard])) for shard in serves[index]):
+                seated[shard] += 1
+            if any(seated[shard] > tolerated(len(seats[shard])) for shard in serves[index]):
                 for more in range(count, most + 1):
                     bad[more] += 1
                 break

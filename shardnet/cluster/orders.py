@@ -15,32 +15,32 @@ import psutil
 from node.faults.chaos import ORDER_FILE
 from primitives.errors import UserError
 from shardnet.client.hints import node_command
-from shardnet.cluster.health import ask_health
+from shardnet.cluster.health import fetch_health
 from shardnet.cluster.layout import Layout, Options, replace_file
-from shardnet.cluster.processes import stands_still, why_silent
+from shardnet.cluster.processes import explain_unresponsive, is_paused
 
 LOCK_FILE = "chaos.lock"
 """Held by the command that gives the node an order, and names its process."""
-OBEY_SECONDS_MAX = 5.0
+ORDER_TIMEOUT_SECONDS = 5.0
 """For a node to answer, and then to take an order."""
-TURN_SECONDS_MAX = 30.0
-"""For the commands that were there before: each has its turn for twice `OBEY_SECONDS_MAX` at most."""
+LOCK_TIMEOUT_SECONDS = 30.0
+"""For the commands that were there before: each has its turn for twice `ORDER_TIMEOUT_SECONDS` at most."""
 POLL_SECONDS = 0.05
 
 
-class NotTaken(UserError):
+class OrderNotAccepted(UserError):
     """A node takes no order."""
 
 
 @contextmanager
-def turn(layout: Layout, node: int) -> Iterator[None]:
+def order_lock(layout: Layout, node: int) -> Iterator[None]:
     """Keeps other commands from a node meanwhile, in this process and in others.
 
     Raises:
-        NotTaken: another command has its turn for too long; it is named.
+        OrderNotAccepted: another command has its turn for too long; it is named.
     """
     with (layout.node(node) / LOCK_FILE).open("a+") as lock:
-        deadline = time.monotonic() + TURN_SECONDS_MAX
+        deadline = time.monotonic() + LOCK_TIMEOUT_SECONDS
         while True:
             try:
                 fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
@@ -49,8 +49,8 @@ def turn(layout: Layout, node: int) -> Iterator[None]:
                 if time.monotonic() > deadline:
                     lock.seek(0)
                     holder = lock.read() or "unknown"
-                    raise NotTaken(
-                        f"node {node} is given orders by another command (process {holder}) for more than {TURN_SECONDS_MAX:g} s: "
+                    raise OrderNotAccepted(
+                        f"node {node} is given orders by another command (process {holder}) for more than {LOCK_TIMEOUT_SECONDS:g} s: "
                         "try again when that has ended"
                     ) from None
             time.sleep(POLL_SECONDS)
@@ -60,25 +60,25 @@ def turn(layout: Layout, node: int) -> Iterator[None]:
         yield
 
 
-def give(
+def send_order(
     layout: Layout, options: Options, node: int, process: int, order: dict[str, object], check: Callable[[], None] | None = None
 ) -> None:
     """Has a node carry an order out; returns when it has taken it, and `check` has found nothing wrong, before anybody else's turn.
 
     Raises:
-        NotTaken: it does not take it: then nothing of it is left.
+        OrderNotAccepted: it does not take it: then nothing of it is left.
         UserError: as `check` raises it.
     """
     path = layout.node(node) / ORDER_FILE
-    with turn(layout, node):
+    with order_lock(layout, node):
         # before it answers nobody there waits for the signal, which would end it
-        _await(layout, node, process, lambda: ask_health(options, node) is not None)
+        _await(layout, node, process, lambda: fetch_health(options, node) is not None)
         replace_file(path, json.dumps(order), mode=0o600)
         try:
             with suppress(ProcessLookupError):
                 os.kill(process, signal.SIGUSR1)
             _await(layout, node, process, lambda: not path.exists())
-        except NotTaken:
+        except OrderNotAccepted:
             try:
                 path.unlink()
             except FileNotFoundError:
@@ -91,10 +91,10 @@ def give(
 
 
 def _await(layout: Layout, node: int, process: int, is_done: Callable[[], bool]) -> None:
-    deadline = time.monotonic() + OBEY_SECONDS_MAX
-    while stands_still(process) or not is_done():
+    deadline = time.monotonic() + ORDER_TIMEOUT_SECONDS
+    while is_paused(process) or not is_done():
         if not psutil.pid_exists(process):
-            raise NotTaken(f"node {node} (process {process}) has ended; {node_command(layout.config(node))} starts it again")
-        if time.monotonic() > deadline or stands_still(process):
-            raise NotTaken(f"no order is taken: {why_silent(layout, {node: process}, node)}")
+            raise OrderNotAccepted(f"node {node} (process {process}) has ended; {node_command(layout.config(node))} starts it again")
+        if time.monotonic() > deadline or is_paused(process):
+            raise OrderNotAccepted(f"no order is taken: {explain_unresponsive(layout, {node: process}, node)}")
         time.sleep(POLL_SECONDS)

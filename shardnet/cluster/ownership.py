@@ -14,7 +14,7 @@ from shardnet.cluster.layout import Layout
 METHOD_UNKNOWN = -32601
 
 
-def require_own(layout: Layout, url: str, genesis_root: str | None, option: str | None = None) -> None:
+def require_same_network(layout: Layout, url: str, genesis_root: str | None, option: str | None = None) -> None:
     """Refuses a node of another network than the one in a folder.
 
     `genesis_root` is what the node answered, None if it is no shardnet node. `option` named its address, if the folder did not.
@@ -28,14 +28,14 @@ def require_own(layout: Layout, url: str, genesis_root: str | None, option: str 
     if option is not None:
         raise InvalidConfig(option, f"{other}: leave it out, or name the folder of that network with --data-dir")
     # not before it is needed: most commands look for no processes
-    from shardnet.cluster.processes import holder_of
+    from shardnet.cluster.processes import how_to_free_port
 
-    free = holder_of(urlsplit(url).port or 80)
+    free = how_to_free_port(urlsplit(url).port or 80)
     again = own_command("up", layout.folder)
     raise InvalidConfig("--data-dir", f"{other}: name the folder of that network, or {free} and start this one with {again}")
 
 
-def ask_genesis_root(client: Client) -> str | None:
+def fetch_genesis_root(client: Client) -> str | None:
     """The genesis root of a node; None if it is no shardnet node.
 
     Raises:

@@ -20,7 +20,7 @@ from shardnet.client.hints import node_command, own_command
 from shardnet.cluster.environment import node_environment
 from shardnet.cluster.layout import Layout, Options, how_to_rebuild, how_to_start
 
-STOP_SECONDS_MAX = 9.0
+STOP_TIMEOUT_SECONDS = 9.0
 """From SIGTERM to SIGKILL; with the rest it stays below the ten seconds that a stop may take."""
 _TAIL_BYTES = 16 * 1024
 _MODULE = "shardnet"
@@ -50,7 +50,7 @@ def stop_nodes(processes: Iterable[subprocess.Popen[bytes]]) -> list[int]:
     running = [process for process in processes if process.poll() is None]
     for process in running:
         process.terminate()
-    deadline = time.monotonic() + STOP_SECONDS_MAX
+    deadline = time.monotonic() + STOP_TIMEOUT_SECONDS
     forced = []
     for process in running:
         try:
@@ -82,19 +82,19 @@ def last_lines(path: Path, count: int) -> list[str]:
 
 def find_nodes(layout: Layout, options: Options) -> dict[int, int]:
     """Process ids of the nodes that run on a folder, whoever started them."""
-    wanted = {str(layout.config(index).resolve()): index for index in options.here}
+    configs = {str(layout.config(index).resolve()): index for index in options.here}
     found: dict[int, int] = {}
     for process in sorted(psutil.process_iter(), key=lambda process: process.pid):
         try:
             path = _config_of(process.cmdline(), process)
         except psutil.Error:
             continue
-        if path in wanted:
-            found.setdefault(wanted[path], process.pid)
+        if path in configs:
+            found.setdefault(configs[path], process.pid)
     return found
 
 
-def why_silent(layout: Layout, running: Mapping[int, int], node: int) -> str:
+def explain_unresponsive(layout: Layout, running: Mapping[int, int], node: int) -> str:
     """Why a node of a folder does not answer, and what to do about it; `running` is what `find_nodes` found."""
     if not running:
         return how_to_start(layout)
@@ -103,13 +103,13 @@ def why_silent(layout: Layout, running: Mapping[int, int], node: int) -> str:
     if node not in running:
         return f"node {node} does not run, start it again with {node_command(layout.config(node))}"
     process = running[node]
-    if stands_still(process):
+    if is_paused(process):
         return f"node {node} (process {process}) stands still until its pause ends, or until kill -CONT {process}"
     logs = own_command(f"logs --node {node}", layout.folder)
     return f"node {node} (process {process}) does not answer, it is starting or very busy, {logs} tells more"
 
 
-def stands_still(process: int) -> bool:
+def is_paused(process: int) -> bool:
     """Whether a process was told to stand still, and not yet to go on."""
     try:
         return psutil.Process(process).status() == psutil.STATUS_STOPPED
@@ -147,7 +147,7 @@ def terminate(pids: Iterable[int]) -> list[int]:
         except psutil.NoSuchProcess:
             continue
         processes.append(process)
-    _, alive = psutil.wait_procs(processes, timeout=STOP_SECONDS_MAX)
+    _, alive = psutil.wait_procs(processes, timeout=STOP_TIMEOUT_SECONDS)
     for process in alive:
         process.kill()
     psutil.wait_procs(alive, timeout=1.0)
@@ -171,18 +171,22 @@ def require_free_ports(options: Options) -> None:
             except OSError as error:
                 if error.errno == errno.EADDRINUSE:
                     raise StartupRefused(
-                        f"port {port} of node {node} is in use: {holder_of(port)}, or choose another with {option}"
+                        f"port {port} of node {node} is in use: {how_to_free_port(port)}, or choose another with {option}"
                     ) from error
                 raise StartupRefused(
                     f"port {port} of node {node} cannot be opened on {options.listen_host}: {error.strerror}; try --host or {option}"
                 ) from error
 
 
-def holder_of(port: int) -> str:
+def how_to_free_port(port: int) -> str:
     """How to free a port."""
     try:
-        listening = [held for held in psutil.net_connections("tcp") if held.status == psutil.CONN_LISTEN and held.laddr[1:2] == (port,)]
-        process = next((psutil.Process(held.pid) for held in listening if held.pid is not None), None)
+        listening = [
+            connection
+            for connection in psutil.net_connections("tcp")
+            if connection.status == psutil.CONN_LISTEN and connection.laddr[1:2] == (port,)
+        ]
+        process = next((psutil.Process(connection.pid) for connection in listening if connection.pid is not None), None)
         if process is None:
             return "stop what holds it"
         config = _config_of(process.cmdline(), process)

@@ -12,14 +12,14 @@ LOCK_FILE = "kill.lock"
 
 
 @contextmanager
-def promised(layout: Layout, node: int) -> Iterator[None]:
+def restart_lock(layout: Layout, node: int) -> Iterator[None]:
     """Tells the supervisor that a node which ends now is started again."""
     with (layout.node(node) / LOCK_FILE).open("a") as lock:
         fcntl.flock(lock, fcntl.LOCK_SH)
         yield
 
 
-def is_promised(layout: Layout, node: int) -> bool:
+def is_restart_pending(layout: Layout, node: int) -> bool:
     """Whether a running command will start a node again."""
     try:
         with (layout.node(node) / LOCK_FILE).open() as lock:

@@ -8,7 +8,7 @@ from typing import Any
 from shardnet.client.rpc import CallRefused, Client, Unreachable
 from shardnet.cluster.layout import Options
 
-POLL_SECONDS_MAX = 2.0
+STATUS_TIMEOUT_SECONDS = 2.0
 """For one node to answer; one that takes longer counts as down."""
 _EXTRA_DATA_BYTES = 29
 """Version, epoch, view, proposer, missing, little endian (docs/reference/protocol/shards.md, shard block)."""
@@ -71,19 +71,19 @@ class NodeStatus:
     """Of its network."""
 
 
-class Watcher:
+class StatusPoller:
     """Asks each node of a network how it stands, over connections that stay open."""
 
     def __init__(self, options: Options) -> None:
-        self._clients = {node: Client(options.url(node), POLL_SECONDS_MAX) for node in options.here}
+        self._clients = {node: Client(options.url(node), STATUS_TIMEOUT_SECONDS) for node in options.here}
 
-    def ask(self, node: int, with_views: bool = False) -> NodeStatus | None:
+    def poll(self, node: int, with_views: bool = False) -> NodeStatus | None:
         """How a node stands; None when it does not answer. `with_views`: the epoch and view of each shard's head too."""
-        return _ask(self._clients[node], node, with_views)
+        return _fetch_status(self._clients[node], node, with_views)
 
-    def ask_all(self, with_views: bool = False) -> list[NodeStatus | None]:
+    def poll_all(self, with_views: bool = False) -> list[NodeStatus | None]:
         """How every node of the folder stands, in the order of `Options.here`."""
-        return [self.ask(node, with_views) for node in self._clients]
+        return [self.poll(node, with_views) for node in self._clients]
 
     def close(self) -> None:
         """Closes the connections."""
@@ -91,25 +91,25 @@ class Watcher:
             client.close()
 
 
-def ask_at(url: str, option: str) -> NodeStatus | None:
+def fetch_status_at(url: str, option: str) -> NodeStatus | None:
     """How the node at an address stands, with epochs and views; None when it does not answer. `option` gave the address.
 
     Raises:
         InvalidConfig: it is no address.
     """
-    client = Client(url, POLL_SECONDS_MAX, option=option)
+    client = Client(url, STATUS_TIMEOUT_SECONDS, option=option)
     try:
-        return _ask(client, 0, with_views=True)
+        return _fetch_status(client, 0, with_views=True)
     finally:
         client.close()
 
 
-def _ask(client: Client, index: int, with_views: bool) -> NodeStatus | None:
+def _fetch_status(client: Client, index: int, with_views: bool) -> NodeStatus | None:
     try:
         network, beacon = client.batch([("shard_getNetwork", ()), ("beacon_getHead", ())], "/beacon")
         shards = network["shards"]
-        heads = [_ask_head(client, number, entry) if with_views else None for number, entry in enumerate(shards)]
-        slashed = _ask_slashed(client) if with_views else ()
+        heads = [_fetch_extra_data(client, number, entry) if with_views else None for number, entry in enumerate(shards)]
+        slashed = _fetch_slashed(client) if with_views else ()
     except (CallRefused, Unreachable):
         return None
     chains = [_shard_status(number, entry, head) for number, (entry, head) in enumerate(zip(shards, heads, strict=True))]
@@ -118,7 +118,7 @@ def _ask(client: Client, index: int, with_views: bool) -> NodeStatus | None:
     return NodeStatus(index, is_ready, int(network["peers"], 16), tuple(chains), slashed, network["genesisRoot"])
 
 
-def _ask_slashed(client: Client) -> tuple[Slashed, ...]:
+def _fetch_slashed(client: Client) -> tuple[Slashed, ...]:
     return tuple(
         Slashed(int(one["index"], 16), int(one["slashedAt"], 16), int(one["stake"], 16))
         for one in client.batch([("beacon_getValidators", ())], "/beacon")[0]
@@ -126,7 +126,7 @@ def _ask_slashed(client: Client) -> tuple[Slashed, ...]:
     )
 
 
-def _ask_head(client: Client, shard: int, entry: dict[str, Any]) -> bytes | None:
+def _fetch_extra_data(client: Client, shard: int, entry: dict[str, Any]) -> bytes | None:
     """The extra data of a shard's newest block; None for genesis, which has none, and for a shard that the node does not host."""
     if entry["latest"] is None:
         return None

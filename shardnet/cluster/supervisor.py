@@ -20,15 +20,15 @@ from typing import Any, Protocol
 from primitives.errors import StartupRefused, UserError
 from shardnet.client.hints import own_command
 from shardnet.cluster.fleet import LOG_LINES_SHOWN, Fleet, NetworkFailed
-from shardnet.cluster.health import ask_health
+from shardnet.cluster.health import fetch_health
 from shardnet.cluster.layout import Layout, Options, replace_file, require_options
 from shardnet.cluster.processes import last_lines
-from shardnet.cluster.status import NodeStatus, Watcher
+from shardnet.cluster.status import NodeStatus, StatusPoller
 
 STARTING_POLL_SECONDS = 0.25
 RUNNING_POLL_SECONDS = 1.0
 """Between two looks at the processes of a network that is ready."""
-READY_SECONDS_MAX = 180.0
+READY_TIMEOUT_SECONDS = 180.0
 """After which a network that is not ready has failed, when somebody waits for it."""
 EXPLAIN_SECONDS = 45.0
 """After which nodes are asked what holds the network up. Problems of a node that has just started pass by themselves."""
@@ -36,7 +36,7 @@ EXPLAIN_SECONDS = 45.0
 Statuses = Sequence[NodeStatus | None]
 
 
-class Observer(Protocol):
+class SupervisorObserver(Protocol):
     """Who is told what happens."""
 
     @property
@@ -58,7 +58,7 @@ class Observer(Protocol):
 
 
 @contextmanager
-def hold_folder(layout: Layout) -> Iterator[None]:
+def lock_folder(layout: Layout) -> Iterator[None]:
     """Keeps other supervisors out of a folder.
 
     Raises:
@@ -66,7 +66,7 @@ def hold_folder(layout: Layout) -> Iterator[None]:
     """
     is_new = not layout.folder.exists()
     layout.folder.mkdir(parents=True, exist_ok=True)
-    with layout.lock.open("a+") as lock, _without_trace(layout, is_new):
+    with layout.lock.open("a+") as lock, _remove_on_failure(layout, is_new):
         try:
             fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
         except BlockingIOError as error:
@@ -82,7 +82,7 @@ def hold_folder(layout: Layout) -> Iterator[None]:
 
 
 @contextmanager
-def _without_trace(layout: Layout, is_new: bool) -> Iterator[None]:
+def _remove_on_failure(layout: Layout, is_new: bool) -> Iterator[None]:
     """A start that was refused leaves no folder that was not there before."""
     try:
         yield
@@ -122,15 +122,15 @@ def read_state(layout: Layout) -> dict[str, Any]:
 class Supervisor:
     """The processes of one network, from their start to their stop."""
 
-    def __init__(self, layout: Layout, options: Options, observer: Observer, ready_seconds_max: float | None = None) -> None:
+    def __init__(self, layout: Layout, options: Options, observer: SupervisorObserver, ready_timeout_seconds: float | None = None) -> None:
         self._layout = layout
         self._observer = observer
         self._options = options
-        self._ready_seconds_max = ready_seconds_max
+        self._ready_timeout_seconds = ready_timeout_seconds
         self._fleet = Fleet(layout, options, observer.note)
         self._is_stopping = False
         self._wake, self._waker = os.pipe()
-        self._began = 0.0
+        self._started = 0.0
         self._is_ready = self._is_explained = False
 
     def run(self) -> None:
@@ -139,7 +139,7 @@ class Supervisor:
         Raises:
             NetworkFailed: a node failed before the network was ready, or none is left; those that ran are stopped.
         """
-        self._began = time.monotonic()
+        self._started = time.monotonic()
         with _signals(self._stop_on_signal):
             self._run()
         # Not before the handlers are gone: one more Ctrl-C during the stop still writes to the pipe.
@@ -147,64 +147,66 @@ class Supervisor:
         os.close(self._waker)
 
     def _run(self) -> None:
-        watcher = Watcher(self._options)
+        poller = StatusPoller(self._options)
         try:
-            self._say("starting")
+            self._write_state("starting")
             self._fleet.start()
-            self._watch(watcher)
-            self._say("stopping")
+            self._watch(poller)
+            self._write_state("stopping")
         except NetworkFailed as error:
-            self._say("failed", str(error))
+            self._write_state("failed", str(error))
             raise
         finally:
-            watcher.close()
+            poller.close()
             if forced := self._fleet.stop():
                 self._observer.note(f"{forced} node(s) did not stop by themselves and were ended by force")
-        self._say("stopped")
+        self._write_state("stopped")
 
     def _stop_on_signal(self, number: int, frame: FrameType | None) -> None:
         self._is_stopping = True
         # A pipe, because a handler must take no lock that the code it interrupts may hold.
         os.write(self._waker, b".")
 
-    def _watch(self, watcher: Watcher) -> None:
+    def _watch(self, poller: StatusPoller) -> None:
         due = 0.0
         while not self._is_stopping:
-            self._fleet.look(is_starting=not self._is_ready)
+            self._fleet.check_nodes(is_starting=not self._is_ready)
             if not self._is_ready or time.monotonic() >= due:
-                statuses = watcher.ask_all()
+                statuses = poller.poll_all()
                 self._observer.polled(statuses)
                 if not self._is_ready:
-                    self._judge_readiness(statuses)
+                    self._check_readiness(statuses)
                 seconds = self._observer.poll_seconds
                 due = math.inf if seconds is None else time.monotonic() + seconds
             select.select([self._wake], [], [], RUNNING_POLL_SECONDS if self._is_ready else STARTING_POLL_SECONDS)
 
-    def _judge_readiness(self, statuses: Statuses) -> None:
-        seconds = time.monotonic() - self._began
+    def _check_readiness(self, statuses: Statuses) -> None:
+        seconds = time.monotonic() - self._started
         # where other machines run nodes too, those may start later
         if all(status is not None and (status.is_ready or self._options.only is not None) for status in statuses):
             self._is_ready = True
-            self._say("ready")
+            self._write_state("ready")
             self._observer.ready(seconds)
-        elif self._ready_seconds_max is not None and seconds > self._ready_seconds_max:
+        elif self._ready_timeout_seconds is not None and seconds > self._ready_timeout_seconds:
             late = [str(node) for node, status in zip(self._options.here, statuses, strict=True) if status is None or not status.is_ready]
             logs = own_command("logs", self._layout.folder)
-            raise NetworkFailed(f"the network is not ready after {self._ready_seconds_max:g} s (node {', '.join(late)}): {logs} tells more")
+            raise NetworkFailed(
+                f"the network is not ready after {self._ready_timeout_seconds:g} s (node {', '.join(late)}): {logs} tells more"
+            )
         elif not self._is_explained and seconds > EXPLAIN_SECONDS:
             self._explain()
 
     def _explain(self) -> None:
         """Reports the first problem that a node has, once."""
         for node in self._options.here:
-            if problems := (ask_health(self._options, node) or {}).get("problems"):
+            if problems := (fetch_health(self._options, node) or {}).get("problems"):
                 sentence = f"still waiting; node {node} reports: {problems[0]}"
                 self._is_explained = True
-                self._say("starting", sentence)
+                self._write_state("starting", sentence)
                 self._observer.note(sentence)
                 return
 
-    def _say(self, state: str, reason: str = "") -> None:
+    def _write_state(self, state: str, reason: str = "") -> None:
         content = {"pid": os.getpid(), "state": state, "reason": reason, "nodes": self._fleet.children}
         replace_file(self._layout.state, json.dumps(content) + "\n")
 
@@ -212,10 +214,10 @@ class Supervisor:
 @contextmanager
 def _signals(handler: Callable[[int, FrameType | None], None]) -> Iterator[None]:
     """Handles those that ask for an end. Under `nohup` the end of the terminal asks for none."""
-    wanted = [signal.SIGINT, signal.SIGTERM]
+    handled = [signal.SIGINT, signal.SIGTERM]
     if signal.getsignal(signal.SIGHUP) is not signal.SIG_IGN:
-        wanted.append(signal.SIGHUP)
-    before = {number: signal.signal(number, handler) for number in wanted}
+        handled.append(signal.SIGHUP)
+    before = {number: signal.signal(number, handler) for number in handled}
     try:
         yield
     finally:
@@ -235,7 +237,7 @@ def start_detached(layout: Layout, note: Callable[[str], None]) -> float:
     Raises:
         NetworkFailed: it did not come up; nothing is left running.
     """
-    began = time.monotonic()
+    started = time.monotonic()
     with layout.supervisor_log.open("wb") as log:
         process = subprocess.Popen(
             [sys.executable, "-P", "-m", "shardnet.cluster.supervisor", str(layout.folder.absolute())],
@@ -248,7 +250,7 @@ def start_detached(layout: Layout, note: Callable[[str], None]) -> float:
         process.terminate()
         process.wait()
         raise
-    return time.monotonic() - began
+    return time.monotonic() - started
 
 
 def _await_ready(layout: Layout, process: subprocess.Popen[bytes], note: Callable[[str], None]) -> None:
@@ -293,8 +295,8 @@ def main(arguments: Sequence[str]) -> int:
     """Supervises the network in a folder; the exit code."""
     layout = Layout(Path(arguments[0]))
     try:
-        with hold_folder(layout):
-            Supervisor(layout, require_options(layout), _LogObserver(), READY_SECONDS_MAX).run()
+        with lock_folder(layout):
+            Supervisor(layout, require_options(layout), _LogObserver(), READY_TIMEOUT_SECONDS).run()
     except UserError as error:
         print(error, flush=True)
         return error.exit_code

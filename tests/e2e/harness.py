@@ -22,7 +22,7 @@ from shardnet.client.rpc import CallRefused, Client, Unreachable
 from shardnet.cluster.files import write_network
 from shardnet.cluster.layout import Layout, Options
 from shardnet.cluster.processes import last_lines, start_node, stop_nodes
-from shardnet.cluster.status import ChainStatus, NodeStatus, Watcher
+from shardnet.cluster.status import ChainStatus, NodeStatus, StatusPoller
 
 ROOT = Path(__file__).parents[2]
 NODES, SHARDS = 4, 2
@@ -81,7 +81,7 @@ class Cluster:
         self.genesis = write_network(folder, options, hosts)
         self.processes: dict[int, subprocess.Popen[bytes]] = {}
         self.everything: list[subprocess.Popen[bytes]] = []
-        self._watcher = Watcher(options)
+        self._watcher = StatusPoller(options)
         self._clients: dict[tuple[int, int, int], Client] = {}
 
     def start(self, *nodes: int) -> None:
@@ -110,7 +110,7 @@ class Cluster:
 
     def status(self, node: int = 0) -> NodeStatus | None:
         self.require_alive()
-        return self._watcher.ask(node)
+        return self._watcher.poll(node)
 
     def chains(self, node: int = 0) -> tuple[ChainStatus, ...]:
         """Shards, then the beacon chain."""

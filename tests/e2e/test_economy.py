@@ -12,7 +12,7 @@ import pytest
 from primitives.dev_accounts import TEST_ACCOUNTS
 from primitives.economy import COIN, STAKING
 from shard.contracts import STAKING_CONTRACT
-from shardnet.cluster.configs import settle_configs
+from shardnet.cluster.configs import update_configs
 from tests.e2e.harness import ROOT, Cluster, balance, make_options, running, wait_for
 
 TRAITOR = 2
@@ -61,7 +61,7 @@ def test_a_delegation_earns_and_is_paid_a_slashing_costs_and_a_vote_counts(clust
     assert balance(cluster.client(0, 1), TEST_ACCOUNTS[3].address) > 10_000 * COIN, "more than it began with, after the gas of all calls"
 
     cluster.kill(TRAITOR)
-    settle_configs(cluster.layout, cluster.options, {TRAITOR: "equivocating-proposer"})
+    update_configs(cluster.layout, cluster.options, {TRAITOR: "equivocating-proposer"})
     before = worth(cluster, 4)
     cluster.start(TRAITOR)
     wait_for("slashing", lambda: cluster.client().call("beacon_getStakes")["validators"][TRAITOR]["slashed"] or None)

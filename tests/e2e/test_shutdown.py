@@ -19,7 +19,7 @@ from shard.contracts import OUTBOX_CONTRACT
 from shardnet.client.rpc import CallRefused, Client, Unreachable
 from shardnet.cluster.files import write_network
 from shardnet.cluster.layout import Layout, Options
-from shardnet.cluster.status import Watcher
+from shardnet.cluster.status import StatusPoller
 from tests.e2e.accounts import LOOP_INIT, known_account, new_account, next_nonce, sign
 from tests.e2e.harness import ROOT, make_options, wait_for
 
@@ -197,8 +197,8 @@ def test_up_stops_under_load_and_goes_on_with_what_was_final(tmp_path: Path) -> 
         stop_and_time(again, signal.SIGTERM)
 
 
-def is_ready(watcher: Watcher) -> bool:
-    status = watcher.ask(0)
+def is_ready(watcher: StatusPoller) -> bool:
+    status = watcher.poll(0)
     return status is not None and status.is_ready
 
 
@@ -208,7 +208,7 @@ def test_one_node_stops_under_load(tmp_path: Path) -> None:
     words = [sys.executable, "-P", "-m", "shardnet", "node", "--config", str(layout.config(0)), "--log-format", "json"]
     with (tmp_path / "log").open("w") as log:
         process = subprocess.Popen(words, cwd=ROOT, stderr=log, text=True, start_new_session=True)
-    watcher = Watcher(options)
+    watcher = StatusPoller(options)
     with ended_with(process):
         wait_for("readiness", lambda: process.poll() is not None or is_ready(watcher), READY_SECONDS_MAX)
         assert process.poll() is None, (tmp_path / "log").read_text()

@@ -12,7 +12,7 @@ from benchmarks.load.command import load
 from benchmarks.load.networks import fresh_anvil
 from benchmarks.load.target import running_network
 from primitives.errors import InvalidConfig, UserError
-from shardnet.cli.main import run_to_end
+from shardnet.cli.main import run_and_exit
 from tests.benchmarks.load.standin import install
 
 Captured = pytest.CaptureFixture[str]
@@ -20,7 +20,7 @@ Captured = pytest.CaptureFixture[str]
 
 def run(*arguments: object) -> int:
     with pytest.raises(SystemExit) as caught:
-        run_to_end(load, "shardnet bench load", [str(argument) for argument in arguments])
+        run_and_exit(load, "shardnet bench load", [str(argument) for argument in arguments])
     assert isinstance(caught.value.code, int)
     return caught.value.code
 

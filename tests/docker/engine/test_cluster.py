@@ -16,7 +16,7 @@ from typing import Any
 
 import pytest
 
-from shardnet.cluster.status import NodeStatus, ask_at
+from shardnet.cluster.status import NodeStatus, fetch_status_at
 from tests.docker.dashboard import targets
 from tests.docker.engine import images
 from tests.docker.engine.engine import ONLY_BUILDS, Engine, may_run
@@ -43,7 +43,7 @@ class Containers:
 
     def status(self, node: int = 0) -> NodeStatus | None:
         with self._namespace.inside():
-            return ask_at(f"http://127.0.0.1:{8545 + 100 * node}", "--rpc")
+            return fetch_status_at(f"http://127.0.0.1:{8545 + 100 * node}", "--rpc")
 
     def heights(self, node: int = 0) -> list[int]:
         """Final heights of the shards and the beacon chain."""

@@ -12,7 +12,7 @@ from click.testing import CliRunner
 from primitives.hashing import keccak256
 from shardnet.cli.fault import fault
 from shardnet.client.rpc import Client
-from shardnet.cluster.health import ask_health
+from shardnet.cluster.health import fetch_health
 from tests.e2e.accounts import known_account, new_account, next_nonce, sign
 from tests.e2e.harness import ROOT, Cluster, balance, wait_for
 
@@ -59,7 +59,7 @@ def transfer(client: Client, to: str, count: int) -> None:
 
 
 def met(cluster: Cluster, node: int, kind: str) -> dict[str, int]:
-    health = wait_for(f"health of node {node}", lambda: ask_health(cluster.options, node))
+    health = wait_for(f"health of node {node}", lambda: fetch_health(cluster.options, node))
     return next((one["pages"] for one in health["faults"] if (one["kind"], one["channel"]) == (kind, "0:1")), {})
 
 
@@ -71,7 +71,7 @@ def test_whatever_is_done_to_a_channel_every_message_comes_once_and_the_supply_a
     transfer(client, receiver, MESSAGES)
     wait_for(f"page that meets {kind}", lambda: met(cluster, 0, kind).get("own"))
     if kind != "duplicate":
-        wait_for("a node that lacks the page", lambda: bool((ask_health(cluster.options, 0) or {}).get("waiting")))
+        wait_for("a node that lacks the page", lambda: bool((fetch_health(cluster.options, 0) or {}).get("waiting")))
         assert cluster.scrape(0)["shardnet_bundle_missing_seconds", (("destination", "1"), ("source", "0"))] > 0
         status = cluster.command("status")
         assert f"active fault: {kind} on channel 0:1" in status.stdout
@@ -121,7 +121,7 @@ def test_a_fault_ends_by_itself_and_at_an_interrupt(cluster: Cluster, begin: Beg
     process.send_signal(signal.SIGTERM)
     told, _ = process.communicate(timeout=150)
     assert [json.loads(line)["event"] for line in told.splitlines()][:2] == ["interrupted", "ended"]
-    assert all(ask_health(cluster.options, node)["faults"] == [] for node in range(cluster.options.nodes))
+    assert all(fetch_health(cluster.options, node)["faults"] == [] for node in range(cluster.options.nodes))
 
 
 def test_what_cannot_be_done_is_refused_with_what_can(cluster: Cluster) -> None:

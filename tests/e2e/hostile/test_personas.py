@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from shardnet.cluster.configs import settle_configs
+from shardnet.cluster.configs import update_configs
 from tests.e2e.explorer.browser import browsing
 from tests.e2e.harness import Cluster, make_options, wait_for
 from tests.released import slashing
@@ -25,7 +25,7 @@ UNPROVABLE = "invalid-root-proposer"
 def started(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
     options = replace(make_options(), epoch_length=EPOCH_BLOCKS, idle_block_time_ms=500)
     cluster = Cluster(tmp_path_factory.mktemp("personas") / "network", options)
-    settle_configs(cluster.layout, options, {BYZANTINE: request.param})
+    update_configs(cluster.layout, options, {BYZANTINE: request.param})
     try:
         cluster.start()
         cluster.wait_ready(0, 1, 3)

@@ -14,8 +14,8 @@ import pytest
 from shardnet.cli.main import main
 from shardnet.cluster.files import write_network
 from shardnet.cluster.layout import Layout, Options, read_options
-from shardnet.cluster.status import Watcher
-from shardnet.cluster.supervisor import hold_folder
+from shardnet.cluster.status import StatusPoller
+from shardnet.cluster.supervisor import lock_folder
 from tests.shardnet.cluster.support import free_port_base, make_start
 
 COMMANDS = (
@@ -240,7 +240,7 @@ def test_up_refuses_ports_in_use(index: int, option: str, tmp_path: Path, capsys
 
 def test_up_refuses_a_folder_that_runs(tmp_path: Path, capsys: Captured) -> None:
     write_network(tmp_path, Options(nodes=1))
-    with hold_folder(Layout(tmp_path)):
+    with lock_folder(Layout(tmp_path)):
         assert run("up", "--data-dir", tmp_path) == 2
     assert "shardnet down" in capsys.readouterr().err
 
@@ -333,9 +333,9 @@ def test_a_stopped_network_is_one_document_and_one_sentence(tmp_path: Path, caps
 def test_status_tells_which_shards_a_node_runs(tmp_path: Path, capsys: Captured) -> None:
     options = Options(nodes=1, shards=2, rpc_port=free_port_base(1, 2))
     write_network(tmp_path, options)
-    process, watcher = make_start(options, {0: "partial"})(Layout(tmp_path), 0), Watcher(options)
+    process, watcher = make_start(options, {0: "partial"})(Layout(tmp_path), 0), StatusPoller(options)
     try:
-        while watcher.ask(0) is None:
+        while watcher.poll(0) is None:
             assert process.poll() is None
         assert run("status", "--data-dir", tmp_path) == 0
         assert "shard 0 epoch 4 view 9; shard 1 is on other nodes; beacon epoch 4 view 5" in capsys.readouterr().out
@@ -353,9 +353,9 @@ def test_status_says_what_to_do_about_a_node_that_is_gone(tmp_path: Path, capsys
     write_network(tmp_path, options)
     process = make_start(options, {})(Layout(tmp_path), 0)
     monkeypatch.setattr("shardnet.cli.status.find_nodes", lambda layout, options: {0: process.pid})
-    watcher = Watcher(options)
+    watcher = StatusPoller(options)
     try:
-        while watcher.ask(0) is None:
+        while watcher.poll(0) is None:
             assert process.poll() is None
         assert run("status", "--data-dir", tmp_path) == 0
         told = capsys.readouterr().out
@@ -413,7 +413,7 @@ def test_a_benchmark_that_is_not_there() -> None:
 )
 def test_what_cannot_be_broken(words: str, told: str, tmp_path: Path, capsys: Captured, monkeypatch: pytest.MonkeyPatch) -> None:
     write_network(tmp_path, Options())
-    monkeypatch.setattr("shardnet.cli.chaos.newest_final", lambda layout, options: [1, 1, 1])
+    monkeypatch.setattr("shardnet.cli.chaos.finalized_heights", lambda layout, options: [1, 1, 1])
     assert run(*words.split(), "--data-dir", tmp_path) == 2
     assert told in capsys.readouterr().err
 

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from shardnet.cluster.layout import Layout, read_options
-from shardnet.cluster.status import Watcher
+from shardnet.cluster.status import StatusPoller
 from tests.e2e.harness import make_options
 from tests.shardnet.cli.test_commands import Captured, run
 from tests.shardnet.cluster.support import make_start
@@ -36,9 +36,9 @@ def url(copied: Path) -> Iterator[str]:
     """Where node 1 answers."""
     options = read_options(Layout(copied))
     assert options is not None
-    process, watcher = make_start(options, {})(Layout(copied), 1), Watcher(options)
+    process, watcher = make_start(options, {})(Layout(copied), 1), StatusPoller(options)
     try:
-        while watcher.ask(1) is None:
+        while watcher.poll(1) is None:
             assert process.poll() is None
         yield options.url(1)
     finally:

@@ -15,8 +15,8 @@ from shardnet.cluster import chaos
 from shardnet.cluster.chaos import Kill, Pause, Slow, parse_groups
 from shardnet.cluster.files import write_network
 from shardnet.cluster.layout import Layout, Options
-from shardnet.cluster.restart_lock import is_promised
-from shardnet.cluster.supervisor import hold_folder
+from shardnet.cluster.restart_lock import is_restart_pending
+from shardnet.cluster.supervisor import lock_folder
 
 OPTIONS = Options(nodes=2)
 
@@ -46,7 +46,7 @@ def test_one_node_cannot_be_parted() -> None:
 @pytest.mark.parametrize("kind", [Kill, Pause, lambda *words: Slow(*words, 100)])
 def test_a_node_that_does_not_run_is_named_with_what_starts_it(kind, layout):
     with pytest.raises(UserError, match=r"nothing to break: start the network with .* up --data-dir"):
-        kind(layout, OPTIONS, 1).begin(1.0)
+        kind(layout, OPTIONS, 1).inject(1.0)
 
 
 def test_a_pause_that_never_began_ends_without_a_signal(layout):
@@ -61,11 +61,11 @@ def killed(layout, monkeypatch):
     monkeypatch.setattr(chaos, "find_nodes", lambda layout, options: dict(running))
     monkeypatch.setattr(chaos, "start_node", lambda layout, node, before: started.append(node))
     write_state(layout, "ready")
-    with hold_folder(layout):
+    with lock_folder(layout):
         fault = Kill(layout, OPTIONS, 1)
-        fault.begin(1.0)
+        fault.inject(1.0)
         assert process.wait() == -signal.SIGKILL
-        assert is_promised(layout, 1)
+        assert is_restart_pending(layout, 1)
         del running[1]
         yield fault, started
 
@@ -79,7 +79,7 @@ def test_a_killed_node_is_started_again(killed, layout):
     fault.end()
     fault.require_network()
     assert started == [1]
-    assert not is_promised(layout, 1)
+    assert not is_restart_pending(layout, 1)
 
 
 @pytest.mark.parametrize("state", ["stopping", "stopped", "failed"])

@@ -7,7 +7,7 @@ import pytest
 
 from node.config import load_config
 from primitives.errors import InvalidConfig
-from shardnet.cluster.configs import settle_configs
+from shardnet.cluster.configs import update_configs
 from shardnet.cluster.files import write_network
 from shardnet.cluster.layout import Layout, Options
 
@@ -23,21 +23,21 @@ def settings(layout: Layout, name: str) -> list[object]:
 
 
 def test_a_start_without_personas_makes_all_honest_again(layout: Layout) -> None:
-    settle_configs(layout, Options(nodes=2), {1: "double-voter"})
+    update_configs(layout, Options(nodes=2), {1: "double-voter"})
     assert settings(layout, "persona") == [None, "double-voter"]
-    settle_configs(layout, Options(nodes=2), {})
+    update_configs(layout, Options(nodes=2), {})
     assert settings(layout, "persona") == [None, None]
 
 
 def test_a_node_started_by_hand_logs_where_and_how_the_others_do(layout: Layout) -> None:
-    settle_configs(layout, Options(nodes=2), {}, "json")
+    update_configs(layout, Options(nodes=2), {}, "json")
     config = load_config(layout.config(1), {})
     assert (config.log_file, config.log_format) == (layout.log(1), "json")
-    settle_configs(layout, Options(nodes=2), {})
+    update_configs(layout, Options(nodes=2), {})
     assert settings(layout, "log_format") == [None, None]
 
 
 def test_a_configuration_that_cannot_be_read(layout: Layout) -> None:
     layout.config(0).write_text("no toml =")
     with pytest.raises(InvalidConfig, match="correct it, or delete it and start again"):
-        settle_configs(layout, Options(nodes=2), {})
+        update_configs(layout, Options(nodes=2), {})

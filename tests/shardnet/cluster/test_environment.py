@@ -8,18 +8,18 @@ import pytest
 
 from node.config import NodeConfig
 from shardnet.cli.up import up
-from shardnet.cluster.environment import OF_ONE_NODE, OPTION_OF_UP, SHARED, explain_ignored, node_environment
+from shardnet.cluster.environment import HOST_SETTING, PER_NODE, SHARED, explain_ignored, node_environment
 from shardnet.cluster.layout import Layout
 from shardnet.cluster.processes import environment_of, start_node
 
 
 def test_every_setting_is_of_all_nodes_or_of_one() -> None:
-    assert sorted([*SHARED, *OF_ONE_NODE, OPTION_OF_UP]) == sorted(NodeConfig.model_fields)
+    assert sorted([*SHARED, *PER_NODE, HOST_SETTING]) == sorted(NodeConfig.model_fields)
 
 
 def test_what_holds_for_all_nodes_reaches_them() -> None:
     shared = {f"SHARDNET_{name.upper()}": "x" for name in SHARED}
-    own = {f"SHARDNET_{name.upper()}": "x" for name in OF_ONE_NODE}
+    own = {f"SHARDNET_{name.upper()}": "x" for name in PER_NODE}
     assert node_environment(shared | own | {"HOME": "/root", "SHARDNET_VYPER": "x"}) == shared | {"HOME": "/root"}
     assert explain_ignored(shared | {"SHARDNET_VYPER": "x", "SHARDNET_LISTEN_HOST": "::1"}) == []
 

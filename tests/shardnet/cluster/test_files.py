@@ -15,7 +15,7 @@ from primitives.genesis import GenesisAccount
 from shard.contracts import BEACON_ROOTS, BLOCK_HASHES, INBOX, OUTBOX
 from shardnet.cluster import layout as folders
 from shardnet.cluster.files import move_network, write_network
-from shardnet.cluster.layout import Layout, Options, merge_options, new_options, read_options, renew_options, require_options
+from shardnet.cluster.layout import Layout, Options, fresh_options, merge_options, new_options, read_options, require_options
 
 
 def test_accounts_are_those_of_the_mnemonic() -> None:
@@ -156,11 +156,11 @@ def test_damaged_options_are_refused_until_they_are_deleted(tmp_path: Path) -> N
 
 def test_a_new_genesis_keeps_the_options_of_the_folder(tmp_path: Path) -> None:
     layout = Layout(tmp_path)
-    assert renew_options(layout, {"nodes": 2}) == Options(nodes=2)
+    assert fresh_options(layout, {"nodes": 2}) == Options(nodes=2)
     write_network(tmp_path, Options(nodes=1, rpc_port=7_000, block_time_ms=500))
-    assert renew_options(layout, {"shards": 1}) == Options(nodes=1, rpc_port=7_000, block_time_ms=500, shards=1)
+    assert fresh_options(layout, {"shards": 1}) == Options(nodes=1, rpc_port=7_000, block_time_ms=500, shards=1)
     layout.network.write_text("{}")
-    assert renew_options(layout, {}) == Options()
+    assert fresh_options(layout, {}) == Options()
 
 
 @pytest.mark.parametrize(

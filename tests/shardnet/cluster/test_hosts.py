@@ -10,7 +10,7 @@ from node.config import load_config
 from primitives.errors import InvalidConfig, StartupRefused
 from shardnet.cluster.files import write_network
 from shardnet.cluster.hosts import Host, parse_hosts, write_hosts
-from shardnet.cluster.layout import Layout, Options, how_to_start, merge_options, read_copied, read_hosts, read_options, renew_options
+from shardnet.cluster.layout import Layout, Options, fresh_options, how_to_start, merge_options, read_copied, read_hosts, read_options
 
 NAMES = ["10.0.0.1", "10.0.0.1", "b.example", "::1"]
 OPTIONS = Options(nodes=4, validators_per_node=2, shards=3, block_time_ms=700, listen_host="0.0.0.0", rpc_port=7_000, p2p_port=6_000)
@@ -49,23 +49,23 @@ def test_a_copied_folder_tells_its_options(hosts: list[Host], tmp_path: Path) ->
         with pytest.raises(StartupRefused, match=r"change ports in node\.toml"):
             merge_options(options, {"rpc_port": 7_001})
         with pytest.raises(StartupRefused, match=r"continue it with .* or choose another --data-dir"):
-            renew_options(layout, {})
+            fresh_options(layout, {})
 
 
 def test_a_copy_of_all_nodes_is_a_whole_network(tmp_path: Path) -> None:
     write_network(tmp_path, OPTIONS)
     Layout(tmp_path).network.unlink()
-    assert read_options(Layout(tmp_path)) == renew_options(Layout(tmp_path), {}) == OPTIONS
+    assert read_options(Layout(tmp_path)) == fresh_options(Layout(tmp_path), {}) == OPTIONS
 
 
 def test_a_copy_that_cannot_be_used_keeps_its_keys(hosts: list[Host]) -> None:
     layout = Layout(hosts[1].folder)
     (layout.node(2) / "validator-keys.json").write_text("[]")
-    for ask in (lambda: read_copied(layout), lambda: renew_options(layout, {})):
+    for ask in (lambda: read_copied(layout), lambda: fresh_options(layout, {})):
         with pytest.raises(StartupRefused, match="copy them there again"):
             ask()
     shutil.rmtree(layout.node(2))
-    for ask in (lambda: read_copied(layout), lambda: renew_options(layout, {})):
+    for ask in (lambda: read_copied(layout), lambda: fresh_options(layout, {})):
         with pytest.raises(StartupRefused, match="copy a node's folder there"):
             ask()
 

@@ -9,7 +9,7 @@ import pytest
 from node.monitoring.logs import RotatingFile
 from shardnet.cluster import logfiles
 from shardnet.cluster.layout import Layout
-from shardnet.cluster.logfiles import Follower, has_said, parse_line, read_lines
+from shardnet.cluster.logfiles import LogFollower, has_log, parse_line, read_lines
 
 
 @pytest.fixture
@@ -52,19 +52,19 @@ def test_what_a_process_printed_stands_where_it_ended(layout: Layout) -> None:
 
 
 def test_who_has_said_something(layout: Layout) -> None:
-    assert not has_said(layout, 0)
+    assert not has_log(layout, 0)
     layout.log(0).touch()
     layout.output(0).touch()
-    assert not has_said(layout, 0)
+    assert not has_log(layout, 0)
     layout.output(0).write_text("error: x")
-    assert has_said(layout, 0)
+    assert has_log(layout, 0)
 
 
 def test_following_goes_on_through_a_part_that_is_set_aside(layout: Layout, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(logfiles, "FOLLOW_SECONDS", 0)
     file = RotatingFile(layout.log(0), bytes_max=30, files_max=2)
     file.write(b"before\n")
-    follower = Follower(layout, [0, 1])
+    follower = LogFollower(layout, [0, 1])
     file.write(b"half")
     file.write(b" line\nnext")
     file.write(b" one\n")

@@ -15,7 +15,7 @@ from shardnet.cluster.bundle_faults import ChannelFault
 from shardnet.cluster.chaos import Partition, Slow
 from shardnet.cluster.files import write_network
 from shardnet.cluster.layout import Layout, Options, replace_file
-from shardnet.cluster.orders import LOCK_FILE, ORDER_FILE, NotTaken, give, turn
+from shardnet.cluster.orders import LOCK_FILE, ORDER_FILE, OrderNotAccepted, order_lock, send_order
 
 OPTIONS = Options(nodes=2)
 DEAF = "import signal, time; signal.signal(signal.SIGUSR1, signal.SIG_IGN); print(flush=True); time.sleep(60)"
@@ -37,7 +37,7 @@ while True:
 @pytest.fixture
 def layout(tmp_path, monkeypatch):
     write_network(tmp_path, OPTIONS)
-    monkeypatch.setattr(orders, "ask_health", lambda options, node: {})
+    monkeypatch.setattr(orders, "fetch_health", lambda options, node: {})
     return Layout(tmp_path)
 
 
@@ -70,7 +70,7 @@ def taken(layout, node):
 def test_orders_given_at_once_are_each_taken_once(layout, processes):
     process = processes(0, OBEDIENT)
     with ThreadPoolExecutor(8) as pool:
-        done = [pool.submit(give, layout, OPTIONS, 0, process.pid, {"number": number}) for number in range(24)]
+        done = [pool.submit(send_order, layout, OPTIONS, 0, process.pid, {"number": number}) for number in range(24)]
         for one in done:
             one.result()
     assert sorted(order["number"] for order in taken(layout, 0)) == list(range(24))
@@ -82,7 +82,7 @@ def test_faults_begun_and_ended_at_once_are_all_ended(layout, processes):
         processes(node, OBEDIENT)
     faults = [Slow(layout, OPTIONS, 0, 100 + number) for number in range(3)] + [Partition(layout, OPTIONS, [[0], [1]]) for _ in range(3)]
     with ThreadPoolExecutor(len(faults)) as pool:
-        for act in (lambda fault: fault.begin(60.0), lambda fault: fault.end()):
+        for act in (lambda fault: fault.inject(60.0), lambda fault: fault.end()):
             list(pool.map(act, faults))
     last = {"refuse" in order: order for order in taken(layout, 0)}
     assert all(order.get("delay_seconds", 0.0) == order.get("refuse_seconds", 0.0) == 0.0 for order in last.values())
@@ -91,21 +91,21 @@ def test_faults_begun_and_ended_at_once_are_all_ended(layout, processes):
 
 
 def test_who_waits_too_long_for_its_turn_hears_whom_it_waits_for(layout, monkeypatch):
-    monkeypatch.setattr(orders, "TURN_SECONDS_MAX", 0.1)
+    monkeypatch.setattr(orders, "LOCK_TIMEOUT_SECONDS", 0.1)
     message = rf"node 0 is given orders by another command \(process {os.getpid()}\) for more than 0.1 s"
-    with turn(layout, 0), pytest.raises(NotTaken, match=message), turn(layout, 0):
+    with order_lock(layout, 0), pytest.raises(OrderNotAccepted, match=message), order_lock(layout, 0):
         pass
-    with turn(layout, 0), turn(layout, 1):
+    with order_lock(layout, 0), order_lock(layout, 1):
         assert (layout.node(1) / LOCK_FILE).read_text() == str(os.getpid())
 
 
 def test_a_node_that_does_not_obey_is_named_and_nothing_of_the_order_is_left(layout, processes, monkeypatch):
-    monkeypatch.setattr(orders, "OBEY_SECONDS_MAX", 0.1)
+    monkeypatch.setattr(orders, "ORDER_TIMEOUT_SECONDS", 0.1)
     processes(0, OBEDIENT)
     deaf = processes(1, DEAF)
     told = rf"no order is taken: node 1 \(process {deaf.pid}\) does not answer, .* logs --node 1 .*; what .* at other nodes is ended"
     with pytest.raises(UserError, match=told):
-        Partition(layout, OPTIONS, [[0], [1]]).begin(1.0)
+        Partition(layout, OPTIONS, [[0], [1]]).inject(1.0)
     assert [order["refuse_seconds"] for order in taken(layout, 0)] == [1.0, 0.0]
     assert not (layout.node(1) / ORDER_FILE).exists()
 
@@ -114,7 +114,7 @@ def test_a_node_that_stands_still_is_no_riddle(layout, processes):
     processes(0, OBEDIENT)
     process = processes(1, OBEDIENT)
     fault = Partition(layout, OPTIONS, [[0], [1]])
-    fault.begin(60.0)
+    fault.inject(60.0)
     process.send_signal(signal.SIGSTOP)
     os.waitid(os.P_PID, process.pid, os.WSTOPPED | os.WNOWAIT)
     told = rf"not whole again: .*node 1 \(process {process.pid}\) stands still .* kill -CONT {process.pid}; it ends .* within 6\d s"
@@ -127,19 +127,19 @@ def test_a_node_that_stands_still_is_no_riddle(layout, processes):
 
 
 def test_an_order_is_not_given_to_a_node_that_does_not_answer_yet(layout, processes, monkeypatch):
-    monkeypatch.setattr(orders, "OBEY_SECONDS_MAX", 0.1)
-    monkeypatch.setattr(orders, "ask_health", lambda options, node: None)
+    monkeypatch.setattr(orders, "ORDER_TIMEOUT_SECONDS", 0.1)
+    monkeypatch.setattr(orders, "fetch_health", lambda options, node: None)
     # it would end at the signal, as every process that has not asked for it
     process = processes(0, "import time; print(flush=True); time.sleep(60)")
-    with pytest.raises(NotTaken, match="it is starting or very busy"):
-        give(layout, OPTIONS, 0, process.pid, {})
+    with pytest.raises(OrderNotAccepted, match="it is starting or very busy"):
+        send_order(layout, OPTIONS, 0, process.pid, {})
     assert process.poll() is None
 
 
 def test_what_a_node_was_ordered_is_gone_with_its_process(layout, processes):
     process = processes(0, OBEDIENT)
     fault = Slow(layout, OPTIONS, 0, 100)
-    fault.begin(60.0)
+    fault.inject(60.0)
     process.kill()
     process.wait()
     fault.end()
@@ -148,11 +148,11 @@ def test_what_a_node_was_ordered_is_gone_with_its_process(layout, processes):
 def test_a_node_with_too_many_faults_says_so_and_one_that_was_only_slow_to_answer_does_not(layout, processes, monkeypatch):
     processes(0, OBEDIENT)
     drop = {"source": 0, "destination": 1, "kind": "drop"}
-    monkeypatch.setattr("shardnet.cluster.bundle_faults.ask_health", lambda options, node: None)
-    ChannelFault(layout, OPTIONS, [0], drop).begin(1.0)
-    monkeypatch.setattr("shardnet.cluster.bundle_faults.ask_health", lambda options, node: {"faults": [{"kind": "slow"}]})
+    monkeypatch.setattr("shardnet.cluster.bundle_faults.fetch_health", lambda options, node: None)
+    ChannelFault(layout, OPTIONS, [0], drop).inject(1.0)
+    monkeypatch.setattr("shardnet.cluster.bundle_faults.fetch_health", lambda options, node: {"faults": [{"kind": "slow"}]})
     with pytest.raises(UserError, match="node 0 has as many faults as it takes"):
-        ChannelFault(layout, OPTIONS, [0], drop).begin(1.0)
+        ChannelFault(layout, OPTIONS, [0], drop).inject(1.0)
 
 
 def test_a_file_is_replaced_whole_by_many_at_once(tmp_path):

@@ -11,7 +11,7 @@ from primitives.errors import StartupRefused
 from shardnet.cluster import processes
 from shardnet.cluster.files import write_network
 from shardnet.cluster.layout import Layout, Options
-from shardnet.cluster.processes import require_free_ports, why_silent
+from shardnet.cluster.processes import explain_unresponsive, require_free_ports
 
 
 @pytest.mark.parametrize(
@@ -26,11 +26,11 @@ def test_a_silent_node(running: dict[int, int], told: str, tmp_path: Path) -> No
     layout = Layout(tmp_path)
     layout.config(1).parent.mkdir()
     layout.config(1).touch()
-    assert re.match(told, why_silent(layout, running, 1))
+    assert re.match(told, explain_unresponsive(layout, running, 1))
 
 
 def test_a_node_whose_files_are_gone(tmp_path: Path) -> None:
-    assert re.match("the files of node 1 were deleted; ", why_silent(Layout(tmp_path), {0: 71}, 1))
+    assert re.match("the files of node 1 were deleted; ", explain_unresponsive(Layout(tmp_path), {0: 71}, 1))
 
 
 @pytest.mark.network

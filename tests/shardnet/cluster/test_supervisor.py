@@ -12,9 +12,9 @@ from shardnet.client.hints import node_command
 from shardnet.cluster import fleet
 from shardnet.cluster.layout import Layout, Options
 from shardnet.cluster.logfiles import read_lines
-from shardnet.cluster.restart_lock import promised
-from shardnet.cluster.status import Slashed, Watcher
-from shardnet.cluster.supervisor import NetworkFailed, Statuses, Supervisor, find_supervisor, hold_folder, read_state
+from shardnet.cluster.restart_lock import restart_lock
+from shardnet.cluster.status import Slashed, StatusPoller
+from shardnet.cluster.supervisor import NetworkFailed, Statuses, Supervisor, find_supervisor, lock_folder, read_state
 from tests.shardnet.cluster.support import free_port_base, make_start
 
 pytestmark = pytest.mark.network
@@ -182,7 +182,7 @@ def test_the_only_node_is_awaited_while_somebody_will_start_it_again(monkeypatch
             again[0].kill()
 
     def ready(seconds: float) -> None:
-        promise.enter_context(promised(layout, 0))
+        promise.enter_context(restart_lock(layout, 0))
         os.kill(pids[0], signal.SIGKILL)
 
     seen = Recorder()
@@ -198,16 +198,16 @@ def test_the_only_node_is_awaited_while_somebody_will_start_it_again(monkeypatch
 def test_not_ready_in_time(monkeypatch: pytest.MonkeyPatch, layout: Layout, options: Options) -> None:
     start(monkeypatch, options, {0: "never-final"})
     with pytest.raises(NetworkFailed, match="not ready after 0 s"):
-        Supervisor(layout, options, Recorder(), ready_seconds_max=0.0).run()
+        Supervisor(layout, options, Recorder(), ready_timeout_seconds=0.0).run()
 
 
 def test_a_long_wait_is_explained_once(monkeypatch: pytest.MonkeyPatch, layout: Layout, options: Options) -> None:
     start(monkeypatch, options, {0: "never-final"})
     monkeypatch.setattr("shardnet.cluster.supervisor.EXPLAIN_SECONDS", 0)
-    monkeypatch.setattr("shardnet.cluster.supervisor.ask_health", lambda _, node: {"problems": ["chain 0 stands still"] * node})
+    monkeypatch.setattr("shardnet.cluster.supervisor.fetch_health", lambda _, node: {"problems": ["chain 0 stands still"] * node})
     recorder = Recorder()
     with pytest.raises(NetworkFailed, match="not ready"):
-        Supervisor(layout, options, recorder, ready_seconds_max=2.0).run()
+        Supervisor(layout, options, recorder, ready_timeout_seconds=2.0).run()
     assert recorder.notes == ["still waiting; node 1 reports: chain 0 stands still"]
 
 
@@ -231,8 +231,8 @@ def test_views_are_read_from_the_heads(monkeypatch: pytest.MonkeyPatch, layout: 
     seen, views, slashed = Recorder(stop_when_ready=False), [], []
 
     def ready(seconds: float) -> None:
-        watcher = Watcher(options)
-        status = watcher.ask(0, with_views=True)
+        watcher = StatusPoller(options)
+        status = watcher.poll(0, with_views=True)
         views.extend((chain.epoch, chain.view) for chain in status.chains)
         slashed.extend(status.slashed)
         watcher.close()
@@ -246,8 +246,8 @@ def test_views_are_read_from_the_heads(monkeypatch: pytest.MonkeyPatch, layout: 
 
 def test_one_supervisor_a_folder(layout: Layout) -> None:
     assert find_supervisor(layout) is None
-    with hold_folder(layout):
+    with lock_folder(layout):
         assert find_supervisor(layout) == os.getpid()
-        with pytest.raises(StartupRefused, match=f"process {os.getpid()}"), hold_folder(layout):
+        with pytest.raises(StartupRefused, match=f"process {os.getpid()}"), lock_folder(layout):
             pass
     assert find_supervisor(layout) is None

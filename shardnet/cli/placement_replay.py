@@ -20,7 +20,7 @@ _decode = msgspec.msgpack.Decoder(BlockLoad).decode
 
 
 @dataclass(frozen=True, slots=True)
-class Replayed:
+class ReplayResult:
     """The same load for the present places and for others."""
 
     recorded: Recorded
@@ -45,7 +45,7 @@ def _as_json(outcome: Outcome) -> dict[str, object]:
     }  # fmt: skip
 
 
-def replay_moves(client: Client, moves: Sequence[tuple[str, int]], epochs: int) -> Replayed:
+def replay_moves(client: Client, moves: Sequence[tuple[str, int]], epochs: int) -> ReplayResult:
     """Replays the newest epochs with contracts on other shards.
 
     Raises:
@@ -64,16 +64,16 @@ def replay_moves(client: Client, moves: Sequence[tuple[str, int]], epochs: int) 
     if not recorded.total:
         raise UserError("these epochs have no transactions: send some first, or replay more with --epochs")
     everywhere = _shared(client, recorded, shards)
-    return Replayed(recorded, replay(recorded, {}, limits, everywhere), replay(recorded, places, limits, everywhere))
+    return ReplayResult(recorded, replay(recorded, {}, limits, everywhere), replay(recorded, places, limits, everywhere))
 
 
 def _place(client: Client, contract: str, target: int, shards: int) -> dict[bytes, int]:
     if target >= shards:
         raise UserError(f"there is no shard {target}: this network has shards 0 to {shards - 1}")
-    lives = client.call("shard_locate", contract)
-    found = [home for home in lives if home["to"] is None]
+    locations = client.call("shard_locate", contract)
+    found = [home for home in locations if home["to"] is None]
     homes = [int(home["shard"], 16) for home in found]
-    if lives and not homes:
+    if locations and not homes:
         raise UserError(f"{contract} is on its way between two shards: wait until it is open")
     if not homes:
         raise UserError(f"{contract} is no contract on any shard: check the address")
@@ -99,10 +99,10 @@ def _shared(client: Client, recorded: Recorded, shards: int) -> frozenset[bytes]
         for _, contract, count, _ in calls:
             called[address_of(contract)] = called.get(address_of(contract), 0) + count
     busiest = sorted(called, key=lambda address: (-called[address], address))[:SHARED_MAX]
-    questions = [("eth_getCode", ("0x" + address.hex(), "latest")) for address in busiest]
-    if not questions or shards == 1:
+    requests = [("eth_getCode", ("0x" + address.hex(), "latest")) for address in busiest]
+    if not requests or shards == 1:
         return frozenset()
-    codes = [client.batch(questions, f"/shard/{shard}") for shard in range(shards)]
+    codes = [client.batch(requests, f"/shard/{shard}") for shard in range(shards)]
     return frozenset(
         address for address, found in zip(busiest, zip(*codes, strict=True), strict=True) if len(set(found)) == 1 and found[0] != "0x"
     )

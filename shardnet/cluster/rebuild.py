@@ -62,12 +62,12 @@ def _write_missing(layout: Layout, options: Options) -> None:
             replace_file(layout.validator_keys(node), _NO_KEYS, mode=0o600)
     for node in options.here:
         if layout.config(node).exists():
-            _rename_peers(layout.config(node), peers)
+            _update_peer_ids(layout.config(node), peers)
         else:
             replace_file(layout.config(node), tomli_w.dumps(node_settings(options, node, peers)))
 
 
-def _rename_peers(path: Path, peers: list[dict[str, object]]) -> None:
+def _update_peer_ids(path: Path, peers: list[dict[str, object]]) -> None:
     """Tells a node the new names of the others; all else in its configuration stays."""
     names = {(peer["host"], peer["port"]): peer["peer_id"] for peer in peers}
     try:

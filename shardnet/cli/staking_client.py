@@ -35,11 +35,11 @@ KEYS = click.option("--keys", type=click.Path(dir_okay=False, path_type=Path), h
 """Of commands that the validator's key signs."""
 
 
-class Staking:
+class StakingClient:
     """One command's view of the network."""
 
-    def __init__(self, client: Client, shard: int, seconds_max: float) -> None:
-        self.client, self.shard, self._seconds_max = client, shard, seconds_max
+    def __init__(self, client: Client, shard: int, timeout_seconds: float) -> None:
+        self.client, self.shard, self._timeout_seconds = client, shard, timeout_seconds
 
     @property
     def call_fee(self) -> int:
@@ -52,7 +52,7 @@ class Staking:
 
         through = SourceTransaction(STAKING, value, STAKING_CONTRACT.encode_call(method, *arguments))
         wanted = TransactionRequest(key, "0x" + STAKING.hex(), value, self.shard, self.shard, b"", "included", through=through)
-        return TransactionTracker(self.client, wanted, self._seconds_max).steps()
+        return TransactionTracker(self.client, wanted, self._timeout_seconds).steps()
 
     def validator(self, index: int) -> Any:
         """A validator as `beacon_getStakes` has it.
@@ -78,12 +78,12 @@ class Staking:
         from shard.contracts import STAKING_CONTRACT
 
         call = {"to": "0x" + STAKING.hex(), "data": "0x" + STAKING_CONTRACT.encode_call("positionOf", account, validator).hex()}
-        answer = bytes.fromhex(self.client.batch([("eth_call", (call, "latest"))], f"/shard/{self.shard}")[0][2:])
-        if not answer:
+        response = bytes.fromhex(self.client.batch([("eth_call", (call, "latest"))], f"/shard/{self.shard}")[0][2:])
+        if not response:
             return {}  # networks of version 1 have no such contract
-        return {order: is_ready for order, _, _, is_ready in decode(["uint256", "(uint32,uint256,uint256,bool)[]"], answer)[1]}
+        return {order: is_ready for order, _, _, is_ready in decode(["uint256", "(uint32,uint256,uint256,bool)[]"], response)[1]}
 
-    def settled(self, key: str, account: str, validator: int) -> Iterator[Step]:
+    def settle_newest(self, key: str, account: str, validator: int) -> Iterator[Step]:
         """Waits for the account's newest ticket, and turns it into shares or coins.
 
         Raises:
@@ -98,9 +98,9 @@ class Staking:
         why = f"the beacon chain has not answered order {order}: finish it later with {command}"
         if not ready():
             yield Step(ADVICE, f"the beacon chain answers in about two epochs; you can stop, and later run {command}")
-        self.wait(lambda: ready() or (self.shard, validator, order) in releases(self.client), why)
+        self.wait(lambda: ready() or (self.shard, validator, order) in release_epochs(self.client), why)
         if not ready():
-            release = releases(self.client).get((self.shard, validator, order), 0)
+            release = release_epochs(self.client).get((self.shard, validator, order), 0)
             yield Step(ADVICE, f"the coins are released after epoch {release}; until then you can stop, and later run {command}")
         self.wait(ready, why)
         if order not in self.tickets(account, validator):
@@ -110,33 +110,33 @@ class Staking:
             if step.name == "included":
                 yield Step("settled", f"settled order {order}", {"order": order} | step.details)
 
-    def wait(self, ask: Callable[[], Found], why: str) -> Found:
+    def wait(self, poll: Callable[[], Found], why: str) -> Found:
         """The first answer that is not empty.
 
         Raises:
             NotDone: there is none in time; `why` says what to do.
         """
-        deadline = time.monotonic() + self._seconds_max
-        while not (found := ask()):
+        deadline = time.monotonic() + self._timeout_seconds
+        while not (found := poll()):
             if time.monotonic() > deadline:
                 raise NotCompleted(why)
             time.sleep(POLL_SECONDS)
         return found
 
-    def answered(self, operation: str, what: str) -> Step:
+    def await_outcome(self, operation: str, what: str) -> Step:
         """Waits for the beacon chain's answer to a call of an owner, or an instruction.
 
         Raises:
             NotDone: it was refused, or not answered in time.
         """
-        ask = lambda: self.client.call("beacon_getStakingOperation", operation)  # noqa: E731
-        answer = self.wait(ask, f"the beacon chain has not answered yet: ask it later with beacon_getStakingOperation and {operation}")
-        if not answer["done"]:
-            raise NotCompleted(f"the beacon chain refused it, and its coins return: {REFUSALS.get(answer['outcome'], answer['outcome'])}")
-        validator = int(answer["validator"], 16)
+        poll = lambda: self.client.call("beacon_getStakingOperation", operation)  # noqa: E731
+        response = self.wait(poll, f"the beacon chain has not answered yet: ask it later with beacon_getStakingOperation and {operation}")
+        if not response["done"]:
+            raise NotCompleted(f"the beacon chain refused it, and its coins return: {REFUSALS.get(response['outcome'], response['outcome'])}")
+        validator = int(response["validator"], 16)
         return Step("done", f"{what}: validator {validator}", {"validator": validator, "operation": operation})
 
-    def sent_id(self, transaction_hash: str) -> str:
+    def sent_message_id(self, transaction_hash: str) -> str:
         """Id of the message that a transaction sent to the beacon chain."""
         from shard.contracts import OUTBOX_CONTRACT
 
@@ -151,7 +151,7 @@ class Staking:
         signed = sign_instruction(secret_key, self.client.call("beacon_getParameters"), self.validator(validator), kind, **values)
         operation = str(self.client.call("beacon_sendOperation", signed))
         yield Step("sent", f"sent to the beacon chain: {operation}", {"hash": operation})
-        yield self.answered(operation, "done")
+        yield self.await_outcome(operation, "done")
 
 
 def validator_key(folder: Path, validator: int, keys: Path | None = None) -> bytes:
@@ -172,13 +172,13 @@ def validator_key(folder: Path, validator: int, keys: Path | None = None) -> byt
     raise InvalidConfig("--data-dir", f"no node in {folder} has the key of validator {validator}: name its key file with --keys")
 
 
-def releases(client: Client) -> dict[tuple[int, int, int], int]:
+def release_epochs(client: Client) -> dict[tuple[int, int, int], int]:
     """Epochs after which coins that are taken back are released, by shard, validator and order."""
     lots = client.call("beacon_getStakes")["unbonding"]
     return {(int(lot["shard"], 16), int(lot["validator"], 16), int(lot["order"], 16)): int(lot["epoch"], 16) for lot in lots}
 
 
-def about(wei: str) -> str:
+def approximate_coins(wei: str) -> str:
     """Coins to two digits, of a hexadecimal number. JSON has all of them."""
     return f"{int(wei, 16) / COIN:,.2f}"
 
@@ -186,11 +186,11 @@ def about(wei: str) -> str:
 def shares_text(entry: dict[str, Any], released: Mapping[tuple[int, int, int], int]) -> str:
     """A delegation in a line."""
     shard, validator = int(entry["shard"], 16), int(entry["validator"], 16)
-    text = f"shard {shard}, validator {validator}: {about(entry['value'])} coins"
+    text = f"shard {shard}, validator {validator}: {approximate_coins(entry['value'])} coins"
     for ticket in entry["tickets"]:
         order = int(ticket["order"], 16)
         epoch = released.get((shard, validator, order)) if int(ticket["undelegated"], 16) else None
         state = "can be settled" if ticket["ready"] else "waits for the beacon chain"
-        coins = f"of {about(ticket['delegated'])} coins " if int(ticket["delegated"], 16) else ""
+        coins = f"of {approximate_coins(ticket['delegated'])} coins " if int(ticket["delegated"], 16) else ""
         text += f"; order {order} {coins}" + (state if epoch is None else f"is released after epoch {epoch}")
     return text

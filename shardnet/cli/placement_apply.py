@@ -11,11 +11,11 @@ from shardnet.client.outbox import SourceTransaction
 from shardnet.client.rpc import BUSY_CODES, CallRefused, Client, Unreachable
 from shardnet.client.tracker import POLL_SECONDS, NotCompleted, Step, TransactionRequest, TransactionTracker
 
-TRY_AGAIN_SECONDS = 1.0
+RETRY_SECONDS = 1.0
 """After a transaction was refused, because tokens or storage have not come yet."""
 TOKEN_SETTINGS_BYTES = 224
 """The immutables of token.vy, which follow its code."""
-SENTENCES = {
+STEP_TEXTS = {
     "requested": "requested on shard {shard} in block {block}", "closed": "closed on shard {shard} in block {block}",
     "left": "left shard {shard} in block {block}", "arrived": "arrived on shard {shard} in block {block}",
     "opened": "open on shard {shard} in block {block}", "cancelled": "cancelled on shard {shard} in block {block}",
@@ -35,13 +35,13 @@ REFUSALS = {
 """Why Mover refuses a request or a group, by the name of its error."""
 
 
-class Application:
+class ContractMove:
     """One move that a user wants."""
 
-    def __init__(self, client: Client, key: str, seconds_max: float) -> None:
+    def __init__(self, client: Client, key: str, timeout_seconds: float) -> None:
         from eth_account import Account
 
-        self._client, self._key, self._deadline, self._seconds_max = client, key, time.monotonic() + seconds_max, seconds_max
+        self._client, self._key, self._deadline, self._timeout_seconds = client, key, time.monotonic() + timeout_seconds, timeout_seconds
         self._address = str(Account.from_key(key).address).lower()
 
     def steps(self, group: Sequence[str], target: int, assets: Sequence[str], *, finds_tokens: bool = True) -> Iterator[Step]:
@@ -54,10 +54,10 @@ class Application:
             NotDone: the move was refused or cancelled, or takes longer than the command waits.
         """
         moves = " ".join(f"--move {contract}={target}" for contract in group)
-        again = self._client.place.command(f"placement apply {moves} --from KEY")
-        requested = self._requested(group, target)
+        resume_command = self._client.place.command(f"placement apply {moves} --from KEY")
+        requested = self._find_pending_move(group, target)
         if requested is not None:
-            yield from self.follow(requested, again)
+            yield from self.follow(requested, resume_command)
             return
         found = self._tokens_of(group, target, assets) if finds_tokens else []
         built = self._client.call("shard_buildMove", list(group), [*assets, *found], hex(target))
@@ -65,20 +65,22 @@ class Application:
             self._check_creator(invitation)
         for invitation in built["invitations"]:
             self._send(invitation["transaction"])
-            told = f"{invitation['contract']} is invited to shard {target}"
-            yield Step("invited", told, {"contract": invitation["contract"], "shard": target})
+            text = f"{invitation['contract']} is invited to shard {target}"
+            yield Step("invited", text, {"contract": invitation["contract"], "shard": target})
         receipt = self._send(built["request"])
-        yield from self.follow(next(log["topics"][1] for log in receipt["logs"] if log["address"] == built["request"]["to"]), again)
+        yield from self.follow(
+            next(log["topics"][1] for log in receipt["logs"] if log["address"] == built["request"]["to"]), resume_command
+        )
 
-    def _requested(self, group: Sequence[str], target: int) -> str | None:
+    def _find_pending_move(self, group: Sequence[str], target: int) -> str | None:
         """The id of a move of these contracts to this shard that has not ended."""
         from shard.contracts import MOVER, MOVER_CONTRACT
 
         topics = ["0x" + MOVER_CONTRACT.topics["Requested"].hex(), None, f"0x{target:064x}"]
-        wanted = {"address": "0x" + MOVER.hex(), "topics": topics, "fromBlock": "earliest", "toBlock": "latest"}
+        log_filter = {"address": "0x" + MOVER.hex(), "topics": topics, "fromBlock": "earliest", "toBlock": "latest"}
         for shard in range(int(self._client.call("shard_getNetwork")["shardCount"], 16)):
             try:
-                logs = self._client.batch([("eth_getLogs", (wanted,))], f"/shard/{shard}")[0]
+                logs = self._client.batch([("eth_getLogs", (log_filter,))], f"/shard/{shard}")[0]
             except CallRefused:
                 continue  # the node does not know this shard's logs
             newest = next((log["topics"][1] for log in reversed(logs) if group[0][2:] in log["data"]), None)
@@ -101,9 +103,9 @@ class Application:
                     # NFTs have no `allowance`
                     functions = {"balanceOf": (contract,), "quoteTo": (target,), "allowance": (contract, contract)}
                     calls = [interface.call(name, arguments) for name, arguments in functions.items()]
-                    asked = [("eth_call", ({"to": token, "data": "0x" + call.hex()}, "latest")) for call in calls]
+                    request = [("eth_call", ({"to": token, "data": "0x" + call.hex()}, "latest")) for call in calls]
                     try:
-                        balance, quote, _ = self._client.batch(asked, f"/shard/{shard}")
+                        balance, quote, _ = self._client.batch(request, f"/shard/{shard}")
                     except CallRefused:
                         continue  # it is no token, or lives on one shard only
                     if len(balance) == len(quote) == 66 and int(balance, 16):
@@ -115,9 +117,9 @@ class Application:
         """Anybody can make a contract a neighbour of the group. A listed token sets its own fee, and can keep the group closed."""
         from shard.contracts.artefacts import artefact
 
-        asked, path = ("eth_getCode", (token, "latest")), f"/shard/{source}"
-        here, chain_id = self._client.batch([asked, ("eth_chainId", ())], path)
-        (there,) = self._client.batch([asked], f"/shard/{target}")
+        request, path = ("eth_getCode", (token, "latest")), f"/shard/{source}"
+        here, chain_id = self._client.batch([request, ("eth_chainId", ())], path)
+        (there,) = self._client.batch([request], f"/shard/{target}")
         creation = artefact("token").creation(("", "", 0, self._address, 0, int(chain_id, 16)))
         (standard,) = self._client.batch([("eth_call", ({"data": "0x" + creation.hex()}, "latest"))], path)
         if here != there or here[: -2 * TOKEN_SETTINGS_BYTES] != standard[: -2 * TOKEN_SETTINGS_BYTES]:
@@ -135,9 +137,9 @@ class Application:
         if unsigned["from"] != self._address:
             raise UserError(f"{contract} was created by {unsigned['from']}, who has to invite it: sign with that account's key")
 
-    def follow(self, move_id: str, again: str) -> Iterator[Step]:
+    def follow(self, move_id: str, resume_command: str) -> Iterator[Step]:
         """The steps of a move that was requested, which is brought on; raises as `steps` does. The command `again` continues it."""
-        told, sent, refusal = 0, set[str](), ""
+        reported, sent, refusal = 0, set[str](), ""
         while True:
             try:
                 move = self._client.call("shard_getMove", move_id)
@@ -145,19 +147,19 @@ class Application:
                 if isinstance(error, CallRefused) and error.code not in BUSY_CODES:
                     raise
                 move, refusal = None, f" ({error})"
-            for step in [] if move is None else move["steps"][told:]:
-                told += 1
+            for step in [] if move is None else move["steps"][reported:]:
+                reported += 1
                 shard, block = int(step["shard"], 16), int(step["blockNumber"], 16)
                 details = {"id": move_id, "shard": shard, "block": block, "timestamp": int(step["timestamp"], 16)}
-                yield Step(step["step"], SENTENCES[step["step"]].format(shard=shard, block=block), details)
+                yield Step(step["step"], STEP_TEXTS[step["step"]].format(shard=shard, block=block), details)
                 if step["step"] == "requested":
-                    told_due = f"it can leave from block {int(move['due'], 16)} of shard {shard} on"
-                    yield Step("announced", told_due, {"id": move_id, "shard": shard, "block": int(move["due"], 16)})
+                    due_text = f"it can leave from block {int(move['due'], 16)} of shard {shard} on"
+                    yield Step("announced", due_text, {"id": move_id, "shard": shard, "block": int(move["due"], 16)})
             if move is not None and move["state"] in ("opened", "cancelled") and not move["next"]:
                 if move["state"] == "cancelled" or int(move["steps"][-1]["shard"], 16) != int(move["target"], 16):
                     why = next((one["reason"] for one in move["steps"] if one.get("reason")), None)
-                    told_why = f" ({REFUSALS.get(why, why)})" if why else ""
-                    raise NotCompleted(f"the move was cancelled{told_why}, and the contracts are open on shard {int(move['source'], 16)}")
+                    reason_text = f" ({REFUSALS.get(why, why)})" if why else ""
+                    raise NotCompleted(f"the move was cancelled{reason_text}, and the contracts are open on shard {int(move['source'], 16)}")
                 return
             for unsigned in [] if move is None else move["next"]:
                 try:
@@ -166,9 +168,9 @@ class Application:
                         sent.add(unsigned["data"])
                 except (NotCompleted, CallRefused, Unreachable) as error:
                     refusal = f" ({error})"
-                    time.sleep(TRY_AGAIN_SECONDS)
+                    time.sleep(RETRY_SECONDS)
             if time.monotonic() > self._deadline:
-                raise NotCompleted(f"move {move_id} has not ended after {self._seconds_max:g} s{refusal}: {again} continues it")
+                raise NotCompleted(f"move {move_id} has not ended after {self._timeout_seconds:g} s{refusal}: {resume_command} continues it")
             time.sleep(POLL_SECONDS)
 
     def _is_due(self, unsigned: Any) -> bool:

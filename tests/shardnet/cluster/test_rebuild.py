@@ -12,7 +12,7 @@ from p2p.adapter.identity import peer_id_of
 from primitives.errors import InvalidConfig, StartupRefused
 from shardnet.cluster.files import write_network
 from shardnet.cluster.layout import Layout, Options
-from shardnet.cluster.rebuilding import rebuild_nodes
+from shardnet.cluster.rebuild import rebuild_nodes
 
 
 @pytest.fixture

@@ -6,7 +6,7 @@ from primitives.dev_accounts import FAUCET_ACCOUNT
 from primitives.errors import UserError
 from primitives.genesis import GenesisAccount
 from shard.contracts.artefacts import artefact
-from shardnet.cli.applying import Application
+from shardnet.cli.placement_apply import ContractMove
 from shardnet.client.rpc import CallRefused
 from tests.shard.executor.support import address
 from tests.shard.moving.support import AGENT, AGENT_CODE, KEEPER, OTHER, Shards, call_data
@@ -51,7 +51,7 @@ def shards():
 
 
 def assets_of(shards, shop, neighbour, named=(), **options):
-    application = Application(Node(shards, shop, neighbour), FAUCET_ACCOUNT.key, 1)
+    application = ContractMove(Node(shards, shop, neighbour), FAUCET_ACCOUNT.key, 1)
     with pytest.raises(Built) as built:
         next(application.steps(["0x" + shop.hex()], 1, ["0x" + one.hex() for one in named], **options))
     return [bytes.fromhex(one[2:]) for one in built.value.args]
