@@ -159,7 +159,9 @@ class ContractMove:
                 if move["state"] == "cancelled" or int(move["steps"][-1]["shard"], 16) != int(move["target"], 16):
                     why = next((one["reason"] for one in move["steps"] if one.get("reason")), None)
                     reason_text = f" ({REFUSALS.get(why, why)})" if why else ""
-                    raise NotCompleted(f"the move was cancelled{reason_text}, and the contracts are open on shard {int(move['source'], 16)}")
+                    raise NotCompleted(
+                        f"the move was cancelled{reason_text}, and the contracts are open on shard {int(move['source'], 16)}"
+                    )
                 return
             for unsigned in [] if move is None else move["next"]:
                 try:
@@ -170,7 +172,9 @@ class ContractMove:
                     refusal = f" ({error})"
                     time.sleep(RETRY_SECONDS)
             if time.monotonic() > self._deadline:
-                raise NotCompleted(f"move {move_id} has not ended after {self._timeout_seconds:g} s{refusal}: {resume_command} continues it")
+                raise NotCompleted(
+                    f"move {move_id} has not ended after {self._timeout_seconds:g} s{refusal}: {resume_command} continues it"
+                )
             time.sleep(POLL_SECONDS)
 
     def _is_due(self, unsigned: Any) -> bool:

@@ -132,7 +132,9 @@ class StakingClient:
         poll = lambda: self.client.call("beacon_getStakingOperation", operation)  # noqa: E731
         response = self.wait(poll, f"the beacon chain has not answered yet: ask it later with beacon_getStakingOperation and {operation}")
         if not response["done"]:
-            raise NotCompleted(f"the beacon chain refused it, and its coins return: {REFUSALS.get(response['outcome'], response['outcome'])}")
+            raise NotCompleted(
+                f"the beacon chain refused it, and its coins return: {REFUSALS.get(response['outcome'], response['outcome'])}"
+            )
         validator = int(response["validator"], 16)
         return Step("done", f"{what}: validator {validator}", {"validator": validator, "operation": operation})
 
