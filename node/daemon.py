@@ -60,6 +60,7 @@ from p2p.messages import decode_gossip
 from p2p.network import PeerAddress, PeerId
 from primitives.errors import StartupRefused, UserError
 from primitives.genesis import Genesis
+from primitives.log_events import LogEvent
 from shard.pool import Pool
 from shard.results import HeadInfo
 
@@ -87,7 +88,7 @@ def run(config: NodeConfig) -> None:
             refused, rest = group.split(UserError)
             if refused is not None and rest is None:
                 reason = _first(refused)
-                _LOG.critical("ended %s", reason)
+                _LOG.critical(LogEvent("ended", "ended {reason}", reason=reason))
                 raise reason from None
             raise
 
@@ -111,7 +112,7 @@ async def _main(config: NodeConfig, log: QueuedLines) -> None:
 
 async def _stop_on_signal(signals: object, scope: trio.CancelScope) -> None:
     async for number in signals:  # type: ignore[attr-defined]
-        _LOG.info("stopping signal=%s", signal.Signals(number).name)
+        _LOG.info(LogEvent("stopping", signal=signal.Signals(number).name))
         scope.cancel()
         return
 
@@ -202,7 +203,7 @@ async def _run_node(config: NodeConfig, log: QueuedLines, serving: trio.CancelSc
             more = functools.partial(health_fields, core, gate, suffered, joiner.progress)
             await _open_doors(nursery, config, genesis, app, backend, metrics, more)
             nursery.start_soon(admission.run, restart.take(config.data_dir, genesis.root))
-            _LOG.info("started peer_id=%s validators=%s rpc_port=%d", network.peer_id, list(identity.local), config.rpc_port)
+            _LOG.info(LogEvent("started", peer_id=network.peer_id, validators=list(identity.local), rpc_port=config.rpc_port))
             _settle()
             if not genesis.parameters.developer_controls:
                 nursery.start_soon(moves.run, executors)
@@ -211,7 +212,7 @@ async def _run_node(config: NodeConfig, log: QueuedLines, serving: trio.CancelSc
         await trio.to_thread.run_sync(_save_pools, config, genesis, made)
     finally:
         store.close()
-    _LOG.info("stopped")
+    _LOG.info(LogEvent("stopped"))
 
 
 def _save_pools(config: NodeConfig, genesis: Genesis, made: Sequence[Core]) -> None:

@@ -15,6 +15,7 @@ import trio
 
 from node.admission.recoverer import ADDRESS_BYTES, COUNT_BYTES, NOBODY, SIGNED_BYTES, recover_all
 from node.executors.connection import environment
+from primitives.log_events import LogEvent
 from primitives.types import Address
 
 _LOG = logging.getLogger(__name__)
@@ -49,7 +50,11 @@ class Recovery:
             if isinstance(error, trio.TooSlowError):
                 reason = "it did not answer in time"
                 self._observe("limit_hits", {"limit": "recovery_seconds_max"}, 1)
-            _LOG.warning("the process that recovers senders was lost, and is started anew: %s", reason)
+            _LOG.warning(
+                LogEvent(
+                    "recovery_process_lost", "the process that recovers senders was lost, and is started anew: {reason}", reason=reason
+                )
+            )
             found = await trio.to_thread.run_sync(recover_all, joined)
         return [
             None if (signer := found[at : at + ADDRESS_BYTES]) == NOBODY else Address(signer) for at in range(0, len(found), ADDRESS_BYTES)

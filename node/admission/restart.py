@@ -12,6 +12,7 @@ from pathlib import Path
 
 import msgspec
 
+from primitives.log_events import LogEvent
 from primitives.types import Root
 from shard.pool import Pool
 
@@ -38,7 +39,7 @@ def save(folder: Path, genesis_root: Root, pools: Mapping[int, Pool]) -> None:
         draft.write_bytes(msgspec.msgpack.encode(Kept(genesis_root, transactions)))
         draft.replace(folder / FILE)
     except OSError as error:
-        _LOG.warning("waiting_transactions_lost count=%d error=%s", count, error)
+        _LOG.warning(LogEvent("waiting_transactions_lost", count=count, error=error))
 
 
 def take(folder: Path, genesis_root: Root) -> dict[int, tuple[bytes, ...]]:
@@ -51,6 +52,6 @@ def take(folder: Path, genesis_root: Root) -> dict[int, tuple[bytes, ...]]:
     except FileNotFoundError:
         return {}
     except (OSError, msgspec.DecodeError) as error:
-        _LOG.warning("waiting_transactions_unreadable file=%s error=%s", path, error)
+        _LOG.warning(LogEvent("waiting_transactions_unreadable", file=path, error=error))
         return {}
     return kept.transactions if kept.genesis_root == genesis_root else {}

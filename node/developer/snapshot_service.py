@@ -18,6 +18,7 @@ from node.driver.store import NodeStore
 from node.executors.executor import Executor
 from node.executors.requests.work import Settle
 from primitives.errors import Busy, ControlReason, ExecutorLost, InvalidControl, StorageFailed
+from primitives.log_events import LogEvent
 from shard.database import LevelDatabase
 from shard.results import HeadInfo
 
@@ -101,7 +102,7 @@ class Past:
                 raise InvalidControl(ControlReason.SNAPSHOTS_TOO_LARGE, why) from error
             finally:
                 await self._open()
-        _LOG.info("snapshot_taken id=%d", id)
+        _LOG.info(LogEvent("snapshot_taken", id=id))
         return id
 
     async def _revert(self, id: int) -> int:
@@ -123,7 +124,7 @@ class Past:
                     f"the snapshot {id} cannot be restored ({error.strerror}): make room on the disk and start the node again"
                 ) from error
             self._renew(await self._open())
-        _LOG.info("reverted id=%d incarnation=%d", id, incarnation)
+        _LOG.info(LogEvent("reverted", id=id, incarnation=incarnation))
         return True
 
     async def _close(self) -> None:

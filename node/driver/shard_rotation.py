@@ -25,6 +25,7 @@ from node.executors.links import Links
 from node.executors.requests.work import Head
 from node.hosting import folders
 from primitives.errors import Unavailable
+from primitives.log_events import LogEvent
 from shard.pool import Pool
 from shard.results import HeadInfo
 
@@ -128,7 +129,7 @@ class Moves:
         try:
             await change()
         except Unavailable as error:
-            _LOG.warning("shard_change_failed shard=%d reason=%s", shard, error)
+            _LOG.warning(LogEvent("shard_change_failed", shard=shard, reason=error))
             link = self._links.pop(shard, None)
             if link is not None:
                 await link.stop()
@@ -163,14 +164,14 @@ class Moves:
         self._loop.perform_soon(self._core.host(shard, head, self._make_pool(), self._now()))
         for follower in self._followers:
             follower.host(shard)
-        _LOG.info("shard_taken_up shard=%d height=%d", shard, head.result.number)
+        _LOG.info(LogEvent("shard_taken_up", shard=shard, height=head.result.number))
         with trio.move_on_after(POOL_SECONDS_MAX):
             await self._joiner.fetch_pool(shard)
 
     async def _give_up(self, shard: int) -> None:
         await self._release(shard)
         await self._remove(shard)
-        _LOG.info("shard_given_up shard=%d", shard)
+        _LOG.info(LogEvent("shard_given_up", shard=shard))
 
     async def _release(self, shard: int, *, begins_anew: bool = False) -> None:
         for follower in self._followers:

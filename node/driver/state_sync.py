@@ -24,6 +24,7 @@ from p2p.messages import Ancestry, AncestryOf, BundleByNonce, Pooled, Transactio
 from primitives.errors import InvalidBlock, InvalidEncoding, InvalidReceipts, Reason, Unavailable
 from primitives.hashing import keccak256
 from primitives.headers import ShardHeader
+from primitives.log_events import LogEvent
 from primitives.receipts import Bundle, Summary
 from primitives.types import ZERO_ROOT
 from shard.results import HeadInfo, JoinStep
@@ -84,10 +85,10 @@ class Joiner:
                     while (ended := await link.ask(work.EndJoining())) is None:
                         pass
                 except (Unavailable, _NotServedError) as error:
-                    _LOG.warning("state_sync_begins_again shard=%d reason=%s", shard, error or "no peer has the state")
+                    _LOG.warning(LogEvent("state_sync_begins_again", shard=shard, reason=error or "no peer has the state"))
                     await trio.sleep(PAUSE_SECONDS)
                 else:
-                    _LOG.info("state_synced shard=%d height=%d nodes=%d", shard, ended.result.number, self.progress[shard].nodes)
+                    _LOG.info(LogEvent("state_synced", shard=shard, height=ended.result.number, nodes=self.progress[shard].nodes))
                     return ended
         finally:
             self.progress.pop(shard, None)
@@ -152,7 +153,7 @@ class Joiner:
         if step.nodes > progress.nodes:
             self._observe("state_nodes", {"shard": str(shard)}, step.nodes - progress.nodes)
         if step.share // LOG_SHARE > progress.share // LOG_SHARE:
-            _LOG.info("state_sync shard=%d height=%d percent=%d nodes=%d", shard, progress.height, 100 * step.share, step.nodes)
+            _LOG.info(LogEvent("state_sync", shard=shard, height=progress.height, percent=int(100 * step.share), nodes=step.nodes))
         progress.nodes, progress.share = step.nodes, step.share
 
     async def _fetch_receipts(self, shard: int, link: Executor, summary: Summary) -> None:

@@ -21,6 +21,7 @@ from node.executors.executor import Executor
 from node.executors.requests import work
 from p2p.messages import STATE_BYTES_MAX
 from primitives.errors import Reason, Unavailable
+from primitives.log_events import LogEvent
 from shard.moving.records import Lacking
 from shard.results import CopyState, CopyStep, Leaving
 
@@ -162,14 +163,14 @@ class Carrier:
         try:
             last = await self._fetch(shard, wanted, is_proven)
             if last is None:
-                _LOG.warning("storage_not_served shard=%d contract=%s source=%d", shard, contract, wanted.source)
+                _LOG.warning(LogEvent("storage_not_served", shard=shard, contract=contract, source=wanted.source))
                 await trio.sleep(PAUSE_SECONDS)
             elif last.state is CopyState.REFUSED:
-                _LOG.warning("storage_refused shard=%d contract=%s source=%d", shard, contract, wanted.source)
+                _LOG.warning(LogEvent("storage_refused", shard=shard, contract=contract, source=wanted.source))
                 self._observe("limit_hits", {"limit": "moved_storage_max"}, 1)
                 _remember(self._refused, (shard, wanted), None)
             else:
-                _LOG.info("storage_copied shard=%d contract=%s nodes=%d", shard, contract, last.nodes)
+                _LOG.info(LogEvent("storage_copied", shard=shard, contract=contract, nodes=last.nodes))
         except (Unavailable, KeyError):
             await trio.sleep(PAUSE_SECONDS)  # the executor comes back, or the shard was given up
         finally:

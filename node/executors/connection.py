@@ -17,6 +17,7 @@ import node
 from node.executors import wire
 from node.executors.requests.base import Lane, Request, Result, result_decoder
 from primitives.errors import ExecutorLost, InvalidEncoding, ShardnetError
+from primitives.log_events import LogEvent
 from shard.results import HeadInfo
 
 _LOG = logging.getLogger(__name__)
@@ -91,7 +92,14 @@ class Connection:
                 while (data := await self._frame()) is not None:
                     self._deliver(wire.decode_answer(data))
             except InvalidEncoding as error:
-                _LOG.error("%s says what is no answer, and is ended: %s", self._name, error)
+                _LOG.error(
+                    LogEvent(
+                        "executor_response_invalid",
+                        "{process} says what is no answer, and is ended: {error}",
+                        process=self._name,
+                        error=error,
+                    )
+                )
             nursery.cancel_scope.cancel()
 
     async def ask(self, request: Request[Result]) -> Result:

@@ -16,6 +16,7 @@ from node.executors.gate import CALL_DEADLINE_MS
 from node.executors.requests.base import Request, Result
 from primitives.errors import ExecutorLost, StartupRefused
 from primitives.genesis import Genesis
+from primitives.log_events import LogEvent
 from shard.engine.engines import DEFAULT_ENGINE
 from shard.results import HeadInfo
 
@@ -30,6 +31,8 @@ BACKOFF_SECONDS_MAX = 10.0
 """Pause before a restart: doubled from the least to the most, and the least again after a run of more than the most."""
 
 _LOG = logging.getLogger(__name__)
+_EXITED = "the executor of shard {shard} ended (exit code {exit_code}): starting it anew in {delay_seconds:g} s"
+_START_FAILED = "the executor of shard {shard} does not start ({error}): trying again in {delay_seconds:g} s"
 
 
 class ExecutorLink(Executor):
@@ -39,7 +42,7 @@ class ExecutorLink(Executor):
         self, genesis: Genesis, shard: int, path: Path, *, call_deadline_ms: int = CALL_DEADLINE_MS, engine: str = DEFAULT_ENGINE
     ) -> None:
         """`path` is the folder of the shard's database."""
-        self._name = f"the executor of shard {shard}"
+        self._shard, self._name = shard, f"the executor of shard {shard}"
         self._opening = wire.Opening(genesis.model_dump_json().encode(), shard, str(path), call_deadline_ms, engine, os.getpid())
         self._connection: Connection | None = None
         self._up = trio.Event()
@@ -136,7 +139,7 @@ class ExecutorLink(Executor):
                 return
             if trio.current_time() - started > BACKOFF_SECONDS_MAX:
                 backoff = BACKOFF_SECONDS_MIN
-            _LOG.error("%s ended (exit code %d): starting it anew in %g s", self._name, code, backoff)
+            _LOG.error(LogEvent("executor_exited", _EXITED, shard=self._shard, exit_code=code, delay_seconds=backoff))
             connection, backoff = await self._reopen(backoff)
             self._connection = connection
             self.restarts += 1
@@ -150,6 +153,6 @@ class ExecutorLink(Executor):
             try:
                 connection, _ = await self._open()
             except (ExecutorLost, StartupRefused) as error:
-                _LOG.error("%s does not start (%s): trying again in %g s", self._name, error, backoff)
+                _LOG.error(LogEvent("executor_start_failed", _START_FAILED, shard=self._shard, error=error, delay_seconds=backoff))
             else:
                 return connection, backoff

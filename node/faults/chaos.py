@@ -20,6 +20,7 @@ from node.faults.bundle_faults import FAULTS_MAX, BundleFault
 from p2p.adapter.identity import check_peer_id
 from p2p.network import PeerId
 from primitives.errors import ShardnetError
+from primitives.log_events import LogEvent
 
 ORDER_FILE = "chaos.json"
 """In the data folder."""
@@ -120,12 +121,12 @@ def carry_out(path: Path, network: Refuser, loop: Delayer, gate: Gate, suffered:
         order = msgspec.json.decode(content, type=Order)
         peers = [check_peer_id(peer) for peer in order.refuse]
     except (OSError, msgspec.MsgspecError, ShardnetError) as error:
-        _LOG.warning("chaos_refused path=%s error=%s", path, error)
+        _LOG.warning(LogEvent("chaos_refused", path=path, error=error))
         return
-    _LOG.warning("chaos %s", msgspec.json.encode(order).decode())
+    _LOG.warning(LogEvent("chaos", "chaos {order}", order=msgspec.json.encode(order).decode()))
     for fault in order.bundles:
         if not gate.begin(fault, order.margin_seconds):
-            _LOG.warning("chaos_refused path=%s error=%s", path, f"{FAULTS_MAX} faults are on already, at most")
+            _LOG.warning(LogEvent("chaos_refused", path=path, error=f"{FAULTS_MAX} faults are on already, at most"))
     if order.bundles:
         return
     margin = order.margin_seconds

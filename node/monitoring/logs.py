@@ -9,9 +9,9 @@ from __future__ import annotations
 import faulthandler
 import json
 import logging
+import math
 import os
 import queue
-import re
 import sys
 import threading
 from collections.abc import Callable, Iterator, Mapping
@@ -21,6 +21,7 @@ from pathlib import Path
 from typing import Protocol
 
 from primitives.errors import UserError
+from primitives.log_events import LogEvent
 
 QUEUE_LINES_MAX = 10_000
 """Lines that wait for the disk; those that find no room there or on it are dropped, and counted under this limit's name."""
@@ -37,14 +38,24 @@ _LOG = logging.getLogger("shardnet.chain")
 _OUTPUT = logging.getLogger("shardnet.output")
 _QUIET = ("libp2p", "multiaddr", "noiseprotocol", "async_service", "anyio", "eth")
 """Libraries that log for their own authors; their warnings and worse stay."""
-_FIELD = r"([a-z0-9_]+)=(\[[^\]\n]{0,1000}\]|[^ \n]*)"
-_EVENT = re.compile(rf"[a-z0-9_]+(?: {_FIELD})*")
-_EACH_FIELD = re.compile(f" {_FIELD}")
-_WHOLE_NUMBER = re.compile(r"-?(?:0|[1-9]\d{0,14})", re.ASCII)
-"""What every reader of JSON takes for the same number."""
-_FRACTION = re.compile(r"-?\d{1,15}\.\d{1,15}", re.ASCII)
-_TEXTS = frozenset({"error", "genesis_root", "hash", "host", "message", "path", "peer", "peer_id", "reason", "why"})
-"""Fields that are text whatever they look like."""
+_RESERVED_KEYS = frozenset({"time", "level", "logger", "event", "exception"})
+"""JSON keys that only the formatter sets. A field with such a name gets the prefix `field_`."""
+_EXACT_INTEGER_LIMIT = 10**15
+"""Integers of this size or more are logged as strings, because some JSON parsers would round them."""
+_SHORT_LIST_CHARACTERS_MAX = 1002
+"""A JSON line with a longer list also has `message`, as in earlier releases."""
+_ESCAPED_LINE_BREAKS = {ord(character): repr(character)[1:-1] for character in "\n\r\v\f\x1c\x1d\x1e\x85\u2028\u2029"}
+_TEXT_LABELS = frozenset({"error", "genesis_root", "hash", "host", "message", "path", "peer", "peer_id", "reason", "why"})
+"""Observation labels that stay strings even if they consist of digits."""
+_WARNINGS = (
+    "blocks_rejected", "builds_failed", "crosslinks_refused", "equivocations", "forks_seen", "peers_of_other_networks", "supply_differs",
+    "transaction_dropped",
+)  # fmt: skip
+_OBSERVATION_LEVELS = {
+    "block_final": logging.INFO,
+    **dict.fromkeys(_WARNINGS, logging.WARNING),
+    **dict.fromkeys(("chain_halted", "shards_lost", "unsound"), logging.ERROR),
+}
 
 
 def _time(record: logging.LogRecord) -> str:
@@ -52,41 +63,52 @@ def _time(record: logging.LogRecord) -> str:
 
 
 class TextFormatter(logging.Formatter):
-    """Time, level, event and fields."""
+    """Formats a record as one line of time, level, event and fields, followed by any traceback."""
 
     def format(self, record: logging.LogRecord) -> str:
-        """One line, and those of an exception after it."""
-        line = f"{_time(record)} {record.levelname.lower():7s} {record.getMessage()[:TEXT_CHARACTERS_MAX]}"
-        return f"{line}\n{self.formatException(record.exc_info)[:TEXT_CHARACTERS_MAX]}" if record.exc_info else line
+        text = record.getMessage()[:TEXT_CHARACTERS_MAX].translate(_ESCAPED_LINE_BREAKS)[:TEXT_CHARACTERS_MAX]
+        lines = [f"{_time(record)} {record.levelname.lower():7s} {text}"]
+        if record.exc_info:
+            # An exception's text may come from a peer: indent any line of it that starts like a log line.
+            traceback = self.formatException(record.exc_info)[:TEXT_CHARACTERS_MAX]
+            lines += [f"  {line}" if line[:1].isdigit() or line[:1] == "{" else line for line in traceback.splitlines()]
+        return "\n".join(lines)
 
 
 class JsonFormatter(logging.Formatter):
-    """The same for machines: the event, and its fields as numbers, lists of whole numbers, or strings."""
+    """Formats a record as one JSON object, with a key for each field of its `LogEvent`. See docs/guide/operating.md#logs."""
 
     def format(self, record: logging.LogRecord) -> str:
-        """One JSON object."""
-        message = record.getMessage()[:TEXT_CHARACTERS_MAX]
-        event = message.partition(" ")[0]
-        line: dict[str, object] = {"time": _time(record), "level": record.levelname.lower(), "logger": record.name, "event": event}
-        if _EVENT.fullmatch(message):
-            line |= {key: value if key in _TEXTS else _typed(value) for key, value in _EACH_FIELD.findall(message)}
-        else:
-            line["message"] = message
+        text = record.getMessage()[:TEXT_CHARACTERS_MAX]
+        # Libraries log plain strings, whose first word serves as the event name.
+        event = record.msg if isinstance(record.msg, LogEvent) else LogEvent(text.partition(" ")[0], text)
+        fields = {f"field_{key}" if key in _RESERVED_KEYS else key: _json_value(value) for key, value in event.fields.items()}
+        line = {"time": _time(record), "level": record.levelname.lower(), "logger": record.name, "event": event.name, **fields}
+        if event.template is not None or any(_needs_message(value) for value in fields.values()):
+            line["message"] = text
         if record.exc_info:
             line["exception"] = self.formatException(record.exc_info)[:TEXT_CHARACTERS_MAX]
         return json.dumps(line)
 
 
-def _typed(text: str) -> object:
-    if _WHOLE_NUMBER.fullmatch(text):
-        return int(text)
-    if _FRACTION.fullmatch(text):
-        return float(text)
-    if text.startswith("[") and text.endswith("]"):
-        items = [item.strip() for item in text[1:-1].split(",")] if text != "[]" else []
-        if all(_WHOLE_NUMBER.fullmatch(item) for item in items):
-            return [int(item) for item in items]
-    return text
+def _json_value(value: object) -> object:
+    """Return a number or list of integers unchanged if JSON holds it exactly, and any other value as a string of bounded length."""
+    if _is_exact_integer(value) or (isinstance(value, float) and math.isfinite(value)):
+        return value
+    text = str(value)
+    is_integer_list = isinstance(value, list) and len(text) <= TEXT_CHARACTERS_MAX and all(_is_exact_integer(item) for item in value)
+    return value if is_integer_list else text[:TEXT_CHARACTERS_MAX]
+
+
+def _is_exact_integer(value: object) -> bool:
+    return isinstance(value, int) and not isinstance(value, bool) and abs(value) < _EXACT_INTEGER_LIMIT
+
+
+def _needs_message(value: object) -> bool:
+    """Return whether a JSON line with this field value must also have `message`. Earlier releases wrote it there, and programs read it."""
+    if isinstance(value, str):
+        return " " in value or "\n" in value
+    return isinstance(value, list) and len(str(value)) > _SHORT_LIST_CHARACTERS_MAX
 
 
 class Sink(Protocol):
@@ -218,7 +240,7 @@ class QueuedLines(logging.Handler):
     def _write_lines(self, lines: list[str]) -> None:
         dropped = self._dropped
         if dropped:
-            record = logging.LogRecord("shardnet.log", logging.WARNING, "", 0, "log_lines_dropped count=%d", (dropped,), None)
+            record = logging.LogRecord("shardnet.log", logging.WARNING, "", 0, LogEvent("log_lines_dropped", count=dropped), None, None)
             lines.insert(0, self.format(record))
         try:
             self._sink.write("".join(line + "\n" for line in lines).encode(errors="replace"))
@@ -278,7 +300,7 @@ class _Capture:
 
 def _tell_output(line: bytes) -> None:
     if line.strip():
-        _OUTPUT.error("output | %s", line.decode(errors="replace"))
+        _OUTPUT.error(LogEvent("output", "output | {line}", line=line.decode(errors="replace")))
 
 
 @contextmanager
@@ -315,29 +337,22 @@ def logging_to(level: str, log_format: str, file: Path | None, bytes_max: int, f
         except UserError:
             raise
         except (Exception, BaseExceptionGroup) as error:
-            logging.getLogger("shardnet.node").critical("crashed", exc_info=True)
+            logging.getLogger("shardnet.node").critical(LogEvent("crashed"), exc_info=True)
             raise SystemExit(EXIT_BUG) from error
 
 
 def log_observation(name: str, labels: Mapping[str, str]) -> None:
-    """The observations a person wants to read: a line a block, and what should not happen."""
-    # no white space within a field: what a peer can put into a value must not look like another field or line
-    fields = " ".join(f"{key}={'_'.join(value.split())}" for key, value in labels.items())
-    match name:
-        case "block_final":
-            _LOG.info("block_final %s", fields)
-        case "chain_halted" | "shards_lost" | "unsound":
-            _LOG.error("%s %s", name, fields)
-        case (
-            "blocks_rejected"
-            | "crosslinks_refused"
-            | "equivocations"
-            | "builds_failed"
-            | "peers_of_other_networks"
-            | "transaction_dropped"
-            | "supply_differs"
-            | "forks_seen"
-        ):
-            _LOG.warning("%s %s", name, fields)
-        case _:
-            _LOG.debug("%s %s", name, fields)
+    """Log an observation with its labels as fields: final blocks as info, faults as warnings or errors, and the rest as debug."""
+    level = _OBSERVATION_LEVELS.get(name, logging.DEBUG)
+    if _LOG.isEnabledFor(level):
+        fields = {key: _label_value(key, text) for key, text in labels.items()}
+        # Without labels the line keeps its released form: a trailing space in text, and `message` in JSON.
+        _LOG.log(level, LogEvent(name, None if fields else f"{name} ", **fields))
+
+
+def _label_value(key: str, text: str) -> int | str:
+    """Convert a metric label, which is always a string, to a log field: an integer if it spells one, else text without white space."""
+    digits = text.removeprefix("-")
+    if key not in _TEXT_LABELS and digits.isdecimal() and len(digits) < 100 and str(int(text)) == text:
+        return int(text)
+    return "_".join(text.split())  # text from a peer must not look like another field

@@ -8,6 +8,8 @@ from collections.abc import Callable
 
 import trio
 
+from primitives.log_events import LogEvent
+
 LOOK_SECONDS = 5.0
 REPEAT_SECONDS = 60.0
 """For which a problem that lasts is not logged again."""
@@ -26,12 +28,12 @@ async def log_problems(health: Callable[[], list[str]]) -> None:
         now, found = trio.current_time(), {_kind(problem): problem for problem in health()}
         for over in logged.keys() - found.keys():
             del logged[over]
-            _LOG.info("problem_over %s", last[over])
+            _LOG.info(LogEvent("problem_over", "problem_over {problem}", problem=last[over]))
         last = found
         for kind, problem in found.items():
             if kind not in logged or now - logged[kind] >= REPEAT_SECONDS:
                 logged[kind] = now
-                _LOG.warning("problem %s", problem)
+                _LOG.warning(LogEvent("problem", "problem {problem}", problem=problem))
 
 
 def _kind(problem: str) -> str:

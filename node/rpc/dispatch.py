@@ -57,6 +57,7 @@ from primitives.errors import (
     QuestionFailed,
     Unavailable,
 )
+from primitives.log_events import LogEvent
 
 _LOG = logging.getLogger(__name__)
 _NULL = b"null"
@@ -395,7 +396,7 @@ class Dispatcher:
 
 def _fault(name: str, error: Exception) -> RpcError:
     """A fault in answering one reader must not stop a validator: it is logged whole, and told as what it is."""
-    _LOG.error("rpc_fault method=%s", name, exc_info=error)
+    _LOG.error(LogEvent("rpc_fault", method=name), exc_info=error)
     return RpcError(INTERNAL, "internal error: see the node's log")
 
 

@@ -20,6 +20,7 @@ from multiaddr import Multiaddr
 
 from p2p.adapter.identity import identity_of
 from p2p.network import NetworkSettings, Observe, PeerAddress
+from primitives.log_events import LogEvent
 
 log = logging.getLogger(__name__)
 
@@ -74,11 +75,7 @@ class Complaints:
         self._said[reason] = now
         log.log(
             self._level,
-            "dial_failed peer=%s host=%s port=%d reason=%s",
-            self._address.peer_id,
-            self._address.host,
-            self._address.port,
-            reason.value,
+            LogEvent("dial_failed", peer=self._address.peer_id, host=self._address.host, port=self._address.port, reason=reason.value),
         )
 
 
@@ -172,7 +169,7 @@ async def dial(host: IHost, address: PeerAddress, observe: Observe) -> DialFailu
     try:
         found = await trio.socket.getaddrinfo(address.host, address.port, type=trio.socket.SOCK_STREAM)
     except OSError as error:
-        log.debug("resolve_failed host=%s error=%s", address.host, error)
+        log.debug(LogEvent("resolve_failed", host=address.host, error=error))
         observe("p2p_dials", {"result": "unresolved"}, 1)
         return DialFailure.UNRESOLVED
     failures: list[DialFailure] = []
@@ -186,7 +183,7 @@ async def dial(host: IHost, address: PeerAddress, observe: Observe) -> DialFailu
             await network.dial_peer(peer)
         except SwarmException as error:
             failures.append(failure_of(error))
-            log.debug("dial_attempt_failed peer=%s address=%s reason=%s error=%s", peer, endpoint, failures[-1].value, error)
+            log.debug(LogEvent("dial_attempt_failed", peer=peer, address=endpoint, reason=failures[-1].value, error=error))
             continue
         observe("p2p_dials", {"result": "ok"}, 1)
         return None

@@ -42,6 +42,7 @@ from p2p.network import (
     PayloadTooLarge,
 )
 from primitives.errors import EncodingReason, PeerReason, Rejection
+from primitives.log_events import LogEvent
 
 log = logging.getLogger(__name__)
 
@@ -222,12 +223,12 @@ class Gossip(Pubsub):  # type: ignore[misc,unused-ignore]
             while True:
                 await self._on_frame(peer, await reader.read_frame())
         except (MalformedFrameError, DecodeError) as error:
-            log.debug("malformed_frame peer=%s error=%s", peer, error)
+            log.debug(LogEvent("malformed_frame", peer=peer, error=error))
             self._ports.observe("p2p_messages", {"topic": "", "result": "malformed"}, 1)
             self._ports.guard.blame(peer, PeerReason.MALFORMED_FRAME)
             self._ports.on_malformed(peer)
         except (StreamEndedError, IOException) as error:
-            log.debug("stream_ended peer=%s error=%r", peer, error)
+            log.debug(LogEvent("stream_ended", peer=peer, error=repr(error)))
         finally:
             # Our own stream to the peer lives on: if each end's loss took the other's along, they would chase each other.
             self._inbound[peer] -= 1
@@ -328,7 +329,7 @@ class Gossip(Pubsub):  # type: ignore[misc,unused-ignore]
             return
         except Exception:
             # The bug is ours, but it must not let one message end the node (trap 3).
-            log.exception("decoder_failed topic=%s peer=%s", topic, msg_forwarder)
+            log.exception(LogEvent("decoder_failed", topic=topic, peer=msg_forwarder))
             self._count(topic, "decoder_failed")
             return
         self._count(topic, "accepted")
@@ -373,7 +374,7 @@ class Gossip(Pubsub):  # type: ignore[misc,unused-ignore]
                     await stream.write(frames)
                 nursery.cancel_scope.cancel()
         except* (IOException, ValueError) as error:
-            log.debug("write_failed peer=%s error=%r", peer_id, error)
+            log.debug(LogEvent("write_failed", peer=peer_id, error=repr(error)))
         finally:
             if self.peer_queues.get(peer_id) is queue:
                 self._ports.observe("p2p_streams_lost", {}, 1)
@@ -391,7 +392,7 @@ async def _cancel_once_ended(stream: INetStream, scope: trio.CancelScope) -> Non
     try:
         await stream.read(1)
     except (IOException, ValueError) as error:
-        log.debug("stream_ended error=%r", error)
+        log.debug(LogEvent("stream_ended", error=repr(error)))
     scope.cancel()
 
 
@@ -402,7 +403,7 @@ def _author_key(name: bytes) -> Secp256k1PublicKey | None:
         key = ID(name).extract_public_key()
     except Exception as error:
         # Any bytes may claim to be a name, and the library fails in many ways on them (trap 1).
-        log.debug("unreadable_author error=%r", error)
+        log.debug(LogEvent("unreadable_author", error=repr(error)))
         return None
     return key if isinstance(key, Secp256k1PublicKey) else None
 
@@ -419,5 +420,5 @@ def _is_authentic(message: Any) -> bool:
         return key.verify(_SIGNING_PREFIX + signed.SerializeToString(), message.signature)
     except Exception as error:
         # Nor can every signature be parsed.
-        log.debug("unreadable_signature error=%r", error)
+        log.debug(LogEvent("unreadable_signature", error=repr(error)))
         return False

@@ -55,6 +55,7 @@ from p2p.network import (
     RequestHandler,
 )
 from primitives.errors import PeerReason
+from primitives.log_events import LogEvent
 
 log = logging.getLogger(__name__)
 
@@ -259,7 +260,7 @@ class Network:
                 # Tasks libp2p starts while its nursery closes (trap 17); before the shutdown it would be a real failure.
                 if not self._closing:
                     raise
-                log.debug("shutdown_noise error=%r", error)
+                log.debug(LogEvent("shutdown_noise", error=repr(error)))
             finally:
                 self._nursery = self._gossip = self._requests = self._libp2p = None
                 self._queue.close()
@@ -340,7 +341,7 @@ class Network:
             try:
                 await handle(stream)
             except Exception as error:
-                log.debug("stream_failed peer=%s error=%r", peer, error)
+                log.debug(LogEvent("stream_failed", peer=peer, error=repr(error)))
                 self._observe("p2p_streams_failed", {}, 1)
                 await stream.reset()
             finally:
@@ -379,7 +380,7 @@ class Network:
         except RequestFailed:
             misses[peer] += 1
             if misses[peer] >= self._settings.ping_misses_max:
-                log.info("peer_silent peer=%s", peer)
+                log.info(LogEvent("peer_silent", peer=peer))
                 self._observe("p2p_peers_silent", {}, 1)
                 await self._cut_peer(peer)
         else:

@@ -27,6 +27,7 @@ from p2p.adapter.identity import peer_id_from
 from p2p.limits import MessageLimit
 from p2p.network import REQUEST_BYTES_MAX, REQUESTS_PER_PEER_MAX, RESPONSE_BYTES_MAX, Observe, RequestFailed, RequestFailure, RequestHandler
 from primitives.errors import EncodingReason, PeerReason, Rejection
+from primitives.log_events import LogEvent
 
 log = logging.getLogger(__name__)
 
@@ -164,7 +165,7 @@ class Requests:
             return "aborted"
         except Exception:
             # The bug is ours, but a peer must not be able to end the node with it (trap 2).
-            log.exception("request_handler_failed peer=%s", peer)
+            log.exception(LogEvent("request_handler_failed", peer=peer))
             return "failed"
         return "ok"
 
@@ -176,7 +177,7 @@ async def _end(stream: INetStream, *, politely: bool) -> None:
             try:
                 await stream.close()
             except IOException as error:
-                log.debug("close_failed error=%r", error)
+                log.debug(LogEvent("close_failed", error=repr(error)))
             else:
                 return
         await stream.reset()

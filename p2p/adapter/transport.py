@@ -23,6 +23,7 @@ from libp2p.transport.tcp.tcp import TCP, TCPListener
 from multiaddr import Multiaddr
 
 from p2p.network import NetworkSettings, PortInUse
+from primitives.log_events import LogEvent
 
 log = logging.getLogger(__name__)
 
@@ -65,7 +66,7 @@ def limit_silence(stream: trio.SocketStream, settings: NetworkSettings) -> None:
         stream.setsockopt(socket.IPPROTO_TCP, _TCP_RTO_MAX_MS, round(settings.retransmit_seconds_max * 1000))
     except OSError as error:
         # Linux has it since 6.15; on others a connection that is cut for long ends instead, and is dialled anew.
-        log.debug("retransmit_limit_unsupported error=%r", error)
+        log.debug(LogEvent("retransmit_limit_unsupported", error=repr(error)))
 
 
 class SocketTcp(TCP):  # type: ignore[misc,unused-ignore]
@@ -131,14 +132,14 @@ class _SocketListener(TCPListener):  # type: ignore[misc,unused-ignore]
             await trio.serve_listeners(self._handle, [listener])
         except* trio.ClosedResourceError as error:
             # Closing the listener is how it is told to stop.
-            log.debug("listener_closed error=%r", error)
+            log.debug(LogEvent("listener_closed", error=repr(error)))
 
     async def _handle(self, socket_stream: trio.SocketStream) -> None:
         """Run a connection; the library's handler would wait for the end of the process and hold a place until then."""
         try:
             address = socket_stream.socket.getpeername()[0]
         except OSError as error:
-            log.debug("inbound_gone error=%r", error)
+            log.debug(LogEvent("inbound_gone", error=repr(error)))
             address = ""
         if not address or not self._accepts(address):
             await trio.aclose_forcefully(socket_stream)
@@ -152,7 +153,7 @@ class _SocketListener(TCPListener):  # type: ignore[misc,unused-ignore]
                 nursery.cancel_scope.cancel()
         except Exception as error:
             # A failed handshake is the dialler's trouble.
-            log.debug("inbound_failed error=%r", error)
+            log.debug(LogEvent("inbound_failed", error=repr(error)))
         finally:
             await trio.aclose_forcefully(socket_stream)
 

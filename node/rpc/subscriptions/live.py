@@ -14,6 +14,7 @@ from node.rpc.subscriptions.crossings import Crossings
 from node.rpc.subscriptions.filters import Filters
 from node.rpc.subscriptions.source import ShardSource
 from node.rpc.subscriptions.stream import ShardStream
+from primitives.log_events import LogEvent
 
 _LOG = logging.getLogger(__name__)
 
@@ -52,7 +53,7 @@ class Live:
                         await self._tell_syncing()
                 except Exception:
                     # A fault in telling readers must not stop a validator.
-                    _LOG.exception("live_fault chain=%d", self._beacon)
+                    _LOG.exception(LogEvent("live_fault", chain=self._beacon))
 
     def _on_event(self, event: FeedEvent) -> None:
         match event:

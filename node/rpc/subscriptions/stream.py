@@ -32,6 +32,7 @@ from node.rpc.subscriptions.turns import Turns
 from primitives.errors import Interrupted, Unavailable
 from primitives.hashing import keccak256
 from primitives.headers import ShardHeader
+from primitives.log_events import LogEvent
 from shard.executor.logs import Matcher
 from shard.views import LogView
 
@@ -100,7 +101,7 @@ class ShardStream:
                 try:
                     await self.peers_pool.refresh()
                 except (RpcError, Unavailable) as error:
-                    _LOG.debug("pool_unknown shard=%d error=%s", self.source.number, error)
+                    _LOG.debug(LogEvent("pool_unknown", shard=self.source.number, error=error))
                 await trio.sleep(POOLED_PAUSE_SECONDS)
             self._pool_wanted = trio.Event()
 
@@ -115,7 +116,7 @@ class ShardStream:
                     await self._tell_blocks(turns)
             except Exception:
                 # A fault in telling readers must not stop a validator.
-                _LOG.exception("live_fault chain=%d", self.source.number)
+                _LOG.exception(LogEvent("live_fault", chain=self.source.number))
 
     async def block_hash(self, number: int) -> bytes | None:
         """Hash of a final block; None for a height not reached."""
@@ -213,7 +214,7 @@ class ShardStream:
                     return found
                 # a peer told of the block, and whoever answers does not have it yet
             except (Unavailable, Interrupted, RpcError) as error:
-                _LOG.debug("live_read_failed chain=%d error=%s", self.source.number, error)
+                _LOG.debug(LogEvent("live_read_failed", chain=self.source.number, error=error))
             await trio.sleep(LIVE_READ_PAUSE_SECONDS)
         self._observe.limit_hit("live_read_attempts_max")
         raise _NoAnswerError

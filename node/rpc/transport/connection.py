@@ -29,6 +29,7 @@ from node.rpc.limits import (
 from node.rpc.rate_limits import Guest
 from node.rpc.transport.app import Application, GoneError, Header, Request, pay
 from node.rpc.transport.websocket import WebSockets
+from primitives.log_events import LogEvent
 
 _LOG = logging.getLogger(__name__)
 _HEAD_END = b"\r\n\r\n"
@@ -133,7 +134,7 @@ class ClientConnection:
         except (GoneError, trio.BrokenResourceError, trio.ClosedResourceError):
             raise
         except Exception:
-            _LOG.exception("rpc_request_fault")
+            _LOG.exception(LogEvent("rpc_request_fault"))
             await self._refuse(500)
 
     async def _head(self, received: bytes) -> h11.Request | None:

@@ -20,6 +20,7 @@ from node.rpc.transport.connection_limits import Shares, client_of
 from node.rpc.transport.disconnects import end_gone
 from node.rpc.transport.websocket import WebSockets
 from primitives.errors import StartupRefused
+from primitives.log_events import LogEvent
 
 _LOG = logging.getLogger(__name__)
 
@@ -94,7 +95,7 @@ class _Server:
             await connection.serve(self._websockets)
         except Exception:
             # Whatever a client provokes ends its own connection and no other.
-            _LOG.exception("rpc_connection_fault")
+            _LOG.exception(LogEvent("rpc_connection_fault"))
         finally:
             stream.socket.close()
             self._open.discard(connection)

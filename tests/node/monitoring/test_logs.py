@@ -1,11 +1,13 @@
 """Logs: one line an event, for people or machines, and nothing a peer says makes another line."""
 
+import ast
 import json
 import logging
 import os
 import subprocess
 import sys
 import threading
+from pathlib import Path
 
 import pytest
 
@@ -22,6 +24,8 @@ from node.monitoring.logs import (
     rotated,
 )
 from primitives.errors import StartupRefused
+from primitives.log_events import LogEvent
+from shardnet.cluster.logfiles import parse_line
 
 BLOCK = {"chain": "0", "height": "7", "transactions": "3", "execution_ms": "12"}
 
@@ -87,16 +91,78 @@ def test_a_value_stays_one_field_of_one_line(lines):
     assert (line["chain"], line["message"]) == (1, "bad_root_chain=9")
 
 
+def formatted(event, exc_info=None):
+    """The text of an event without time and level, and its JSON object as `shardnet logs` parses it."""
+    record = logging.LogRecord("x", logging.INFO, "", 0, event, None, exc_info)
+    encoded = JsonFormatter().format(record)
+    assert len(encoded.splitlines()) == 1
+    assert parse_line(encoded) == json.loads(encoded, parse_constant=pytest.fail)
+    return TextFormatter().format(record).split(maxsplit=2)[2], parse_line(encoded)
+
+
 @pytest.mark.parametrize(
-    ("text", "value"),
-    [("0", 0), ("-12", -12), ("1.5", 1.5), ("[0, 1]", [0, 1]), ("[]", []), ("[7]", [7]), ("", ""), ("007", "007"), ("1e5", "1e5"),
-     ("9" * 16, "9" * 16), ("127.0.0.1", "127.0.0.1"), ("[a]", "[a]"), ("[" * 5_000, "[" * 5_000), ("٣", "٣"), ("a=b", "a=b")],
+    ("value", "expected"),
+    [(0, 0), (-12, -12), (1.5, 1.5), ([0, 1], [0, 1]), ([], []), ("", ""), ("12", "12"), (10**15 - 1, 10**15 - 1), (10**15, str(10**15)),
+     ([10**15], f"[{10**15}]"), (float("nan"), "nan"), (float("inf"), "inf"), (True, "True"), (None, "None"), (Path("/a"), "/a"),
+     (b"\xff", "b'\\xff'"), ("\udcff", "\udcff"), ("a=b", "a=b"), ("%s{port}", "%s{port}")],
 )  # fmt: skip
-def test_a_field_has_its_type_for_machines(text, value):
-    record = logging.LogRecord("x", logging.INFO, "", 0, "told peer=12 what=%s port=9000", (text,), None)
-    line = json.loads(JsonFormatter().format(record))
-    assert (line["event"], line["peer"], line["what"], line["port"]) == ("told", "12", value, 9000)
-    assert "message" not in line
+def test_a_field_keeps_its_type_in_json(value, expected):
+    text, line = formatted(LogEvent("seen", what=value, port=9000))
+    assert text == f"seen what={value} port=9000"
+    assert list(line) == ["time", "level", "logger", "event", "what", "port"]
+    assert (line["event"], line["what"], type(line["what"]), line["port"]) == ("seen", expected, type(expected), 9000)
+
+
+@pytest.mark.parametrize(
+    ("label", "value"), [("0", 0), ("-12", -12), ("", ""), ("-", "-"), ("007", "007"), ("1e5", "1e5"), ("9" * 16, "9" * 16), ("٣", "٣")]
+)
+def test_a_label_that_spells_an_integer_is_a_number(lines, label, value):
+    log_observation("supply_differs", {"wei": label, "hash": "12"})
+    text, line = formatted(lines[0].msg)
+    assert (text, line["wei"], line["hash"]) == (f"supply_differs wei={label} hash=12", value, "12")
+
+
+def test_a_value_with_spaces_loses_no_field_and_the_line_keeps_its_message():
+    text, line = formatted(LogEvent("shard_change_failed", shard=1, reason=OSError("the executor ended")))
+    assert text == line["message"] == "shard_change_failed shard=1 reason=the executor ended"
+    assert (line["shard"], line["reason"]) == (1, "the executor ended")
+
+
+def test_a_template_words_the_text_and_keeps_the_fields():
+    text, line = formatted(LogEvent("exited", "shard {shard} ended: {why}", shard=1, why="{shard}"))
+    assert text == line["message"] == "shard 1 ended: {shard}"
+    assert (line["event"], line["shard"], line["why"]) == ("exited", 1, "{shard}")
+
+
+@pytest.mark.parametrize("key", ["time", "level", "logger", "event", "exception"])
+def test_a_field_cannot_overwrite_a_key_of_the_formatter(key):
+    _, line = formatted(LogEvent("seen", error=f"x {key}=forged", **{key: "forged"}))
+    assert line.get(key) != "forged"
+    assert line[f"field_{key}"] == "forged"
+
+
+@pytest.mark.parametrize("line_break", ["\n", "\r", "\r\n", "\x85", "\u2028"])
+def test_a_line_break_cannot_forge_a_line(line_break):
+    value = f"x{line_break}2026-01-01T00:00:00.000Z info    stopped"
+    text, line = formatted(LogEvent("seen", error=value))
+    assert (len(text.splitlines()), line["error"]) == (1, value)
+    assert len(formatted(f"a library logs {value}")[0].splitlines()) == 1
+    text, _ = formatted(LogEvent("crashed"), (ValueError, ValueError(value), None))
+    assert text.splitlines() == ["crashed", "ValueError: x", "  2026-01-01T00:00:00.000Z info    stopped"]
+
+
+def test_every_log_call_passes_an_event():
+    root, levels = Path(logs.__file__).parents[2], {"debug", "info", "warning", "error", "exception", "critical", "log"}
+    sources = {path: path.read_text() for package in ("node", "p2p") for path in (root / package).rglob("*.py")}
+    calls = [
+        (f"{path}:{call.lineno}", ast.unparse(call.args[call.func.attr == "log"]))
+        for path, source in sources.items()
+        if "getLogger" in source
+        for call in ast.walk(ast.parse(source))
+        if isinstance(call, ast.Call) and isinstance(call.func, ast.Attribute) and call.func.attr in levels
+    ]
+    assert len(calls) > 40
+    assert [place for place, first in calls if not first.startswith("LogEvent(")] == []
 
 
 def test_a_sentence_stays_whole_for_machines():
@@ -113,10 +179,11 @@ def test_an_exception_is_told_whole(formatter):
     assert "KeyError: 'lost'" in formatter.format(record)
 
 
-def test_a_long_message_is_cut_and_still_an_object():
-    record = logging.LogRecord("x", logging.ERROR, "", 0, "told text=%s", ("y" * 2 * logs.TEXT_CHARACTERS_MAX,), None)
-    assert len(json.loads(JsonFormatter().format(record))["text"]) < logs.TEXT_CHARACTERS_MAX
-    assert len(TextFormatter().format(record)) < logs.TEXT_CHARACTERS_MAX + 100
+@pytest.mark.parametrize("value", ["y" * 200_000, "\n" * 200_000, list(range(100_000))], ids=["text", "line breaks", "list"])
+def test_a_long_value_is_cut_and_later_fields_stay(value):
+    text, line = formatted(LogEvent("seen", value=value, port=9000))
+    assert max(len(text), len(line["value"]), len(line.get("message", ""))) == logs.TEXT_CHARACTERS_MAX
+    assert line["port"] == 9000
 
 
 def parts(path):
