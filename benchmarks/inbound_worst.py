@@ -27,6 +27,7 @@ from shard.engine.interface import BlockContext
 from shard.engine.reference import ReferenceEngine
 from shard.engine.reference.code import without_pushes
 from shard.inbound import CREDIT_GAS, PRECOMPILE_GAS_FACTORS
+from shard.rollup.replay import replay
 
 TARGET, HELPER = b"\xa0" * 20, b"\xa1" * 20
 CODE_BYTES_MAX = 24_576
@@ -363,7 +364,7 @@ def deliver(
 ) -> tuple[int, float]:
     """Gas that the receipts use, and seconds of processor time their block takes; a block with those of `before` precedes it."""
     nodes: dict[bytes, bytes] = {}
-    engine = ReferenceEngine(parameters, 0, nodes)
+    engine = ReferenceEngine(parameters, 0, nodes, replay)
     genesis = engine.genesis([GenesisAccount(address=a, nonce=1, balance=10**18, code=code) for a, code in contracts.items()])
     nodes.update(genesis.writes)
     channels = parameters.shard_count + 1

@@ -26,6 +26,7 @@ from shard.executor.executor import ShardExecutor
 from shard.executor.reads import ShardReader
 from shard.executor.schema import StateReader, StoredBlock, StoredLog, StoredTransaction
 from shard.results import BlockResult
+from shard.rollup.replay import replay
 from shard.views import LogFilter, big
 
 NAME = "logs"
@@ -58,7 +59,7 @@ def make_chain(path: Path, blocks: int, hits: int) -> ShardReader:
     validator = GenesisValidator(public_key=b"\1" * 48, proof_of_possession=b"\2" * 96, stake=1, fee_address=bytes(20))
     genesis = Genesis(parameters=parameters, timestamp=1, seed=bytes(32), validators=(validator,))
     database = LevelDatabase(path)
-    executor = ShardExecutor(database, genesis, 0, ReferenceEngine(parameters, 0, StateReader(database)), time.monotonic)
+    executor = ShardExecutor(database, genesis, 0, ReferenceEngine(parameters, 0, StateReader(database), replay), time.monotonic)
     parent = ShardHeader.decode(executor.latest.result.header)
     summary = empty_summary(parameters.shard_count).encode()
     made: list[StoredBlock] = []

@@ -53,7 +53,7 @@ def seconds_to_judge(program: Program, gas: int) -> float | None:
     contracts = {TARGET: program.code, **program.others}
     accounts = [GenesisAccount(address=address, nonce=1, balance=10**18, code=code) for address, code in contracts.items()]
     sender = keccak256(KEY.public_key.format(compressed=False)[1:])[12:]
-    state = RollupEngine(parameters, ROLLUP, nodes).genesis([*accounts, GenesisAccount(address=sender, balance=10**18)])
+    state = RollupEngine(parameters, ROLLUP, nodes, replay).genesis([*accounts, GenesisAccount(address=sender, balance=10**18)])
     nodes.update(state.writes)
     parent = genesis_header(parameters, 0, state.state_root, empty_summary(2))
     before, block = Output.of(parent, empty_summary(2)).id, PostedBlock(1, bytes(20), (), (_transaction(gas, program.data),)).encode()

@@ -15,6 +15,7 @@ from primitives.parameters import Parameters
 from primitives.receipts import EMPTY_CHANNEL
 from shard.engine.interface import BlockContext
 from shard.engine.reference import ReferenceEngine
+from shard.rollup.replay import replay
 from shard.transactions import Transaction, decode_transaction
 from shard.transactions.rlp import encode_list, encode_number, encode_text
 from shard.views import TraceConfig
@@ -59,7 +60,7 @@ def seconds_of(code: bytes, config: TraceConfig) -> float:
     """Processor time of tracing a transaction that runs `code` to the end of its gas; the least of `RUNS`."""
     parameters = Parameters()
     nodes: dict[bytes, bytes] = {}
-    engine = ReferenceEngine(parameters, 0, nodes)
+    engine = ReferenceEngine(parameters, 0, nodes, replay)
     contracts = {TARGET: code, HELPER: HELPER_CODE}
     accounts = [GenesisAccount(address=address, nonce=1, code=held) for address, held in contracts.items()]
     genesis = engine.genesis([GenesisAccount(address=SENDER, balance=10**24), *accounts])

@@ -17,14 +17,16 @@ ROLLUP_ENGINE = "rollup"
 
 def make_engine(name: str, parameters: Parameters, shard: int, reader: NodeReader) -> Engine:
     """An engine of chain `shard` that reads state from `reader`; `name` is one of `ENGINES`, or `ROLLUP_ENGINE`."""
+    from shard.rollup.replay import replay
+
     if name == ROLLUP_ENGINE:
         from shard.engine.reference.rollup import RollupEngine
 
-        return RollupEngine(parameters, shard, reader)
+        return RollupEngine(parameters, shard, reader, replay)
     if name == "fast":
         from shard.engine.fast import FastEngine
 
-        return FastEngine(parameters, shard, reader)
+        return FastEngine(parameters, shard, reader, replay)
     from shard.engine.reference import ReferenceEngine
 
-    return ReferenceEngine(parameters, shard, reader)
+    return ReferenceEngine(parameters, shard, reader, replay)

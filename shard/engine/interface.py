@@ -29,6 +29,14 @@ ANCESTORS_MAX = 256
 """Blocks whose hash the BLOCKHASH instruction can ask for."""
 
 
+ReplayFunction = Callable[[int, int, bytes, bytes, bytes, Meter | None], bytes]
+"""Signature of `shard.rollup.replay.replay`. Engines take that function as an argument, because it runs an engine itself."""
+
+
+class BadWitness(ValueError):
+    """A rollup challenge's witness is malformed, incomplete or for another parent. This says nothing about the block's validity."""
+
+
 class NodeReader(Protocol):
     """Where state is read from."""
 

@@ -16,7 +16,7 @@ from primitives.headers import ShardHeader
 from primitives.types import ZERO_ROOT
 from shard import system
 from shard.contracts import BEACON_ROOTS, BLOCK_HASHES, INBOX, OUTBOX
-from shard.engine.interface import BlockContext, ExecutionResult, Meter, NodeReader
+from shard.engine.interface import BadWitness, BlockContext, ExecutionResult, Meter, NodeReader
 from shard.engine.reference.rollup import RollupEngine
 from shard.engine.trie import MissingNodeError
 from shard.executor.rules import child_header
@@ -34,10 +34,6 @@ NODES_MAX = 4096
 """Trie nodes and contracts of a witness."""
 _SYSTEM = (OUTBOX, INBOX, BEACON_ROOTS, BLOCK_HASHES)
 """Their code runs with much gas, so it must be the genuine one."""
-
-
-class BadWitness(ValueError):
-    """It lacks something, or is not about the parent: nothing is said of the block."""
 
 
 class InvalidPosted(ValueError):
@@ -127,7 +123,7 @@ def judge(
         InvalidPosted: the block is invalid.
         BadWitness, Interrupted: see `replay`.
     """
-    engine = RollupEngine(parameters_of(chain_id, gas_limit), ROLLUP, reader)
+    engine = RollupEngine(parameters_of(chain_id, gas_limit), ROLLUP, reader, replay)
     try:
         output = Output.of(parent, engine.summary(parent.state_root))
     except MemoryError:

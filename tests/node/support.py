@@ -15,6 +15,7 @@ from shard.executor.executor import ShardExecutor
 from shard.executor.schema import StateReader
 from shard.pool import Pool, PoolLimits
 from shard.results import HeadInfo
+from shard.rollup.replay import replay
 
 KEY = bls.derive_secret_key(b"\1" * 32)
 
@@ -30,7 +31,7 @@ def make_genesis(shards: int = 2) -> Genesis:
 def first_head(genesis: Genesis, shard: int) -> HeadInfo:
     """Where a new executor stands."""
     database = MemoryDatabase()
-    engine = ReferenceEngine(genesis.parameters, shard, StateReader(database))
+    engine = ReferenceEngine(genesis.parameters, shard, StateReader(database), replay)
     return ShardExecutor(database, genesis, shard, engine, lambda: 0.0).head()
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from shard.engine.fast.computation import FastComputation, FastInboundComputation, FastMeteredComputation, FastMeteredInboundComputation
 from shard.engine.fast.programs import Programs
-from shard.engine.interface import BlockContext, Meter
+from shard.engine.interface import BlockContext, Meter, ReplayFunction
 from shard.engine.reference.accounts import Accounts
 from shard.engine.reference.state import ShardState
 
@@ -14,9 +14,9 @@ class FastState(ShardState):
 
     computation_class: type[FastComputation]
 
-    def __init__(self, accounts: Accounts, context: BlockContext, chain_id: int, programs: Programs) -> None:
+    def __init__(self, accounts: Accounts, context: BlockContext, chain_id: int, replay: ReplayFunction, programs: Programs) -> None:
         self.programs = programs
-        super().__init__(accounts, context, chain_id)
+        super().__init__(accounts, context, chain_id, replay)
 
     def use_meter(self, meter: Meter | None) -> None:
         """See `ShardState`."""

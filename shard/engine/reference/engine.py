@@ -11,7 +11,16 @@ from primitives.headers import EMPTY_TRIE_ROOT
 from primitives.parameters import Parameters
 from primitives.receipts import CrossShardReceipt, Summary
 from shard import system
-from shard.engine.interface import AccountState, BlockContext, GenesisState, Meter, NodeReader, SimulateBlock, SimulatedResult
+from shard.engine.interface import (
+    AccountState,
+    BlockContext,
+    GenesisState,
+    Meter,
+    NodeReader,
+    ReplayFunction,
+    SimulateBlock,
+    SimulatedResult,
+)
 from shard.engine.proofs import prove
 from shard.engine.reference.accesses import Accesses, SimulatedAccounts
 from shard.engine.reference.account import EMPTY_CODE_HASH, decode_account, is_delegation
@@ -33,11 +42,13 @@ from shard.views import AccessOutcome, AccountProof, CallOutcome, CallRequest, S
 class ReferenceEngine:
     """Implements `shard.engine.interface.Engine`."""
 
-    def __init__(self, parameters: Parameters, shard: int, reader: NodeReader) -> None:
+    def __init__(self, parameters: Parameters, shard: int, reader: NodeReader, replay: ReplayFunction) -> None:
         """An engine of chain `shard` that reads state from `reader`."""
         self._parameters = parameters
         self._shard = shard
+        self._chain_id = parameters.chain_id(shard)
         self._reader = reader
+        self._replay = replay
 
     def genesis(self, accounts: Sequence[GenesisAccount]) -> GenesisState:
         """See `Engine.genesis`.
@@ -67,22 +78,21 @@ class ReferenceEngine:
 
     def call(self, state_root: bytes, context: BlockContext, request: CallRequest, meter: Meter | None = None) -> CallOutcome:
         """See `Engine.call`."""
-        state = ShardState(SimulatedAccounts(self._reader, state_root), context, self._parameters.chain_id(self._shard))
+        state = ShardState(SimulatedAccounts(self._reader, state_root), context, self._chain_id, self._replay)
         return simulate(state, request, meter)
 
     def access_list(self, state_root: bytes, context: BlockContext, request: CallRequest, meter: Meter | None = None) -> AccessOutcome:
         """See `Engine.access_list`."""
         accesses = Accesses(self._reader, state_root)
-        state = ShardState(accesses, context, self._parameters.chain_id(self._shard))
+        state = ShardState(accesses, context, self._chain_id, self._replay)
         return simulate_accesses(state, accesses, request, meter)
 
     def simulation(self, validation: bool, transfers: bool, meter: Meter) -> SimulateBlock:
         """See `Engine.simulation`."""
         reader, options, budget = _Overlay(self._reader), Options(validation, transfers, self._parameters.gas_limit), Budget()
-        chain_id = self._parameters.chain_id(self._shard)
 
         def run(state_root: bytes, context: BlockContext, block: BlockToSimulate) -> SimulatedResult:
-            state = TracedState(reader, context, chain_id, state_root, meter)
+            state = TracedState(reader, context, self._chain_id, self._replay, state_root, meter)
             return simulate_block(state, block, options, budget, reader.writes, meter)
 
         return run
@@ -106,7 +116,7 @@ class ReferenceEngine:
         return tuple(trace_items(block, state, items, wanted, config, meter))
 
     def _traced(self, state_root: bytes, context: BlockContext, meter: Meter) -> TracedState:
-        return TracedState(self._reader, context, self._parameters.chain_id(self._shard), state_root, meter)
+        return TracedState(self._reader, context, self._chain_id, self._replay, state_root, meter)
 
     def terms(self, state_root: bytes) -> tuple[ChannelTerms, ...]:
         """See `Engine.terms`."""
@@ -160,7 +170,7 @@ class ReferenceEngine:
         return code
 
     def _state(self, root: bytes, context: BlockContext) -> ShardState:
-        return ShardState(Accounts(self._reader, root), context, self._parameters.chain_id(self._shard))
+        return ShardState(Accounts(self._reader, root), context, self._chain_id, self._replay)
 
 
 class _Overlay:

@@ -12,6 +12,7 @@ from eth_abi.exceptions import DecodingError
 
 from primitives.errors import InvalidTransaction, TransactionReason
 from shard.contracts import REPLAY, REPLAY_OPCODE
+from shard.engine.interface import BadWitness
 from shard.system import REPLAY_GAS_SLOT
 
 INPUT = ("uint256", "bytes32", "bytes", "bytes")
@@ -38,9 +39,6 @@ def judge_block(computation: ComputationAPI) -> None:
     if state.replayed_by is not None:
         raise InvalidTransaction(TransactionReason.REPLAY_TAKEN, "this block judges a block of a rollup already: the transaction waits")
     state.replayed_by = computation.transaction_context
-    # Both run the EVM, of which this is a part.
-    from shard.rollup.replay import BadWitness, replay
-
     state.is_judging = True
     try:
         if len(data) > INPUT_BYTES_MAX:
@@ -48,7 +46,7 @@ def judge_block(computation: ComputationAPI) -> None:
         chain_id, before, block, witness = abi_decode(INPUT, data)
         if not 1 < chain_id < CHAIN_ID_END:
             raise BadWitness("no chain id")
-        computation.output = replay(chain_id, gas, before, block, witness, state.meter)
+        computation.output = state.replay(chain_id, gas, before, block, witness, state.meter)
     except (BadWitness, DecodingError, OverflowError):
         # The ABI decoder overflows at a length of 2**63. Contracts can read revert data, so it must hold no text of a library.
         raise Revert(b"") from None

@@ -164,4 +164,4 @@ class RollupEngine(ReferenceEngine):
         return self._on(Accounts(self._reader, root), context)
 
     def _on(self, accounts: Accounts, context: BlockContext) -> RollupState:
-        return RollupState(accounts, context, self._parameters.chain_id(self._shard))
+        return RollupState(accounts, context, self._chain_id, self._replay)

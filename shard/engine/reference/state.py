@@ -8,7 +8,7 @@ from eth.vm.execution_context import ExecutionContext
 from eth.vm.forks.prague.state import PragueState
 from eth_typing import Address, BlockNumber, Hash32
 
-from shard.engine.interface import ANCESTORS_MAX, BlockContext, Call, Meter
+from shard.engine.interface import ANCESTORS_MAX, BlockContext, Call, Meter, ReplayFunction
 from shard.engine.reference.accounts import Accounts
 from shard.engine.reference.computation import InboundComputation, MeteredComputation, MeteredInboundComputation, ShardComputation
 
@@ -16,9 +16,10 @@ from shard.engine.reference.computation import InboundComputation, MeteredComput
 class ShardState(PragueState):
     """State of a block in the making."""
 
-    def __init__(self, accounts: Accounts, context: BlockContext, chain_id: int) -> None:
+    def __init__(self, accounts: Accounts, context: BlockContext, chain_id: int, replay: ReplayFunction) -> None:
         self.context = context
         self.accounts = accounts
+        self.replay = replay
         # The library's own constructor builds its account database and rewrites the system contracts' code.
         self._account_db = cast(Any, accounts)
         self.calls: dict[tuple[bytes, bytes], tuple[int, int]] | None = None

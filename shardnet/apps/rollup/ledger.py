@@ -17,7 +17,7 @@ from shard.database import Database, MemoryDatabase
 from shard.engine.reference.rollup import RollupEngine
 from shard.executor.rules import genesis_header
 from shard.executor.schema import STATE_TABLE, StateReader
-from shard.rollup.replay import InvalidPosted, Judged, Recorder, encode_witness, judge
+from shard.rollup.replay import InvalidPosted, Judged, Recorder, encode_witness, judge, replay
 from shard.rollup.rules import CONTRACT, ROLLUP, Output, PostedBlock, genesis_of, parameters_of
 from shard.system import receipt_of_log
 
@@ -58,7 +58,7 @@ class Ledger:
 
     def _create(self) -> None:
         parameters, summary = self.genesis.parameters, empty_summary(2)
-        state = RollupEngine(parameters, ROLLUP, self._reader).genesis(self.genesis.accounts)
+        state = RollupEngine(parameters, ROLLUP, self._reader, replay).genesis(self.genesis.accounts)
         header = genesis_header(parameters, 0, state.state_root, summary)
         self._put(Entry(header.encode(), b"", Output.of(header, summary), 0), 0, dict(state.writes), [])
 

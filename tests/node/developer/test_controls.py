@@ -26,6 +26,7 @@ from shard.engine.reference import ReferenceEngine
 from shard.executor.executor import ShardExecutor
 from shard.executor.schema import StateReader
 from shard.pool import Pool, PoolLimits
+from shard.rollup.replay import replay
 from tests.node.support import make_core, make_genesis
 
 
@@ -212,6 +213,6 @@ def core_heads(core):
     genesis, heads = core.context.genesis, {}
     for number in core.shards:
         database = MemoryDatabase()
-        engine = ReferenceEngine(genesis.parameters, number, StateReader(database))
+        engine = ReferenceEngine(genesis.parameters, number, StateReader(database), replay)
         heads[number] = ShardExecutor(database, genesis, number, engine, lambda: 0.0).head()
     return heads

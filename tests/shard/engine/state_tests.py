@@ -14,6 +14,7 @@ from shard.engine.reference import messages
 from shard.engine.reference.account import is_delegation
 from shard.engine.reference.accounts import Accounts
 from shard.engine.reference.state import ShardState
+from shard.rollup.replay import replay
 from shard.transactions import check_against_account, check_stateless, decode_transaction, recover_sender
 from shard.transactions.rlp import encode_list, encode_text
 
@@ -77,7 +78,9 @@ def run(test: dict[str, Any], post: dict[str, Any], meter: Any = None, programs:
     context = context_of(test["env"])
     chain_id = number(test["config"]["chainid"])
     accounts = Accounts(nodes, root)
-    state = ShardState(accounts, context, chain_id) if programs is None else FastState(accounts, context, chain_id, programs)
+    state = (
+        ShardState(accounts, context, chain_id, replay) if programs is None else FastState(accounts, context, chain_id, replay, programs)
+    )
     accounts = state.accounts
     state.use_meter(meter)
     rejected, logs = "", ()

@@ -11,6 +11,7 @@ from primitives.receipts import EMPTY_CHANNEL
 from shard.contracts import OUTBOX, OUTBOX_CONTRACT
 from shard.engine.interface import BlockContext
 from shard.engine.reference import ReferenceEngine
+from shard.rollup.replay import replay
 from shard.transactions import decode_transaction
 
 GWEI = 10**9
@@ -39,7 +40,7 @@ class Shard:
         self.parameters = Parameters(**{"shard_count": 3, **parameters})
         self.shard = shard
         self.nodes = {}
-        self.engine = (engine or ENGINE)(self.parameters, shard, self.nodes)
+        self.engine = (engine or ENGINE)(self.parameters, shard, self.nodes, replay)
         accounts = [GenesisAccount(address=address(i), balance=RICH) for i in range(3)]
         accounts += [GenesisAccount(address=a, nonce=1, code=code) for a, code in (contracts or {}).items()]
         genesis = self.engine.genesis(accounts)

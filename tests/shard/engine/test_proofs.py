@@ -15,6 +15,7 @@ from shard.engine.proofs import prove
 from shard.engine.reference import ReferenceEngine
 from shard.engine.reference.account import EMPTY_CODE_HASH
 from shard.engine.trie import MissingNodeError, Trie
+from shard.rollup.replay import replay
 from shard.views import AccountProof, small
 
 CONTRACT = b"\x51" * 20
@@ -34,7 +35,7 @@ def make() -> tuple[ReferenceEngine, bytes]:
     class Reader:
         get = staticmethod(state.get)
 
-    engine = ReferenceEngine(Parameters(), 0, Reader())
+    engine = ReferenceEngine(Parameters(), 0, Reader(), replay)
     accounts = [GenesisAccount(address=bytes([i]) * 20, balance=i) for i in range(1, 80) if i != CONTRACT[0]]
     accounts.append(GenesisAccount(address=CONTRACT, nonce=1, balance=7, code=CODE, storage=STORAGE))
     genesis = engine.genesis(accounts)

@@ -15,6 +15,7 @@ from shard.engine.reference import ReferenceEngine
 from shard.executor.executor import ShardExecutor
 from shard.executor.schema import StateReader
 from shard.results import BuildContext
+from shard.rollup.replay import replay
 
 GWEI = 10**9
 RICH = 10**24
@@ -74,7 +75,7 @@ class Clock:
 
 def make_executor(genesis, database=None, shard=0, clock=None, worked=None):
     database = MemoryDatabase() if database is None else database
-    engine = ENGINE(genesis.parameters, shard, StateReader(database))
+    engine = ENGINE(genesis.parameters, shard, StateReader(database), replay)
     return ShardExecutor(database, genesis, shard, engine, clock or Clock(), worked)
 
 

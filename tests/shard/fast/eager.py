@@ -9,8 +9,8 @@ from shard.engine.fast.programs import Programs
 class EagerEngine(FastEngine):
     """As FastEngine; every place is translated before it runs."""
 
-    def __init__(self, parameters, shard, reader):
-        super().__init__(parameters, shard, reader)
+    def __init__(self, parameters, shard, reader, replay):
+        super().__init__(parameters, shard, reader, replay)
         self.programs = Programs(hot_runs=0, run_per_translated=0)
         self.call_programs = Programs(hot_runs=0, run_per_translated=0)
 

@@ -23,7 +23,7 @@ class Claim:
 
     def __init__(self, codes, roots=None, nodes=None):
         self.nodes = {}
-        engine = RollupEngine(parameters_of(CHAIN_ID, GAS), ROLLUP, self.nodes)
+        engine = RollupEngine(parameters_of(CHAIN_ID, GAS), ROLLUP, self.nodes, replay)
         accounts = [GenesisAccount(address=where, nonce=1, code=code) for where, code in codes.items()]
         state = engine.genesis([*accounts, GenesisAccount(address=address(0), balance=COIN)])
         self.nodes.update(state.writes)

@@ -12,10 +12,11 @@ from primitives.receipts import CrossShardReceipt, ReceiptKind, empty_summary
 from shard.contracts import OUTBOX, REPLAY, REPLAY_OPCODE
 from shard.database import MemoryDatabase
 from shard.engine.fast import FastEngine
+from shard.engine.interface import BadWitness
 from shard.engine.reference import ReferenceEngine
 from shard.engine.reference.rollup import RollupEngine
 from shard.executor.rules import genesis_header
-from shard.rollup.replay import BadWitness, InvalidPosted, Recorder, encode_witness, judge, replay
+from shard.rollup.replay import InvalidPosted, Recorder, encode_witness, judge, replay
 from shard.rollup.rules import CONTRACT, ROLLUP, Output, PostedBlock
 from shard.system import receipt_of_log
 from shard.transactions.rlp import creation_address, encode_list
@@ -136,7 +137,7 @@ def test_a_call_from_the_shard_that_reads_too_much_fails_alone(read, works):
 
 def test_a_state_with_other_system_contracts_is_never_run(ledger, block):
     nodes = {}
-    engine = RollupEngine(ledger.genesis.parameters, ROLLUP, nodes)
+    engine = RollupEngine(ledger.genesis.parameters, ROLLUP, nodes, replay)
     state = engine.genesis([])
     nodes.update(state.writes)
     genuine = ShardHeader.decode(ledger.entry(0).header)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from shard.engine.interface import BlockContext, Meter, NodeReader
+from shard.engine.interface import BlockContext, Meter, NodeReader, ReplayFunction
 from shard.engine.reference.computation import MeteredInboundComputation
 from shard.engine.reference.state import ShardState
 from shard.engine.reference.tracing.computation import UnwatchedComputation
@@ -15,14 +15,16 @@ from shard.engine.reference.tracing.tracer import Tracer
 class TracedState(ShardState):
     """As ShardState, always asking a meter; what runs between `watch` and `unwatch` is told to a tracer."""
 
-    def __init__(self, reader: NodeReader, context: BlockContext, chain_id: int, state_root: bytes, meter: Meter) -> None:
+    def __init__(
+        self, reader: NodeReader, context: BlockContext, chain_id: int, replay: ReplayFunction, state_root: bytes, meter: Meter
+    ) -> None:
         self._meter = meter
         self.tracer: Tracer | None = None
         self.precompiles: dict[bytes, Any] | None = None
         """What is built in where; None: as the rules have it."""
         self.touched_accounts = TracedAccounts(reader, state_root)
         self.touched_accounts.state = self
-        super().__init__(self.touched_accounts, context, chain_id)
+        super().__init__(self.touched_accounts, context, chain_id, replay)
 
     def watch(self, tracer: Tracer | None) -> None:
         """Has `tracer` told of what runs from here on."""

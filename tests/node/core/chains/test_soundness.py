@@ -22,6 +22,7 @@ from shard.executor.executor import ShardExecutor
 from shard.executor.schema import StateReader
 from shard.pool import Pool, PoolLimits
 from shard.results import BuildContext
+from shard.rollup.replay import replay
 from shard.views import big, small
 from tests.node.support import KEY, make_genesis
 
@@ -32,7 +33,7 @@ def executors(genesis):
     made = {}
     for shard in range(genesis.parameters.shard_count):
         database = MemoryDatabase()
-        engine = ReferenceEngine(genesis.parameters, shard, StateReader(database))
+        engine = ReferenceEngine(genesis.parameters, shard, StateReader(database), replay)
         made[shard] = ShardExecutor(database, genesis, shard, engine, lambda: 0.0)
     return made
 
