@@ -50,7 +50,7 @@ from node.peers.addresses import AddressBook
 from node.peers.discovery import Discovery
 from node.peers.forwarding import Forwarder, PeerRpc
 from node.peers.serving import Server
-from node.rpc.remote_shards import ask_leaving
+from node.rpc.remote_shards import fetch_leaving
 from node.rpc.transport.app import Application
 from node.rpc.transport.server import serve_application
 from p2p.adapter.host import Network
@@ -188,14 +188,14 @@ async def _run_node(config: NodeConfig, log: QueuedLines, serving: trio.CancelSc
             )
             moves = _make_moves(config, identity, core, links, loop, clock, (running, admission, backend), joiner)
             forwarder = Forwarder(network, core, metrics.observe, loop.penalize)
-            carrier = Carrier(core, links, asker, metrics.observe, loop.penalize, functools.partial(ask_leaving, forwarder))
+            carrier = Carrier(core, links, asker, metrics.observe, loop.penalize, functools.partial(fetch_leaving, forwarder))
             app = Application(
                 backend,
                 version=f"shardnet/v{version('shardnet')}",
                 allowed_hosts=config.allowed_hosts,
                 observe=metrics,
-                elsewhere=forwarder,
-                door=door,
+                remote=forwarder,
+                call_gate=door,
             )
             server = Server(core, store, links, book, PeerRpc(app, metrics.observe).answer, loop.hear, gate)
             await nursery.start(network.run)

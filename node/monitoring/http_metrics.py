@@ -18,8 +18,8 @@ from trio_typing import TaskStatus
 from node.backend.interface import NetworkBackend
 from node.monitoring.explorer.site import REFUSED, Answer, Site
 from node.monitoring.metrics import NodeMetrics
-from node.rpc.rate_limits import Clients, Guest, Rates
-from node.rpc.transport.connection_limits import Shares, client_of
+from node.rpc.rate_limits import ConnectionQuota, Rates
+from node.rpc.transport.connection_limits import ConnectionLimiter, ConnectionLimits
 from p2p.limits import Rate
 from primitives.errors import StartupRefused
 
@@ -31,25 +31,25 @@ this machine's own (`node/rpc/transport/connection_limits.py`)."""
 BACKLOG_MAX = 32
 """Connections the system holds until they are accepted."""
 HEAD_BYTES_MAX = 8 * 1024
-HEAD_SECONDS_MAX = 5.0
+HEAD_TIMEOUT_SECONDS = 5.0
 """To the end of a request: from the connection for its first one, from their first byte for others (`metrics_head_seconds_max`)."""
 CALLS_RATE = Rate(20, 300)
 """Requests of one address, or one /64 of IPv6, and how many of them at once after a pause: a page of the explorer is about forty. Beyond it
 HTTP 429 (`metrics_calls_rate`), and in the end that of the connection. Not for this machine's own."""
 REFUSALS_RATE = Rate(5, 50)
 """Of those, refused ones; one more ends the connection, and new ones at once (`metrics_refusals_rate`)."""
-OWN_CONNECTIONS = 8
+LOCAL_CONNECTIONS = 8
 """Of `CONNECTIONS_MAX`, that only programs of this machine may open."""
-IDLE_SECONDS_MAX = 60.0
+IDLE_TIMEOUT_SECONDS = 60.0
 """Between two requests of a connection."""
-WRITE_SECONDS_MAX = 10.0
+WRITE_TIMEOUT_SECONDS = 10.0
 _TEXT = "text/plain; version=0.0.4; charset=utf-8"
 
 _PLAIN = "text/plain; charset=utf-8"
 
 
 @dataclass(frozen=True, slots=True)
-class _Question:
+class _Request:
     method: bytes
     path: str
     """Without query."""
@@ -74,21 +74,23 @@ async def serve_metrics(
         in_use = error.errno == errno.EADDRINUSE
         why = "is in use by another program" if in_use else f"cannot be opened ({error.strerror})"
         raise StartupRefused(f"metrics port {port} on {host} {why}: choose another with metrics_port") from error
-    answer = functools.partial(_answer, backend, metrics, site, more)
-    clients = Clients(Rates(CALLS_RATE, CALLS_RATE, REFUSALS_RATE, REFUSALS_RATE))
-    handler = functools.partial(_bounded, answer, metrics, trio.CapacityLimiter(CONNECTIONS_MAX), Shares(), clients)
+    respond = functools.partial(_respond, backend, metrics, site, more)
+    rates = Rates(CALLS_RATE, CALLS_RATE, REFUSALS_RATE, REFUSALS_RATE)
+    labels = ("metrics_connections_max", "metrics_client_connections_max", "metrics_refusals_rate")
+    limits = ConnectionLimits(CONNECTIONS_MAX, CLIENT_CONNECTIONS_MAX, LOCAL_CONNECTIONS, rates, labels, charges_when_full=False)
+    handler = functools.partial(ConnectionLimiter(limits, metrics.limit_hit).serve, functools.partial(_connection, respond, metrics))
     async with trio.open_nursery() as nursery:
         await nursery.start(trio.serve_listeners, handler, listeners)
         task_status.started()
 
 
-def _answer(backend: NetworkBackend, metrics: NodeMetrics, site: Site, more: Callable[[], dict[str, Any]], question: _Question) -> Answer:
-    if question.method not in (b"GET", b"HEAD"):
+def _respond(backend: NetworkBackend, metrics: NodeMetrics, site: Site, more: Callable[[], dict[str, Any]], request: _Request) -> Answer:
+    if request.method not in (b"GET", b"HEAD"):
         return Answer(405, _PLAIN, b"GET only\n", (("allow", "GET, HEAD"),))
-    host = question.header(b"host") or "localhost"
+    host = request.header(b"host") or "localhost"
     if not site.hosts.accepts_neighbour(host.encode("latin-1")):
         return REFUSED
-    match question.path:
+    match request.path:
         case "/metrics":
             return Answer(200, _TEXT, metrics.render())
         case "/ready":
@@ -98,79 +100,39 @@ def _answer(backend: NetworkBackend, metrics: NodeMetrics, site: Site, more: Cal
             problems = backend.health()
             status = {"status": "unhealthy" if problems else "ok", "problems": problems, "peers": backend.peers()} | more()
             return Answer(503 if problems else 200, "application/json", json.dumps(status).encode())
-    page = site.answer(question.path, host, question.header(b"if-none-match"))
+    page = site.answer(request.path, host, request.header(b"if-none-match"))
     return page or Answer(404, _PLAIN, b"no such address: the explorer is at /, and there are /metrics, /health and /ready\n")
 
 
-async def _bounded(
-    answer: Callable[[_Question], Answer], metrics: NodeMetrics, limiter: trio.CapacityLimiter, shares: Shares, clients: Clients,
-    stream: trio.SocketStream,
-) -> None:  # fmt: skip
-    """A connection, if there is room: those that wait would hold the files that the node itself needs."""
-    client = client_of(stream)
-    with shares.hold(client, CLIENT_CONNECTIONS_MAX) as has_room:
-        if not has_room:
-            metrics.limit_hit("metrics_client_connections_max")
-            await trio.aclose_forcefully(stream)
-            return
-        if limiter.available_tokens <= (0 if client is None else OWN_CONNECTIONS):
-            metrics.limit_hit("metrics_connections_max")
-            await trio.aclose_forcefully(stream)
-            return
-        limiter.acquire_nowait()
-        try:
-            if client is None:
-                await _connection(answer, metrics, stream, None)
-            else:
-                await _guest_connection(answer, metrics, stream, clients, client)
-        finally:
-            limiter.release()
-
-
-async def _guest_connection(
-    answer: Callable[[_Question], Answer], metrics: NodeMetrics, stream: trio.SocketStream, clients: Clients, client: str
+async def _connection(
+    respond: Callable[[_Request], Answer], metrics: NodeMetrics, stream: trio.SocketStream, quota: ConnectionQuota | None
 ) -> None:
-    guest = clients.enter(client, trio.current_time())
-    try:
-        if guest is None:
-            metrics.limit_hit("metrics_refusals_rate")
-            await trio.aclose_forcefully(stream)
-        else:
-            await _connection(answer, metrics, stream, guest)
-    finally:
-        if not clients.leave(client, trio.current_time()):
-            metrics.limit_hit("clients_remembered_max")
-
-
-async def _connection(answer: Callable[[_Question], Answer], metrics: NodeMetrics, stream: trio.SocketStream, guest: Guest | None) -> None:
     http = h11.Connection(h11.SERVER, max_incomplete_event_size=HEAD_BYTES_MAX)
     is_first = True
     try:
-        while await _exchange(answer, metrics, http, stream, guest, is_first):
+        while await _exchange(respond, metrics, http, stream, quota, is_first):
             http.start_next_cycle()
             is_first = False
     except (h11.RemoteProtocolError, h11.LocalProtocolError, trio.BrokenResourceError, trio.ClosedResourceError):
         pass  # not HTTP, or a client that went away: there is nobody to tell
-    finally:
-        await trio.aclose_forcefully(stream)
 
 
-async def _question(http: h11.Connection, stream: trio.SocketStream, metrics: NodeMetrics, is_first: bool) -> _Question | None:
+async def _read_request(http: h11.Connection, stream: trio.SocketStream, metrics: NodeMetrics, is_first: bool) -> _Request | None:
     """The next request, which may be waited for if it is not the connection's first; None where there is no more."""
-    question: _Question | None = None
+    request: _Request | None = None
     is_hurried = is_first or bool(http.trailing_data[0])
-    with trio.move_on_after(HEAD_SECONDS_MAX if is_hurried else IDLE_SECONDS_MAX) as scope:
+    with trio.move_on_after(HEAD_TIMEOUT_SECONDS if is_hurried else IDLE_TIMEOUT_SECONDS) as scope:
         while True:
             event = http.next_event()
             if event is h11.NEED_DATA:
                 http.receive_data(await stream.receive_some(HEAD_BYTES_MAX))
                 if not is_hurried:
-                    is_hurried, scope.deadline = True, trio.current_time() + HEAD_SECONDS_MAX
+                    is_hurried, scope.deadline = True, trio.current_time() + HEAD_TIMEOUT_SECONDS
             elif isinstance(event, h11.Request):
                 path = event.target.decode("ascii", "replace").partition("?")[0]
-                question = _Question(event.method, path, dict(event.headers))
+                request = _Request(event.method, path, dict(event.headers))
             elif isinstance(event, h11.EndOfMessage):
-                return question
+                return request
             elif isinstance(event, h11.ConnectionClosed):
                 return None
     if is_hurried:
@@ -179,32 +141,32 @@ async def _question(http: h11.Connection, stream: trio.SocketStream, metrics: No
 
 
 async def _exchange(
-    answer: Callable[[_Question], Answer], metrics: NodeMetrics, http: h11.Connection, stream: trio.SocketStream, guest: Guest | None,
+    respond: Callable[[_Request], Answer], metrics: NodeMetrics, http: h11.Connection, stream: trio.SocketStream, quota: ConnectionQuota | None,
     is_first: bool,
 ) -> bool:  # fmt: skip
     """One request and its answer; False when the connection ends."""
-    question = await _question(http, stream, metrics, is_first)
-    if question is None:
+    request = await _read_request(http, stream, metrics, is_first)
+    if request is None:
         return False
-    given = _over_rate(guest, metrics) or answer(question)
-    headers = [("content-type", given.content_type), ("content-length", str(len(given.body))), *given.headers]
-    data = http.send(h11.Response(status_code=given.status, headers=headers)) or b""
-    if question.method != b"HEAD" and given.status != HTTPStatus.NOT_MODIFIED:
-        data += http.send(h11.Data(data=given.body)) or b""
+    response = _over_rate(quota, metrics) or respond(request)
+    headers = [("content-type", response.content_type), ("content-length", str(len(response.body))), *response.headers]
+    data = http.send(h11.Response(status_code=response.status, headers=headers)) or b""
+    if request.method != b"HEAD" and response.status != HTTPStatus.NOT_MODIFIED:
+        data += http.send(h11.Data(data=response.body)) or b""
     data += http.send(h11.EndOfMessage()) or b""
-    with trio.move_on_after(WRITE_SECONDS_MAX) as scope:
+    with trio.move_on_after(WRITE_TIMEOUT_SECONDS) as scope:
         await stream.send_all(data)
-    is_flood = guest is not None and guest.flooded is not None
+    is_flood = quota is not None and quota.flood_limit is not None
     return not is_flood and not scope.cancelled_caught and http.our_state is h11.DONE
 
 
-def _over_rate(guest: Guest | None, metrics: NodeMetrics) -> Answer | None:
+def _over_rate(quota: ConnectionQuota | None, metrics: NodeMetrics) -> Answer | None:
     """What a client is told that asks too often; None where it does not."""
-    if guest is None or (overrun := guest.take(1, trio.current_time())) is None:
+    if quota is None or (overrun := quota.take(1, trio.current_time())) is None:
         return None
-    guest.refused(trio.current_time())
+    quota.count_refusal(trio.current_time())
     metrics.limit_hit("metrics_calls_rate")
-    if guest.flooded is not None:
+    if quota.flood_limit is not None:
         metrics.limit_hit("metrics_refusals_rate")
     seconds = math.ceil(overrun.seconds)
     return Answer(429, _PLAIN, f"too many requests: come again in {seconds} s\n".encode(), (("retry-after", str(seconds)),))

@@ -16,7 +16,7 @@ from node.admission.waiting import SOURCE
 from node.core.core import Core
 from node.core.sync.ranges import is_far
 from node.rpc.errors import BUSY, METHOD_NOT_FOUND, PRUNED, SERVER, TIMEOUT, RpcError, Unhosted, batch_too_slow
-from node.rpc.limits import BATCH_SECONDS_MAX
+from node.rpc.limits import BATCH_TIMEOUT_SECONDS
 from node.rpc.methods.registry import SLOW
 from node.rpc.nesting import is_deeper
 from node.rpc.transport.app import Application
@@ -85,7 +85,7 @@ _REFUSAL = msgspec.json.Decoder(_Refusal)
 
 
 class Forwarder:
-    """Passes calls on; see `node.rpc.context.Elsewhere`."""
+    """Passes calls on; see `node.rpc.remote_shards.RemoteShards`."""
 
     def __init__(self, network: Asked, core: Core, observe: Observe, penalize: Callable[[str, Reason], None]) -> None:
         self._network, self._core, self._observe, self._penalize = network, core, observe, penalize
@@ -97,9 +97,9 @@ class Forwarder:
         """Who last had what another peer lacked, by shard."""
 
     async def call(self, shard: int, name: str, calls: Sequence[Sequence[object]]) -> list[object]:
-        """See `Elsewhere`."""
+        """See `node.rpc.remote_shards.RemoteShards`."""
         results: list[object] = []
-        deadline = trio.current_time() + BATCH_SECONDS_MAX
+        deadline = trio.current_time() + BATCH_TIMEOUT_SECONDS
         for body, count in _bodies(shard, name, calls):
             if trio.current_time() >= deadline:
                 self._observe("limit_hits", {"limit": "batch_seconds_max"}, 1)
@@ -282,7 +282,7 @@ class PeerRpc:
         self._serving[peer] += 1
         SOURCE.set(peer)
         try:
-            answer = await self._app.answer_peer(chain, body)
+            answer = await self._app.handle_peer_request(chain, body)
         finally:
             self._serving[peer] -= 1
             if not self._serving[peer]:

@@ -13,12 +13,12 @@ from node.backend.interface import NetworkBackend, RpcObserver, ShardBackend
 from node.rpc.errors import BUSY, SERVER, RpcError
 from node.rpc.faucet import Faucet
 from node.rpc.limits import CLIENT_EXECUTIONS_MAX, EXECUTIONS_QUEUED_MAX
-from node.rpc.rate_limits import Held
-from node.rpc.remote_shards import Elsewhere
-from node.rpc.subscriptions.live import Live
+from node.rpc.rate_limits import ClientUsage
+from node.rpc.remote_shards import RemoteShards
+from node.rpc.subscriptions.hub import SubscriptionHub
 from node.rpc.subscriptions.session import Notifier
 
-ASKER: ContextVar[Held | None] = ContextVar("asker", default=None)
+CLIENT_USAGE: ContextVar[ClientUsage | None] = ContextVar("asker", default=None)
 """What the client of the request that is being answered holds; None for programs of this machine, and for peers."""
 Handler = Callable[["Context", list[object]], Coroutine[Any, Any, object]]
 """Takes the arguments, padded with None to the method's most; raises RpcError."""
@@ -38,12 +38,12 @@ class Method:
     """Answers calls that follow one another in a batch, where that is quicker than one by one."""
     joins: Callable[[Context], bool] = lambda context: True
     """Whether `many` is quicker now. Otherwise each call has the time limit of the batch and its own errors."""
-    is_order: bool = False
+    is_control: bool = False
     """A developer's, which waits for those before it, and not at the door that it may have closed."""
 
 
 @dataclass(slots=True)
-class ShardMemory:
+class ShardCache:
     """What the server remembers of one shard between calls."""
 
     executions: int = 0
@@ -64,14 +64,14 @@ class Context:
     """Of the client, as web3_clientVersion tells it."""
     chain: int
     """Chain number that the address stands for."""
-    memory: ShardMemory
+    cache: ShardCache
     faucet: Faucet
     """The node's, the same at every address."""
-    live: Live
+    hub: SubscriptionHub
     """What goes on in the node; the same at every address."""
-    door: CallGate
+    call_gate: CallGate
     """What calls go through; the same at every address."""
-    elsewhere: Elsewhere | None = None
+    remote: RemoteShards | None = None
     """Peers that host other shards; None where calls are not passed on."""
     notifier: Notifier | None = None
     """Where the call may subscribe; None over HTTP."""
@@ -105,14 +105,14 @@ class Context:
         Raises:
             RpcError: the queue is full, or the client has its share of it.
         """
-        asker = ASKER.get()
-        if asker is not None and asker.executions >= CLIENT_EXECUTIONS_MAX:
+        usage = CLIENT_USAGE.get()
+        if usage is not None and usage.executions >= CLIENT_EXECUTIONS_MAX:
             self.observe.limit_hit("client_executions_max")
             raise RpcError(BUSY, f"busy: {CLIENT_EXECUTIONS_MAX} calls of one address are being executed, try again")
-        if self.memory.executions >= EXECUTIONS_QUEUED_MAX:
+        if self.cache.executions >= EXECUTIONS_QUEUED_MAX:
             self.observe.limit_hit("executions_queued_max")
             raise RpcError(BUSY, f"busy: {EXECUTIONS_QUEUED_MAX} calls of this shard are waiting, try again")
-        counted: tuple[ShardMemory | Held, ...] = (self.memory,) if asker is None else (self.memory, asker)
+        counted: tuple[ShardCache | ClientUsage, ...] = (self.cache,) if usage is None else (self.cache, usage)
         for each in counted:
             each.executions += 1
         try:

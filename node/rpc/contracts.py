@@ -8,18 +8,18 @@ import msgspec
 
 from node.executors.requests.calls import Creator, Logs
 from node.executors.requests.reads import Code
-from node.rpc.anywhere import read
 from node.rpc.context import Context
 from node.rpc.errors import RpcError
-from node.rpc.history import begins_late
+from node.rpc.history import has_pruned_history
 from node.rpc.params.forms import data
+from node.rpc.shard_reads import read
 from primitives.errors import Interrupted, InvalidQuery, Unavailable
 from shard.contracts import MOVER, MOVER_CONTRACT
 from shard.moving.signs import read_sign
 from shard.transactions.rlp import creation_address
 from shard.views import LogFilter
 
-UNANSWERED = (RpcError, InvalidQuery, Unavailable, Interrupted, ValueError, KeyError, TypeError)
+LOOKUP_ERRORS = (RpcError, InvalidQuery, Unavailable, Interrupted, ValueError, KeyError, TypeError)
 """A shard that cannot be asked now, or a peer whose answer has another form."""
 CREATIONS_MAX = 32
 """Newest transactions of a deployer that are looked at."""
@@ -44,8 +44,8 @@ async def read_code(context: Context, shard: int, address: bytes) -> bytes | Non
     try:
         if here is not None:
             return await here.ask(Code("latest", address))
-        found = await _elsewhere(context, shard, "eth_getCode", data(address), "latest")
-    except UNANSWERED:
+        found = await _call_peer(context, shard, "eth_getCode", data(address), "latest")
+    except LOOKUP_ERRORS:
         return None
     return bytes.fromhex(found[2:]) if isinstance(found, str) else None
 
@@ -69,7 +69,7 @@ async def _moved(context: Context, shard: int, address: bytes, announced: str, h
     first, last = (MOVER_CONTRACT.topics[name] for name in (announced, happened))
     try:
         logs = await read(context, shard, Logs(LogFilter("earliest", "latest", addresses=(MOVER,), topics=((first, last),))))
-    except UNANSWERED:
+    except LOOKUP_ERRORS:
         return None
     name = address.rjust(32, b"\0")
     moves = {log.topics[1] for log in logs if log.topics[0] == first and name in log.data}
@@ -95,23 +95,23 @@ async def _since(context: Context, shard: int, address: bytes) -> int | None:
         if here is not None:
             created = await here.ask(Creator(address))
             if created is None:
-                return None if await begins_late(here) else 0
+                return None if await has_pruned_history(here) else 0
             view = await here.transaction(created[0])
             return None if view is None else view.block_number
-        creator = await _elsewhere(context, shard, "ots_getContractCreator", data(address))
+        creator = await _call_peer(context, shard, "ots_getContractCreator", data(address))
         if not isinstance(creator, dict):
             return 0
-        made = await _elsewhere(context, shard, "eth_getTransactionByHash", creator["hash"])
-        return int(made["blockNumber"], 16) if isinstance(made, dict) else None
-    except UNANSWERED:
+        creation = await _call_peer(context, shard, "eth_getTransactionByHash", creator["hash"])
+        return int(creation["blockNumber"], 16) if isinstance(creation, dict) else None
+    except LOOKUP_ERRORS:
         return None
 
 
-async def _elsewhere(context: Context, shard: int, name: str, *arguments: object) -> object:
+async def _call_peer(context: Context, shard: int, name: str, *arguments: object) -> object:
     """The answer of a peer, or None."""
-    if context.elsewhere is None:
+    if context.remote is None:
         return None
-    (told,) = await context.elsewhere.call(shard, name, [arguments])
-    if isinstance(told, RpcError):
-        raise told
-    return msgspec.json.decode(told) if isinstance(told, msgspec.Raw) else None
+    (response,) = await context.remote.call(shard, name, [arguments])
+    if isinstance(response, RpcError):
+        raise response
+    return msgspec.json.decode(response) if isinstance(response, msgspec.Raw) else None

@@ -23,18 +23,18 @@ from node.rpc.errors import (
     RESPONSE_TOO_LARGE,
     RpcError,
     batch_too_slow,
+    control_error,
     invalid_params,
-    of_control,
-    of_interruption,
-    of_query,
-    of_transaction,
-    of_unavailable,
+    query_error,
+    timeout_error,
+    transaction_error,
+    unavailable_error,
 )
 from node.rpc.limits import (
     BATCH_CALLS_AT_ONCE_MAX,
     BATCH_CALLS_MAX,
     BATCH_CALLS_PER_TURN,
-    BATCH_SECONDS_MAX,
+    BATCH_TIMEOUT_SECONDS,
     BRACKETS_UNCHECKED_MAX,
     COMMAS_FREE_MAX,
     COMMAS_PER_CALL,
@@ -102,7 +102,7 @@ def _failure(identity: bytes, error: RpcError) -> bytes:
     return b'{"jsonrpc":"2.0","id":%b,"error":%b}' % (identity, _ENCODER.encode(error.body()))
 
 
-def error_answer(error: RpcError) -> bytes:
+def error_response(error: RpcError) -> bytes:
     """The answer to a request that did not get as far as having an id."""
     return _failure(_NULL, error)
 
@@ -174,11 +174,11 @@ class Dispatcher:
         context: Context,
         methods: dict[str, Method],
         response_bytes_max: int | None = None,
-        batch_seconds_max: float = BATCH_SECONDS_MAX,
+        batch_timeout_seconds: float = BATCH_TIMEOUT_SECONDS,
     ) -> None:
         self._single_bytes_max = response_bytes_max or SINGLE_RESPONSE_BYTES_MAX
         self._response_bytes_max = RESPONSE_BYTES_MAX if response_bytes_max is None else response_bytes_max
-        self._batch_seconds_max = batch_seconds_max
+        self._batch_timeout_seconds = batch_timeout_seconds
         self._context = context
         self._methods = methods
         self._observe = context.observe
@@ -187,7 +187,7 @@ class Dispatcher:
         """The same for one message of a WebSocket connection, whose calls may subscribe."""
         return Dispatcher(replace(self._context, notifier=notifier), self._methods)
 
-    async def answer(self, body: bytes, charge: Charge | None = None) -> bytes:
+    async def dispatch(self, body: bytes, charge: Charge | None = None) -> bytes:
         """The answer to a request's body; empty when it holds only notifications.
 
         Raises:
@@ -206,28 +206,28 @@ class Dispatcher:
             return self._refused(error)
         if charge is not None and (cost := _cost([call])) > 1:
             charge(cost - 1)
-        answer = await self._call(call)
-        if len(answer) > self._single_bytes_max:
+        response = await self._call(call)
+        if len(response) > self._single_bytes_max:
             return self._too_large(call, self._single_bytes_max)
-        return answer
+        return response
 
     async def refusal(self, body: bytes, error: RpcError) -> bytes:
         """The answer to a body of which nothing is carried out: the error, for each of the calls that have an id."""
         if await _is_too_deep(body):
-            return error_answer(error)
+            return error_response(error)
         is_batch = body.lstrip(_SPACE)[:1] == b"["
         try:
             items = [bytes(item) for item in _CALLS.decode(body)] if is_batch else [body]
         except (msgspec.DecodeError, UnicodeDecodeError, RecursionError):
-            return error_answer(error)
+            return error_response(error)
         if len(items) > BATCH_CALLS_MAX:
-            return error_answer(error)
+            return error_response(error)
         calls = [call for call in map(_try_decode, items) if isinstance(call, _Call)]
         identities = [identity for identity in (bytes(call.id) for call in calls) if identity and identity[:1] in _ID_STARTS]
         if not identities:
-            return error_answer(error)  # for notifications, too: nobody is to think that they were carried out
-        answers = [_failure(identity, error) for identity in identities]
-        return b"[" + b",".join(answers) + b"]" if is_batch else b"".join(answers)
+            return error_response(error)  # for notifications, too: nobody is to think that they were carried out
+        responses = [_failure(identity, error) for identity in identities]
+        return b"[" + b",".join(responses) + b"]" if is_batch else b"".join(responses)
 
     async def _batch(self, body: bytes, charge: Charge | None) -> bytes:
         try:
@@ -241,11 +241,11 @@ class Dispatcher:
             return self._refused(RpcError(INVALID_REQUEST, f"batch too large: {len(calls)} calls, at most {BATCH_CALLS_MAX}"))
         if charge is not None and (cost := _cost(calls)) > 1:
             charge(cost - 1)
-        answers: list[bytes] = []
+        responses: list[bytes] = []
         room = self._response_bytes_max
         found: list[object] = []
         late: RpcError | None = None
-        deadline = trio.current_time() + self._batch_seconds_max
+        deadline = trio.current_time() + self._batch_timeout_seconds
         for i, call in enumerate(calls):
             if i % BATCH_CALLS_PER_TURN == BATCH_CALLS_PER_TURN - 1:
                 await trio.lowlevel.checkpoint()
@@ -255,17 +255,17 @@ class Dispatcher:
                 found = [late] if late else await self._many(calls, i) if room > 0 else []
             result = found.pop() if found else _NOT_FOUND
             if isinstance(call, RpcError):
-                answer = self._refused(call)
+                response = self._refused(call)
             elif room <= 0:
-                answer = self._too_large(call, self._response_bytes_max) if call.id else b""
+                response = self._too_large(call, self._response_bytes_max) if call.id else b""
             else:
-                answer = await self._call(call) if result is _NOT_FOUND else self._answer(call, result)
-                room -= len(answer) + 1
+                response = await self._call(call) if result is _NOT_FOUND else self._response(call, result)
+                room -= len(response) + 1
                 if room < 0:
-                    answer, room = self._too_large(call, self._response_bytes_max), 0
-            if answer:
-                answers.append(answer)
-        return b"[" + b",".join(answers) + b"]" if answers else b""
+                    response, room = self._too_large(call, self._response_bytes_max), 0
+            if response:
+                responses.append(response)
+        return b"[" + b",".join(responses) + b"]" if responses else b""
 
     async def _many(self, calls: Sequence[_Call | RpcError], first: int) -> list[object]:
         """What came of the calls from `first` on that can be answered at once, the first one last; nothing for a call by itself."""
@@ -294,7 +294,7 @@ class Dispatcher:
         except RpcError as error:
             found = [error] * len(good)
         for (place, _), result in zip(good, found, strict=True):
-            results[place] = self._answerable(str(name), result) if isinstance(result, Exception) else result
+            results[place] = self._to_rpc_error(str(name), result) if isinstance(result, Exception) else result
         return results[::-1]
 
     def _too_slow(self) -> RpcError:
@@ -303,7 +303,7 @@ class Dispatcher:
 
     def _refused(self, error: RpcError) -> bytes:
         self._observe.request("unknown", _outcome(error))
-        return error_answer(error)
+        return error_response(error)
 
     def _too_large(self, call: _Call, most: int) -> bytes:
         self._observe.limit_hit("response_bytes_max")
@@ -317,9 +317,9 @@ class Dispatcher:
                 result = await self._result(call)
             except RpcError as error:
                 result = error
-        return self._answer(call, result)
+        return self._response(call, result)
 
-    def _answer(self, call: _Call, result: object) -> bytes:
+    def _response(self, call: _Call, result: object) -> bytes:
         """The answer to one call whose result is known, or the error in its place; empty for a notification."""
         identity = bytes(call.id)
         if identity and identity[:1] not in _ID_STARTS:
@@ -351,11 +351,11 @@ class Dispatcher:
         method, arguments = self._prepare(call)
         return await self._guarded(str(call.method), method, method.handler(self._context, arguments))
 
-    async def _passed(self, method: Method, work: Coroutine[Any, Any, Result]) -> Result:
-        if method.is_order:
+    async def _through_gate(self, method: Method, work: Coroutine[Any, Any, Result]) -> Result:
+        if method.is_control:
             return await work
         try:
-            async with self._context.door.passed():
+            async with self._context.call_gate.passed():
                 return await work
         finally:
             work.close()
@@ -363,34 +363,34 @@ class Dispatcher:
     async def _guarded(self, name: str, method: Method, work: Coroutine[Any, Any, Result]) -> Result:
         """Returns the result of a handler's work; whatever it raises becomes an error to answer with."""
         try:
-            return await self._passed(method, work)
+            return await self._through_gate(method, work)
         except RpcError:
             raise
         except Exception as error:
-            raise self._answerable(name, error) from error
+            raise self._to_rpc_error(name, error) from error
 
-    def _answerable(self, name: str, error: Exception) -> RpcError:
+    def _to_rpc_error(self, name: str, error: Exception) -> RpcError:
         """Returns the error that a client is told, and counts the limit that was met, if it was one."""
         match error:
             case RpcError():
                 return error
             case InvalidTransaction():
-                return of_transaction(error)
+                return transaction_error(error)
             case InvalidControl():
                 if error.reason in CONTROL_LIMITS:
                     self._observe.limit_hit(error.reason.code)
-                return of_control(error)
+                return control_error(error)
             case InvalidQuery():
                 if error.reason is QueryReason.OVER_LIMIT:
                     self._observe.limit_hit("query_max")
-                return of_query(error)
+                return query_error(error)
             case Interrupted():
                 self._observe.limit_hit(error.limit)
-                return of_interruption(error)
+                return timeout_error(error)
             case Unavailable() if not isinstance(error, QuestionFailed):
                 if isinstance(error, Busy):
                     self._observe.limit_hit(error.limit)
-                return of_unavailable(error)
+                return unavailable_error(error)
         return _fault(name, error)
 
 

@@ -67,7 +67,7 @@ class RpcError(Exception):
         return body
 
 
-class OverRate(RpcError):
+class RateLimitError(RpcError):
     """A request that is not let in, as its client asks too much (EIP-1474's "limit exceeded"); `seconds` later it may be sent again."""
 
     def __init__(self, overrun: Overrun) -> None:
@@ -76,7 +76,7 @@ class OverRate(RpcError):
         rate = overrun.rate
         super().__init__(
             BUSY,
-            f"limit exceeded: one {overrun.whose} may make {rate.per_second:g} calls a second, {rate.burst:g} after a pause; "
+            f"limit exceeded: one {overrun.scope} may make {rate.per_second:g} calls a second, {rate.burst:g} after a pause; "
             f"nothing of this request was done, send it again in {self.seconds} s",
         )
 
@@ -144,7 +144,7 @@ _SENTENCES: dict[TransactionReason, tuple[int, str]] = {
 """Messages that are always the same."""
 
 
-def of_transaction(error: InvalidTransaction) -> RpcError:
+def transaction_error(error: InvalidTransaction) -> RpcError:
     """How a refused transaction is answered."""
     reason = error.reason
     assert isinstance(reason, TransactionReason)
@@ -156,30 +156,30 @@ def of_transaction(error: InvalidTransaction) -> RpcError:
     return RpcError(SERVER, message)
 
 
-def of_simulation(error: InvalidTransaction) -> RpcError:
+def simulation_error(error: InvalidTransaction) -> RpcError:
     """How a simulation is answered one of whose calls is no transaction."""
     reason = error.reason
     assert isinstance(reason, TransactionReason)
-    return RpcError(SIMULATION_CODES.get(reason, INVALID_PARAMS), f"err: {of_transaction(error).message}")
+    return RpcError(SIMULATION_CODES.get(reason, INVALID_PARAMS), f"err: {transaction_error(error).message}")
 
 
-def of_interruption(error: Interrupted) -> RpcError:
+def timeout_error(error: Interrupted) -> RpcError:
     """How work whose time was up is answered."""
     return RpcError(TIMEOUT, f"execution aborted: the call took too long ({error.limit})")
 
 
-def of_unavailable(error: Unavailable) -> RpcError:
+def unavailable_error(error: Unavailable) -> RpcError:
     """How a shard that cannot be asked now is answered."""
     message = str(error)
     return RpcError(BUSY, message if message.startswith("busy") else f"busy: {message or 'try again'}")
 
 
-def of_control(error: InvalidControl) -> RpcError:
+def control_error(error: InvalidControl) -> RpcError:
     """How a developer's order that is not carried out is answered: its sentence, and the reason's name as data."""
     return RpcError(SERVER, error.message, error.reason.code)
 
 
-def of_query(error: InvalidQuery) -> RpcError:
+def query_error(error: InvalidQuery) -> RpcError:
     """How a question that the shard refuses is answered."""
     if error.reason is QueryReason.UNKNOWN_BLOCK:
         return header_not_found()
@@ -219,7 +219,7 @@ def revert_reason(output: bytes) -> str | None:
     return None
 
 
-def of_outcome(outcome: CallOutcome) -> RpcError:
+def outcome_error(outcome: CallOutcome) -> RpcError:
     """How a simulated call that failed is answered."""
     if not outcome.error.startswith("execution reverted"):
         return RpcError(SERVER, outcome.error)

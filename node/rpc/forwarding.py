@@ -13,73 +13,75 @@ import trio
 from node.rpc import history
 from node.rpc.context import Context, Handler, ManyHandler, Method
 from node.rpc.errors import SERVER, NotFound, RpcError, Unhosted, batch_too_slow
-from node.rpc.limits import BATCH_SECONDS_MAX
-from node.rpc.methods import controls, filters, questions, subscriptions
+from node.rpc.limits import BATCH_TIMEOUT_SECONDS
+from node.rpc.methods import controls, filters, peer_requests, subscriptions
 from node.rpc.methods.registry import EVERYWHERE, SHARD
-from node.rpc.remote_shards import Elsewhere
+from node.rpc.remote_shards import RemoteShards
 from primitives.errors import ExecutorLost, InvalidQuery
 
-_OF_A_SHARD = frozenset({"shard_getAccountsPage"})
+_SHARD_SPECIFIC = frozenset({"shard_getAccountsPage"})
 """Methods of every address that ask the shard of theirs."""
 _FOR_PEERS = frozenset({"beacon_getDelegations", "shard_getCrossShardTransaction", "shard_getReceiptProof"})
 """Methods of every address that a peer is answered too, from what is here."""
-STAY = frozenset({"eth_chainId", *filters.METHODS, *subscriptions.SHARD, *controls.METHODS}) | (frozenset(EVERYWHERE) - _OF_A_SHARD)
+LOCAL_ONLY = frozenset({"eth_chainId", *filters.METHODS, *subscriptions.SHARD, *controls.METHODS}) | (
+    frozenset(EVERYWHERE) - _SHARD_SPECIFIC
+)
 """Answered, or refused, where they are asked: what every node knows, and what lives with a connection or in one node."""
 
 
-def answered(methods: Mapping[str, Method]) -> dict[str, Method]:
+def with_forwarding(methods: Mapping[str, Method]) -> dict[str, Method]:
     """The methods of a shard's address: answered here, or by a peer where this node does not answer for the shard."""
-    return {name: method if name in STAY else _answered(name, method) for name, method in methods.items()}
+    return {name: method if name in LOCAL_ONLY else _local_or_forwarded(name, method) for name, method in methods.items()}
 
 
-def _passed_on(name: str, method: Method) -> Method:
+def _forwarded(name: str, method: Method) -> Method:
     async def one(context: Context, arguments: list[object]) -> object:
         try:
-            outcome = (await _elsewhere(context).call(context.chain, name, [trimmed(arguments)]))[0]
+            outcome = (await _remote(context).call(context.chain, name, [trimmed(arguments)]))[0]
         except Unhosted:
             if context.backend.shard(context.chain) is None:
                 raise
             return await method.handler(context, arguments)
-        return history.given(history.told(outcome))
+        return history.unwrap(history.for_client(outcome))
 
     async def many(context: Context, calls: list[list[object]]) -> list[object]:
         try:
-            outcomes = await _elsewhere(context).call(context.chain, name, [trimmed(arguments) for arguments in calls])
+            outcomes = await _remote(context).call(context.chain, name, [trimmed(arguments) for arguments in calls])
         except Unhosted:
             if context.backend.shard(context.chain) is None:
                 raise
             return await _one_by_one(method, context, calls)
-        return [history.told(outcome) for outcome in outcomes]
+        return [history.for_client(outcome) for outcome in outcomes]
 
     return Method(one, method.required, method.optional, many)
 
 
-def _answered(name: str, method: Method) -> Method:
+def _local_or_forwarded(name: str, method: Method) -> Method:
     """Peers answer what is older than the history here, and everything where this node does not answer for the shard."""
-    passed = _passed_on(name, method)
+    forwarded = _forwarded(name, method)
 
     async def one(context: Context, arguments: list[object]) -> object:
-        if _is_elsewhere(context):
-            return await passed.handler(context, arguments)
+        if _is_remote(context):
+            return await forwarded.handler(context, arguments)
         outcome = await history.outcome_of(method.handler(context, arguments))
-        if context.backend.shard(context.chain) is None and context.elsewhere is not None:
-            return await passed.handler(context, arguments)
-        if context.elsewhere is not None and await history.is_older(context, arguments, outcome):
-            outcome = await history.ask_older(context.elsewhere, context.chain, name, trimmed(arguments), outcome)
-        return history.given(outcome)
+        if context.backend.shard(context.chain) is None and context.remote is not None:
+            return await forwarded.handler(context, arguments)
+        if context.remote is not None and await history.is_older(context, arguments, outcome):
+            outcome = await history.fetch_older(context.remote, context.chain, name, trimmed(arguments), outcome)
+        return history.unwrap(outcome)
 
     at_once = _many(method, one)
 
     async def many(context: Context, calls: list[list[object]]) -> list[object]:
-        assert passed.many is not None, "calls are passed on together"
-        return await (passed.many if at_once is None or _is_elsewhere(context) else at_once)(context, calls)
+        assert forwarded.many is not None, "calls are passed on together"
+        return await (forwarded.many if at_once is None or _is_remote(context) else at_once)(context, calls)
 
-    return Method(one, method.required, method.optional, many, lambda context: at_once is not None or _is_elsewhere(context))
+    return Method(one, method.required, method.optional, many, lambda context: at_once is not None or _is_remote(context))
 
 
 async def _one_by_one(method: Method, context: Context, calls: list[list[object]]) -> list[object]:
     """What came of each call. After the time of a batch no further one is begun."""
-    deadline = trio.current_time() + BATCH_SECONDS_MAX
+    deadline = trio.current_time() + BATCH_TIMEOUT_SECONDS
     outcomes: list[object] = []
     for arguments in calls:
         is_late = trio.current_time() >= deadline
@@ -87,8 +89,8 @@ async def _one_by_one(method: Method, context: Context, calls: list[list[object]
     return outcomes
 
 
-def _is_elsewhere(context: Context) -> bool:
-    return context.elsewhere is not None and not context.backend.answers_for(context.chain)
+def _is_remote(context: Context) -> bool:
+    return context.remote is not None and not context.backend.answers_for(context.chain)
 
 
 def _many(method: Method, one: Handler) -> ManyHandler | None:
@@ -112,28 +114,28 @@ def _many(method: Method, one: Handler) -> ManyHandler | None:
     return many
 
 
-def _served(method: Method) -> Method:
+def _for_peers(method: Method) -> Method:
     async def one(context: Context, arguments: list[object]) -> object:
         outcome = await history.outcome_of(method.handler(context, arguments))
         if await history.is_older(context, arguments, outcome):
-            outcome = history.lacking(outcome)
-        return history.given(outcome)
+            outcome = history.for_peer(outcome)
+        return history.unwrap(outcome)
 
     return Method(one, method.required, method.optional, _many(method, one))
 
 
-SERVED: dict[str, Method] = (
-    questions.METHODS
-    | {name: _served(method) for name, method in SHARD.items() if name not in STAY}
+PEER_METHODS: dict[str, Method] = (
+    peer_requests.METHODS
+    | {name: _for_peers(method) for name, method in SHARD.items() if name not in LOCAL_ONLY}
     | {name: SHARD[name] for name in _FOR_PEERS}
 )
 """What is answered to peers that pass calls on; none of it is passed on again."""
 
 
-def _elsewhere(context: Context) -> Elsewhere:
-    if context.elsewhere is None:
+def _remote(context: Context) -> RemoteShards:
+    if context.remote is None:
         raise RpcError(SERVER, f"shard {context.chain} is not hosted by this node: ask a node that hosts it")
-    return context.elsewhere
+    return context.remote
 
 
 def trimmed(arguments: Sequence[object]) -> list[object]:

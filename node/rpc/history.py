@@ -14,7 +14,7 @@ from node.backend.interface import ShardBackend
 from node.executors.requests.reads import TransactionAt
 from node.rpc.context import Context
 from node.rpc.errors import PRUNED, NotFound, RpcError, Unhosted
-from node.rpc.remote_shards import Elsewhere
+from node.rpc.remote_shards import RemoteShards
 from primitives.errors import InvalidQuery, InvalidTransaction, QueryReason, Unavailable
 
 NOTHING = "nothing"
@@ -29,7 +29,7 @@ async def outcome_of(work: Coroutine[Any, Any, object]) -> object:
         return error
 
 
-def given(outcome: object) -> object:
+def unwrap(outcome: object) -> object:
     """The result; raises the error."""
     if isinstance(outcome, Exception):
         raise outcome
@@ -55,7 +55,7 @@ async def _may_be_older(shard: ShardBackend, arguments: list[object]) -> bool:
     for wanted in hashes:
         if await shard.pooled_transaction(wanted) is not None:
             return False
-    return bool(hashes) and await begins_late(shard)
+    return bool(hashes) and await has_pruned_history(shard)
 
 
 def _hashes(arguments: list[object]) -> Iterator[bytes]:
@@ -65,23 +65,23 @@ def _hashes(arguments: list[object]) -> Iterator[bytes]:
             yield bytes.fromhex(named[2:])
 
 
-async def begins_late(shard: ShardBackend) -> bool:
+async def has_pruned_history(shard: ShardBackend) -> bool:
     """Whether the shard's history here begins after genesis."""
     return await _is_pruned(shard, 1)
 
 
 async def first_block(shard: ShardBackend) -> int:
     """Height from which on the shard's blocks are here; 0 for all."""
-    if not await begins_late(shard):
+    if not await has_pruned_history(shard):
         return 0
-    pruned, held = 1, shard.heads().latest.number + 1
-    while held - pruned > 1:
-        middle = (pruned + held) // 2
+    pruned, stored = 1, shard.heads().latest.number + 1
+    while stored - pruned > 1:
+        middle = (pruned + stored) // 2
         if await _is_pruned(shard, middle):
             pruned = middle
         else:
-            held = middle
-    return held
+            stored = middle
+    return stored
 
 
 async def _is_pruned(shard: ShardBackend, number: int) -> bool:
@@ -94,23 +94,23 @@ async def _is_pruned(shard: ShardBackend, number: int) -> bool:
     return False
 
 
-async def ask_older(peers: Elsewhere, shard: int, name: str, arguments: list[object], own: object) -> object:
+async def fetch_older(peers: RemoteShards, shard: int, name: str, arguments: list[object], own: object) -> object:
     """The outcome of a call at a peer whose history is longer; `own`, that of this node, where none has one."""
     try:
-        (told,) = await peers.call(shard, name, [arguments])
+        (response,) = await peers.call(shard, name, [arguments])
     except Unhosted:
         return own
-    return own if isinstance(told, RpcError) and told.code == PRUNED else told
+    return own if isinstance(response, RpcError) and response.code == PRUNED else response
 
 
-def lacking(outcome: object) -> object:
+def for_peer(outcome: object) -> object:
     """What a peer is told of a lookup that found nothing here, where an older block may hold it."""
     if not _is_nothing(outcome):
         return outcome
     return RpcError(PRUNED, "" if outcome is None else str(outcome), NOTHING)
 
 
-def told(outcome: object) -> object:
+def for_client(outcome: object) -> object:
     """What a user is told of what a peer has answered."""
     if isinstance(outcome, RpcError) and (outcome.code, outcome.data) == (PRUNED, NOTHING):
         return NotFound(outcome.message) if outcome.message else None

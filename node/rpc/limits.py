@@ -6,7 +6,7 @@ from p2p.limits import Rate
 
 CONNECTIONS_MAX = 512
 """Open connections of all ports together; one above is closed at once. Below the usual 1,024 file descriptors of a process."""
-OWN_CONNECTIONS = 32
+LOCAL_CONNECTIONS = 32
 """Of those, that only programs of this machine may open, so that whoever operates a node can always ask it."""
 CLIENT_CONNECTIONS_MAX = 128
 """Of those, that one address holds, or one /64 of IPv6; one above is closed at once. Not for this machine's own (`node/rpc/transport/connection_limits.py`)."""
@@ -42,7 +42,7 @@ CONNECTION_REQUESTS_MAX = 100_000
 """Requests of one connection, after which it is closed; they are answered one at a time."""
 REQUESTS_IN_FLIGHT_MAX = 256
 """HTTP requests being answered at once; one above is answered -32005."""
-OWN_REQUESTS_IN_FLIGHT = 32
+LOCAL_REQUESTS_IN_FLIGHT = 32
 """Of those, that only programs of this machine may have."""
 CLIENT_REQUESTS_IN_FLIGHT_MAX = 64
 """Of those, that come from one address, or one /64 of IPv6, as all shares here not for this machine's own; one above is answered -32005."""
@@ -56,7 +56,7 @@ BODY_BYTES_MAX = 5 * 1024 * 1024
 """A request's body; above it HTTP 413."""
 BODY_DRAINED_BYTES_MAX = 32 * 1024 * 1024
 """Read and dropped of a body that is too large, so that its sender gets to read the 413."""
-UNREAD_SECONDS_MAX = 5.0
+DISCARD_TIMEOUT_SECONDS = 5.0
 """From the answer to a request with more than `BODY_DRAINED_BYTES_MAX` to the end of its connection; as many are dropped meanwhile."""
 BODIES_BYTES_MAX = 64 * 1024 * 1024
 """Bodies being received at once; above it -32005."""
@@ -66,22 +66,22 @@ ANSWERS_BYTES_MAX = 256 * 1024 * 1024
 """Answers being sent at once; one that would exceed it becomes -32005."""
 CLIENT_ANSWERS_BYTES_MAX = 64 * 1024 * 1024
 """Of those, that go to one address; one that would exceed it becomes -32005."""
-BODY_SECONDS_MAX = 20.0
+BODY_TIMEOUT_SECONDS = 20.0
 """From a request's head to the end of its body."""
 HTTP_READ_BYTES = 64 * 1024
 """Read from a connection at once."""
 HEAD_BYTES_MAX = 16 * 1024
 """Request line and headers."""
-HEAD_SECONDS_MAX = 10.0
+HEAD_TIMEOUT_SECONDS = 10.0
 """From a request's first byte to the end of its headers."""
-IDLE_SECONDS_MAX = 75.0
+IDLE_TIMEOUT_SECONDS = 75.0
 """Between two requests of a connection."""
-GONE_SECONDS_MAX = 0.5
+DISCONNECT_CHECK_SECONDS = 0.5
 """Between two checks for clients that have gone. A request is stopped if its client is gone at two checks in a row."""
-WRITE_SECONDS_MAX = 10.0
+WRITE_TIMEOUT_SECONDS = 10.0
 """For a client to take `WRITE_CHUNK_BYTES` of an answer."""
 WRITE_CHUNK_BYTES = 256 * 1024
-SHUTDOWN_SECONDS_MAX = 2.0
+SHUTDOWN_TIMEOUT_SECONDS = 2.0
 """For answers under way when the server stops."""
 ACCEPT_BACKLOG_MAX = 512
 """Connections the system holds before the server takes them."""
@@ -91,9 +91,9 @@ NESTING_MAX = 16
 BRACKETS_UNCHECKED_MAX = 500
 """Opening brackets up to which a body's nesting is not looked at: so many levels the decoder can take."""
 BATCH_CALLS_MAX = 1000
-BATCH_SECONDS_MAX = 10.0
+BATCH_TIMEOUT_SECONDS = 10.0
 """Of a batch, after which no further call of it is begun; those are answered -32002."""
-SERVED_BATCH_SECONDS_MAX = 4.0
+PEER_BATCH_TIMEOUT_SECONDS = 4.0
 """The same for a batch that a peer passes on: a call begun before takes five seconds more, and then the peer still waits."""
 BATCH_CALLS_PER_TURN = 16
 """Calls of a batch between two turns of the event loop, for calls that never wait by themselves."""
@@ -140,7 +140,7 @@ FAUCET_GRANTS_PER_ADDRESS_MAX = 10
 """To one address in one window, all shards together; one more is answered -32005."""
 FAUCET_NONCE_TRIES_MAX = 4
 """Times a grant is signed again because its nonce went to another transaction meanwhile."""
-CROSSINGS_PER_TRANSACTION_MAX = 64
+MESSAGES_PER_TRANSACTION_MAX = 64
 """Cross-shard receipts of one transaction that shard_getCrossShardTransaction tells of."""
 BEACON_BLOCKS_MAX = 32
 """Beacon blocks that one beacon_getCrosslinks or beacon_getEvidence looks through; decoding one may take 20 ms."""
@@ -158,10 +158,10 @@ WEBSOCKETS_MAX = 384
 """WebSocket connections; one above is answered 503. Below `CONNECTIONS_MAX`, so that HTTP always has room."""
 WEBSOCKET_CALLS_MAX = 8
 """Messages of one WebSocket connection being answered at once; further ones are not read until an answer has been taken."""
-WEBSOCKET_SILENCE_SECONDS_MAX = 75.0
+WEBSOCKET_IDLE_TIMEOUT_SECONDS = 75.0
 """Without a byte of the client, who is pinged: the connection is cut off."""
 WEBSOCKET_PING_SECONDS = 25.0
-WEBSOCKET_CLOSE_SECONDS_MAX = 2.0
+WEBSOCKET_CLOSE_TIMEOUT_SECONDS = 2.0
 """For a client to take the close frame, and to send its own."""
 WEBSOCKET_FRAMES_AFTER_CLOSE_MAX = 256
 """Frames of a client still looked at once this side has said that it closes; one more ends the connection."""
@@ -184,9 +184,9 @@ LOG_CHOICES_MAX = 1024
 """Addresses and topics in the log subscriptions of one connection; above it -32005."""
 SUBSCRIBERS_PER_TURN = 256
 """Subscribers looked at or told between two turns of the event loop."""
-TOLD_BYTES_PER_TURN = 256 * 1024
+NOTIFIED_BYTES_PER_TURN = 256 * 1024
 """Of the results they are told between two turns."""
-BEHIND_SECONDS_MAX = 0.25
+DRAIN_TIMEOUT_SECONDS = 0.25
 """For connections on which half of what may wait does, to read some of it before they and all others are told more of a block."""
 HEADS_BEHIND_MAX = 64
 """Blocks that subscribers are told of late; of more, as while the node catches up, only the newest."""
@@ -196,7 +196,7 @@ POOLED_QUEUED_BYTES_MAX = 32 * 1024 * 1024
 """Of their signed bytes."""
 POOLED_PAUSE_SECONDS = 0.5
 """Between two questions to peers for the pooled transactions of a shard that runs elsewhere."""
-POOLED_AGAIN_SECONDS = 2.0
+POOLED_OVERLAP_SECONDS = 2.0
 """By which such questions overlap, as the next peer may have got a transaction earlier than the last one."""
 POOLED_ANSWER_BYTES_MAX = 4 * 1024 * 1024
 """Signed bytes of the pooled transactions that a peer is told of at once; of more, the newest."""
@@ -205,7 +205,7 @@ BLOCK_HASHES_REMEMBERED_MAX = 1024
 LIVE_READ_ATTEMPTS_MAX = 20
 """Times a shard is asked for a block that subscribers are to be told of; then again once there is another one."""
 LIVE_READ_PAUSE_SECONDS = 0.25
-HASHES_ELSEWHERE_MAX = 256
+REMOTE_FILTER_HASHES_MAX = 256
 """Blocks in one answer of a block filter, of a shard that runs elsewhere: each may have to be asked for."""
 RECEIPTS_REMEMBERED_MAX = 4096
 """Cross-shard receipts of one source whose crosslink, or of one destination whose arrival, is to be told; the oldest make room."""
@@ -220,7 +220,7 @@ CLIENT_FILTERS_MAX = 256
 """Filters of one address on one shard."""
 CLIENT_FILTER_CHOICES_MAX = 25_000
 """Addresses and topics in the filters of one address on one shard."""
-FILTER_SECONDS_MAX = 300.0
+FILTER_TIMEOUT_SECONDS = 300.0
 """Without a question for its changes; then the filter is gone."""
 FILTER_HASHES_MAX = 10_000
 """Hashes in one answer of eth_getFilterChanges; the rest comes with the next."""

@@ -11,10 +11,10 @@ import trio
 from eth_abi import decode
 
 from node.executors.requests.calls import Creator, Logs
-from node.rpc.anywhere import read, view
 from node.rpc.context import Context
 from node.rpc.contracts import read_code
 from node.rpc.errors import RpcError
+from node.rpc.shard_reads import read, view
 from shard.contracts import MOVER, MOVER_CONTRACT
 from shard.contracts.artefacts import kind_of
 from shard.moving.records import Stage
@@ -61,10 +61,10 @@ async def read_record(context: Context, shard: int, move_id: bytes) -> Record | 
     Raises:
         RpcError: nobody answers for the shard.
     """
-    answer = await view(context, shard, MOVER, MOVER_CONTRACT.encode_call("moveOf", move_id))
-    if not answer:
+    response = await view(context, shard, MOVER, MOVER_CONTRACT.encode_call("moveOf", move_id))
+    if not response:
         return None
-    (fields,) = decode([_record_type()], answer)
+    (fields,) = decode([_record_type()], response)
     stage, other, due, _, sender, _, _, group, assets, contracts, balances = fields
     if stage == 0:
         return None

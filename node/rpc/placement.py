@@ -11,9 +11,9 @@ from node.executors.requests.reads import Load
 from node.rpc.context import Context
 from node.rpc.contracts import read_code
 from node.rpc.errors import RpcError
-from node.rpc.history import begins_late
+from node.rpc.history import has_pruned_history
 from node.rpc.params.forms import data
-from node.rpc.remote_shards import ask
+from node.rpc.remote_shards import request_remote
 from primitives.errors import Interrupted, InvalidQuery, InvalidTransaction, Unavailable
 from shard.moving.signs import read_sign
 from shard.placement.advice import Move
@@ -22,7 +22,7 @@ from shard.placement.names import address_of, is_people, shard_of
 from shard.placement.warnings import OWNER, has_owner, warnings_of
 from shard.views import CallRequest
 
-PEER_SECONDS_MAX = 2.0
+PEER_TIMEOUT_SECONDS = 2.0
 """For peers to answer. The load of a shard that takes longer is unknown."""
 YOUNG_BLOCKS = 256
 """A node that has counted fewer blocks since its history began asks a peer."""
@@ -30,7 +30,7 @@ BEHIND_BLOCKS = 16
 """Likewise one that has counted so many blocks less than the beacon chain records."""
 SHARED_MAX = 128
 """Called contracts, the busiest first, that are looked for on all shards."""
-OWNER_SECONDS_MAX = 0.05
+OWNER_TIMEOUT_SECONDS = 0.05
 """For a contract to name its owner."""
 OWNER_GAS = 100_000
 
@@ -49,13 +49,13 @@ async def read_loads(context: Context) -> dict[int, ShardLoad]:
             if shard is not None:
                 own = found[number] = await shard.ask(Load())
                 is_behind = own.height + BEHIND_BLOCKS < recorded[number].block.number
-                if not is_behind and (own.height - own.first >= YOUNG_BLOCKS or not await begins_late(shard)):
+                if not is_behind and (own.height - own.first >= YOUNG_BLOCKS or not await has_pruned_history(shard)):
                     return
-            if context.elsewhere is not None:
-                with trio.move_on_after(PEER_SECONDS_MAX):
-                    told = await ask(context.elsewhere, number, Load())
-                    if is_sound(told, number, context.backend.genesis.parameters.shard_count):
-                        found[number] = told
+            if context.remote is not None:
+                with trio.move_on_after(PEER_TIMEOUT_SECONDS):
+                    response = await request_remote(context.remote, number, Load())
+                    if is_sound(response, number, context.backend.genesis.parameters.shard_count):
+                        found[number] = response
         except (RpcError, InvalidQuery, Unavailable):
             # the shard is missing in the answer, which says so
             return
@@ -116,7 +116,7 @@ async def _owner(context: Context, shard: int, address: bytes) -> bytes | None:
         return None
     request = CallRequest(bytes(20), address, OWNER_GAS, b"", b"", OWNER)
     try:
-        with trio.move_on_after(OWNER_SECONDS_MAX):
+        with trio.move_on_after(OWNER_TIMEOUT_SECONDS):
             outcome = await here.ask(Call("latest", request))
             return outcome.output[12:32] if outcome.success and len(outcome.output) == 32 else None
     except (InvalidQuery, InvalidTransaction, Unavailable, Interrupted):

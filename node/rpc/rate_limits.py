@@ -24,7 +24,7 @@ from node.rpc.limits import (
 from p2p.limits import Rate
 
 
-class Allowance:
+class TokenBucket:
     """A token bucket that begins full."""
 
     __slots__ = ("_at_seconds", "_left", "rate")
@@ -48,7 +48,7 @@ class Allowance:
         """How long until so much is left, if nothing is taken meanwhile."""
         return max(0.0, (wanted - self.left(now_seconds)) / self.rate.per_second)
 
-    def is_far_overdrawn(self, now_seconds: float) -> bool:
+    def is_exhausted(self, now_seconds: float) -> bool:
         """Whether all is missing that may be."""
         return self.left(now_seconds) <= self._floor
 
@@ -63,14 +63,14 @@ class Overrun:
 
     limit: str
     """The name of the limit."""
-    whose: str
+    scope: str
     rate: Rate
     seconds: float
     """Until a call is left."""
 
 
 @dataclass(slots=True)
-class Held:
+class ClientUsage:
     """What somebody holds at the moment."""
 
     name: str = ""
@@ -78,7 +78,7 @@ class Held:
     requests: int = 0
     body_bytes: int = 0
     """Received, of bodies that are not whole yet."""
-    answer_bytes: int = 0
+    response_bytes: int = 0
     """Of answers that are being sent."""
     subscriptions: int = 0
     executions: int = 0
@@ -107,55 +107,55 @@ class Client:
 
     def __init__(self, name: str, rates: Rates, now_seconds: float) -> None:
         self.rates = rates
-        self.calls = Allowance(rates.client_calls, now_seconds)
-        self.refusals = Allowance(rates.client_refusals, now_seconds)
+        self.calls = TokenBucket(rates.client_calls, now_seconds)
+        self.refusals = TokenBucket(rates.client_refusals, now_seconds)
         self.connections = 0
-        self.held = Held(name)
+        self.usage = ClientUsage(name)
 
     def full_at_seconds(self, now_seconds: float) -> float:
         """When it is as if nothing had ever been asked."""
         return now_seconds + max(each.seconds_until(each.rate.burst, now_seconds) for each in (self.calls, self.refusals))
 
 
-class Guest:
+class ConnectionQuota:
     """One connection of a client."""
 
     def __init__(self, client: Client, now_seconds: float) -> None:
-        self.held = client.held
+        self.usage = client.usage
         """By all connections of the client."""
-        own = Allowance(client.rates.connection_calls, now_seconds)
+        own = TokenBucket(client.rates.connection_calls, now_seconds)
         self._calls = (("connection_calls_rate", "connection", own), ("client_calls_rate", "address", client.calls))
-        refusals = Allowance(client.rates.connection_refusals, now_seconds)
+        refusals = TokenBucket(client.rates.connection_refusals, now_seconds)
         self._refusals = (("connection_refusals_rate", refusals), ("client_refusals_rate", client.refusals))
-        self.flooded: str | None = None
+        self.flood_limit: str | None = None
         """Once the connection is to be closed for going on: the name of the limit that says so."""
 
     def take(self, cost: float, now_seconds: float) -> Overrun | None:
         """Takes `cost` calls, or at most the burst of a connection; nothing where not one is left, and why."""
-        for limit, whose, allowance in self._calls:
-            if allowance.left(now_seconds) < 1:
-                return Overrun(limit, whose, allowance.rate, allowance.seconds_until(1, now_seconds))
+        for limit, scope, bucket in self._calls:
+            if bucket.left(now_seconds) < 1:
+                return Overrun(limit, scope, bucket.rate, bucket.seconds_until(1, now_seconds))
         cost = min(cost, self._calls[0][2].rate.burst)
-        for _, _, allowance in self._calls:
-            allowance.spend(cost, now_seconds)
+        for _, _, bucket in self._calls:
+            bucket.spend(cost, now_seconds)
         return None
 
     def spend(self, cost: float, now_seconds: float) -> bool:
         """Takes what has come already and cannot be refused; False once so much is overdrawn that the connection is to be closed."""
         is_far = False
-        for _, _, allowance in self._calls:
-            allowance.spend(cost, now_seconds)
-            is_far |= allowance.is_far_overdrawn(now_seconds)
+        for _, _, bucket in self._calls:
+            bucket.spend(cost, now_seconds)
+            is_far |= bucket.is_exhausted(now_seconds)
         if is_far:
-            self.flooded = "overdraft_bursts_max"
+            self.flood_limit = "overdraft_bursts_max"
         return not is_far
 
-    def refused(self, now_seconds: float, count: float = 1) -> None:
+    def count_refusal(self, now_seconds: float, count: float = 1) -> None:
         """A request was refused, with an answer that costs as much as `count` of them; of too many, `flooded` tells."""
-        for limit, allowance in self._refusals:
-            if allowance.left(now_seconds) < 1:
-                self.flooded = limit
-            allowance.spend(count, now_seconds)
+        for limit, bucket in self._refusals:
+            if bucket.left(now_seconds) < 1:
+                self.flood_limit = limit
+            bucket.spend(count, now_seconds)
 
 
 class Clients:
@@ -164,47 +164,47 @@ class Clients:
     def __init__(self, rates: Rates | None = None) -> None:
         """`rates` are those of JSON-RPC unless given."""
         self._rates = rates or rpc_rates()
-        self._here: dict[str, Client] = {}
-        self._gone: dict[str, tuple[float, Client]] = {}
+        self._connected: dict[str, Client] = {}
+        self._disconnected: dict[str, tuple[float, Client]] = {}
         self._by_fullness: list[tuple[float, str]] = []
         """Those that are gone, with the moment when each has all of its allowance: that does not change while nobody takes of it."""
 
     def __len__(self) -> int:
-        return len(self._here) + len(self._gone)
+        return len(self._connected) + len(self._disconnected)
 
-    def enter(self, name: str, now_seconds: float) -> Guest | None:
+    def enter(self, name: str, now_seconds: float) -> ConnectionQuota | None:
         """A connection of the client, which costs it a call; None if it has gone on so long that this one is to be closed at once."""
-        client = self._here.get(name) or self._returned(name) or Client(name, self._rates, now_seconds)
-        self._here[name] = client
+        client = self._connected.get(name) or self._restore(name) or Client(name, self._rates, now_seconds)
+        self._connected[name] = client
         client.connections += 1
         client.calls.spend(1, now_seconds)
-        if client.refusals.left(now_seconds) < 1 or client.calls.is_far_overdrawn(now_seconds):
+        if client.refusals.left(now_seconds) < 1 or client.calls.is_exhausted(now_seconds):
             return None
-        return Guest(client, now_seconds)
+        return ConnectionQuota(client, now_seconds)
 
     def leave(self, name: str, now_seconds: float) -> bool:
         """One connection less, whatever `enter` said; False if the client nearest to a full allowance had to be forgotten for it."""
-        client = self._here[name]
+        client = self._connected[name]
         client.connections -= 1
         if client.connections:
             return True
-        del self._here[name]
+        del self._connected[name]
         full_at = client.full_at_seconds(now_seconds)
-        self._gone[name] = (full_at, client)
+        self._disconnected[name] = (full_at, client)
         insort(self._by_fullness, (full_at, name))
-        self._forget(bisect_left(self._by_fullness, (now_seconds, chr(0x10FFFF))))
-        has_room = len(self._gone) <= CLIENTS_REMEMBERED_MAX
+        self._evict(bisect_left(self._by_fullness, (now_seconds, chr(0x10FFFF))))
+        has_room = len(self._disconnected) <= CLIENTS_REMEMBERED_MAX
         if not has_room:
-            self._forget(1)
+            self._evict(1)
         return has_room
 
-    def _returned(self, name: str) -> Client | None:
-        full_at, client = self._gone.pop(name, (0.0, None))
+    def _restore(self, name: str) -> Client | None:
+        full_at, client = self._disconnected.pop(name, (0.0, None))
         if client is not None:
             del self._by_fullness[bisect_left(self._by_fullness, (full_at, name))]
         return client
 
-    def _forget(self, count: int) -> None:
+    def _evict(self, count: int) -> None:
         for _, name in self._by_fullness[:count]:
-            del self._gone[name]
+            del self._disconnected[name]
         del self._by_fullness[:count]

@@ -1,7 +1,7 @@
 """Peers that run the shards which this node does not: calls that are passed on to them, and questions of this node itself.
 
 A question is a request to the shard's executor. It travels as MessagePack within JSON-RPC, in a method that only peers may call
-(node/rpc/methods/questions.py).
+(node/rpc/methods/peer_requests.py).
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ from shard.results import Leaving
 
 ASK = "peer_ask"
 POOLED = "peer_pooledTransactions"
-QUESTIONS: dict[str, type[Request[Any]]] = {
+PEER_REQUESTS: dict[str, type[Request[Any]]] = {
     kind.__name__: kind for kind in (Header, Block, BlockLogs, Logs, OutgoingIn, Receipt, Load, LeavingStorage, Creator)
 }
 """Requests that peers may ask."""
@@ -35,7 +35,7 @@ _encode = msgspec.msgpack.Encoder().encode
 _decode_pooled = msgspec.msgpack.Decoder(tuple[PooledTransaction, ...]).decode
 
 
-class Elsewhere(Protocol):
+class RemoteShards(Protocol):
     """Nodes that host what this one does not."""
 
     async def call(self, shard: int, name: str, calls: Sequence[Sequence[object]]) -> list[object]:
@@ -51,20 +51,20 @@ class Elsewhere(Protocol):
         ...
 
 
-async def ask(elsewhere: Elsewhere, shard: int, question: Request[Result]) -> Result:
+async def request_remote(remote: RemoteShards, shard: int, request: Request[Result]) -> Result:
     """Asks a peer's executor.
 
     Raises:
         InvalidQuery: the shard refuses the question.
         RpcError: there is no answer.
     """
-    asked: list[Request[Any]] = [question]
-    if isinstance(question, BlockLogs | OutgoingIn):
+    requests: list[Request[Any]] = [request]
+    if isinstance(request, BlockLogs | OutgoingIn):
         # which say nothing of a block that the peer does not have yet
-        asked.append(Header(question.block_hash))
-    answers = await elsewhere.call(shard, ASK, [(type(one).__name__, _encode(one)) for one in asked])
+        requests.append(Header(request.block_hash))
+    responses = await remote.call(shard, ASK, [(type(one).__name__, _encode(one)) for one in requests])
     try:
-        results = [result_decoder(type(one)).decode(await _bytes(answer)) for one, answer in zip(asked, answers, strict=True)]
+        results = [result_decoder(type(one)).decode(await _bytes(response)) for one, response in zip(requests, responses, strict=True)]
     except RpcError as error:
         if error.code == RESPONSE_TOO_LARGE:
             raise InvalidQuery(QueryReason.OVER_LIMIT, error.message) from error
@@ -79,32 +79,32 @@ async def ask(elsewhere: Elsewhere, shard: int, question: Request[Result]) -> Re
     return result
 
 
-async def ask_pooled(elsewhere: Elsewhere, shard: int, age_ms: int) -> tuple[PooledTransaction, ...]:
+async def fetch_pooled(remote: RemoteShards, shard: int, age_ms: int) -> tuple[PooledTransaction, ...]:
     """Transactions that a peer's pool took within the last `age_ms`, the oldest first.
 
     Raises:
         RpcError: there is no answer.
     """
-    (answer,) = await elsewhere.call(shard, POOLED, [(age_ms,)])
+    (response,) = await remote.call(shard, POOLED, [(age_ms,)])
     try:
-        return _decode_pooled(await _bytes(answer))
+        return _decode_pooled(await _bytes(response))
     except UNDECODABLE as error:
         raise _malformed(shard) from error
 
 
-async def ask_leaving(elsewhere: Elsewhere, shard: int) -> tuple[Leaving, ...]:
+async def fetch_leaving(remote: RemoteShards, shard: int) -> tuple[Leaving, ...]:
     """What a peer says of contracts that are about to leave a shard. Empty if nobody answers."""
     try:
-        return await ask(elsewhere, shard, LeavingStorage())
+        return await request_remote(remote, shard, LeavingStorage())
     except (RpcError, InvalidQuery):
         return ()
 
 
-async def _bytes(answer: object) -> bytes:
-    if isinstance(answer, RpcError):
-        raise answer
-    assert isinstance(answer, msgspec.Raw), "a result is JSON"
-    packed = msgspec.json.decode(answer, type=bytes)
+async def _bytes(response: object) -> bytes:
+    if isinstance(response, RpcError):
+        raise response
+    assert isinstance(response, msgspec.Raw), "a result is JSON"
+    packed = msgspec.json.decode(response, type=bytes)
     if await is_packed_deeper(packed, RESULT_LEVELS_MAX):
         raise msgspec.DecodeError("nested too deeply")
     return packed

@@ -10,7 +10,7 @@ from node.executors.requests.calls import Logs
 from node.executors.requests.reads import Header
 from node.rpc.context import Context
 from node.rpc.errors import RpcError
-from node.rpc.remote_shards import ask
+from node.rpc.remote_shards import request_remote
 from primitives.errors import InvalidQuery, QueryReason, Unavailable
 from primitives.hashing import keccak256
 from primitives.headers import ShardHeader
@@ -64,13 +64,13 @@ def _final(context: Context, number: int) -> int:
     return context.backend.beacon_head().crosslinks[number].block.number if shard is None else shard.heads().finalized.number
 
 
-async def _ask(context: Context, number: int, question: Question[Result]) -> Result:
+async def _request(context: Context, number: int, request: Question[Result]) -> Result:
     shard = context.backend.shard(number)
     if shard is not None:
-        return await shard.ask(question)
-    if context.elsewhere is None:
+        return await shard.ask(request)
+    if context.remote is None:
         raise InvalidQuery(QueryReason.UNKNOWN_BLOCK, f"shard {number} is not here")
-    return await ask(context.elsewhere, number, question)
+    return await request_remote(context.remote, number, request)
 
 
 async def _first_since(context: Context, number: int, time: int, last: int) -> int:
@@ -78,7 +78,7 @@ async def _first_since(context: Context, number: int, time: int, last: int) -> i
     below, found = 0, last + 1
     while found - below > 1:
         middle = (below + found) // 2
-        header = await _ask(context, number, Header(middle))
+        header = await _request(context, number, Header(middle))
         if header is not None and ShardHeader.decode(header).timestamp >= time:
             found = middle
         else:
@@ -89,7 +89,7 @@ async def _first_since(context: Context, number: int, time: int, last: int) -> i
 async def _read(context: Context, number: int, first: int, last: int, stream: bytes | None) -> tuple[LogView, ...]:
     """Payments in a range of blocks, which is asked for in parts where it has too many."""
     try:
-        return await _ask(context, number, Logs(LogFilter(first, last, topics=((PAID,), None if stream is None else (stream,)))))
+        return await _request(context, number, Logs(LogFilter(first, last, topics=((PAID,), None if stream is None else (stream,)))))
     except InvalidQuery as error:
         if error.reason is not QueryReason.OVER_LIMIT or first == last:
             raise

@@ -17,10 +17,10 @@ ThreadPoolExecutor().submit(exec, sys.argv[1], globals()).result()
 CASES = {
     "answer of a peer": r"""
 import trio
-from tests.node.rpc.test_remote_shards import NestingPeer, RpcError, ask_leaving, ask_pooled
+from tests.node.rpc.test_remote_shards import NestingPeer, RpcError, fetch_leaving, fetch_pooled
 for level in (b"\x91", b"\x81\x00"):
-    assert trio.run(ask_leaving, NestingPeer(level), 1) == ()
-    pytest.raises(RpcError, trio.run, ask_pooled, NestingPeer(level), 1, 0)
+    assert trio.run(fetch_leaving, NestingPeer(level), 1) == ()
+    pytest.raises(RpcError, trio.run, fetch_pooled, NestingPeer(level), 1, 0)
 """,
     "message to a party": """
 from tests.shardnet.apps.payments.test_wire import post, serving, talk

@@ -15,10 +15,10 @@ def callback_of(receipt: OutgoingReceipt, delivery: Json | None, returned: Json 
     if receipt.kind == ReceiptKind.CALL_WITH_CALLBACK:
         awaited = {"gas": hex(callback_gas_in(receipt.data)), "callSucceeded": None, "returnData": None}
         return returned["callback"] if returned is not None else awaited | _ran(None)
-    told = Outcome.decode(receipt.data, RECEIPT_DATA_BYTES_MAX) if receipt.kind == ReceiptKind.RESULT else None
-    if told is None:
+    result = Outcome.decode(receipt.data, RECEIPT_DATA_BYTES_MAX) if receipt.kind == ReceiptKind.RESULT else None
+    if result is None:
         return None
-    return {"gas": hex(receipt.gas_limit), "callSucceeded": told.success, "returnData": data(told.returned)} | _ran(delivery)
+    return {"gas": hex(receipt.gas_limit), "callSucceeded": result.success, "returnData": data(result.returned)} | _ran(delivery)
 
 
 def _ran(delivery: Json | None) -> Json:

@@ -9,9 +9,9 @@ from __future__ import annotations
 from node.backend.controls_interface import Unsigned
 from node.rpc.context import Context, Method
 from node.rpc.errors import invalid_params
-from node.rpc.methods import mining, states
+from node.rpc.methods import mining, state_dump
+from node.rpc.methods.control_helpers import control_method, controls_of, parse_number, shard_of
 from node.rpc.methods.execution import TIP_DEFAULT_WEI, estimate_gas
-from node.rpc.methods.orders import controls_of, order, parse_number, shard_of
 from node.rpc.params.calls import parse_call
 from node.rpc.params.forms import data, parse_address, parse_bool, parse_data, parse_quantity, parse_slot
 from shard.operations import Operation, OperationKind
@@ -139,11 +139,11 @@ _FIELDS = {"gasPrice": 256, "maxFeePerGas": 256, "maxPriorityFeePerGas": 256, "n
 
 
 EVERYWHERE = {
-    "dev_snapshot": order(snapshot),
-    "dev_revert": order(revert, 1),
-    "dev_jumpEpoch": order(jump_epoch),
-    "dev_increaseTime": order(increase_time, 1),
-    "dev_setNextBlockTimestamp": order(set_next_timestamp, 1),
+    "dev_snapshot": control_method(snapshot),
+    "dev_revert": control_method(revert, 1),
+    "dev_jumpEpoch": control_method(jump_epoch),
+    "dev_increaseTime": control_method(increase_time, 1),
+    "dev_setNextBlockTimestamp": control_method(set_next_timestamp, 1),
     **mining.EVERYWHERE,
 }
 """At the beacon chain's address, too."""
@@ -160,7 +160,7 @@ ALIASES = {
     "evm_setNextBlockTimestamp": "dev_setNextBlockTimestamp",
     "anvil_setNextBlockTimestamp": "dev_setNextBlockTimestamp",
     **mining.ALIASES,
-    **states.ALIASES,
+    **state_dump.ALIASES,
 }
 """Names that anvil and hardhat have for what means the same here."""
 _OF_BOTH = (
@@ -168,16 +168,16 @@ _OF_BOTH = (
 )  # fmt: skip
 ALIASES |= {f"{tool}_{name}": f"dev_{name}" for name in _OF_BOTH for tool in ("anvil", "hardhat")}
 _OF_A_SHARD = {
-    "dev_setBalance": order(set_balance, 2),
-    "dev_setNonce": order(set_nonce, 2),
-    "dev_setCode": order(set_code, 2),
-    "dev_setStorageAt": order(set_storage_at, 3),
+    "dev_setBalance": control_method(set_balance, 2),
+    "dev_setNonce": control_method(set_nonce, 2),
+    "dev_setCode": control_method(set_code, 2),
+    "dev_setStorageAt": control_method(set_storage_at, 3),
     "dev_impersonateAccount": Method(impersonate, 1),
     "dev_stopImpersonatingAccount": Method(stop_impersonating, 1),
     "dev_autoImpersonateAccount": Method(impersonate_everyone, 1),
     "eth_sendTransaction": Method(send_transaction, 1),
     **mining.SHARD,
-    **states.SHARD,
+    **state_dump.SHARD,
 }
 SHARD = _OF_A_SHARD | {alias: (EVERYWHERE | _OF_A_SHARD)[name] for alias, name in ALIASES.items()}
 """At the address of a shard only."""

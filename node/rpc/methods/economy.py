@@ -139,9 +139,9 @@ async def get_delegations(context: Context, arguments: list[object]) -> object:
     for number, shard in context.hosted():
         if shard is not None:
             found += await _delegations(number, shard, state, account)
-        elif context.elsewhere is not None:
-            (told,) = await context.elsewhere.call(number, "beacon_getDelegations", [[data(account)]])
-            found += _of_shard(number, told)
+        elif context.remote is not None:
+            (response,) = await context.remote.call(number, "beacon_getDelegations", [[data(account)]])
+            found += _of_shard(number, response)
     return found
 
 
@@ -158,16 +158,16 @@ async def _delegations(number: int, shard: ShardBackend, state: StakedState, acc
     return found
 
 
-def _of_shard(number: int, told: object) -> list[Json]:
+def _of_shard(number: int, response: object) -> list[Json]:
     """Those of one shard in the answer of a peer, which may run others too.
 
     Raises:
         RpcError: the peer refused, or its answer makes no sense.
     """
-    if isinstance(told, RpcError):
-        raise told
+    if isinstance(response, RpcError):
+        raise response
     try:
-        return [one for one in msgspec.json.decode(bytes(told), type=list[Json]) if one.get("shard") == hex(number)]  # type: ignore[call-overload]
+        return [one for one in msgspec.json.decode(bytes(response), type=list[Json]) if one.get("shard") == hex(number)]  # type: ignore[call-overload]
     except (msgspec.MsgspecError, TypeError) as error:
         raise RpcError(BUSY, f"busy: the peer that was asked for shard {number} gave no answer that makes sense, try again") from error
 

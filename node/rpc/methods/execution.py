@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from node.executors.requests.calls import Call, CreateAccessList, EstimateGas, FeeHistory
 from node.rpc.context import Context, Method
-from node.rpc.errors import SERVER, RpcError, header_not_found, invalid_params, of_outcome
+from node.rpc.errors import SERVER, RpcError, header_not_found, invalid_params, outcome_error
 from node.rpc.limits import FEE_HISTORY_BLOCKS_MAX, FEE_HISTORY_PERCENTILES_MAX
 from node.rpc.params.block_overrides import parse_block_override
 from node.rpc.params.calls import parse_call
@@ -33,7 +33,7 @@ async def call(context: Context, arguments: list[object]) -> object:
     with context.execution():
         outcome = await context.shard().ask(Call(selector, request))
     if not outcome.success:
-        raise of_outcome(outcome)
+        raise outcome_error(outcome)
     return data(outcome.output)
 
 
@@ -44,7 +44,7 @@ async def estimate_gas(context: Context, arguments: list[object]) -> object:
         estimate = await context.shard().ask(EstimateGas(selector, request))
     if estimate.gas is None:
         assert estimate.failure is not None
-        raise of_outcome(estimate.failure)
+        raise outcome_error(estimate.failure)
     return hex(estimate.gas)
 
 
@@ -56,20 +56,20 @@ async def create_access_list(context: Context, arguments: list[object]) -> objec
     entries = [{"address": data(address), "storageKeys": [data(key) for key in keys]} for address, keys in found.access_list]
     answer: dict[str, object] = {"accessList": entries, "gasUsed": hex(found.outcome.gas_used)}
     if not found.outcome.success:
-        answer["error"] = of_outcome(found.outcome).message
+        answer["error"] = outcome_error(found.outcome).message
     return answer
 
 
 async def _suggested_tip(context: Context) -> int:
     """The median over recent blocks with transactions of a percentile of the tips paid in them."""
-    shard, memory = context.shard(), context.memory
+    shard, cache = context.shard(), context.cache
     latest = shard.heads().latest
-    if memory.tip is not None and memory.tip[0] == latest.hash:
-        return memory.tip[1]
+    if cache.tip is not None and cache.tip[0] == latest.hash:
+        return cache.tip[1]
     history = await shard.ask(FeeHistory(min(TIP_BLOCKS, latest.number + 1), latest.number, (TIP_PERCENTILE,)))
     tips = sorted(small(block.rewards[0]) for block in history if block.gas_used)
     tip = min(tips[len(tips) // 2], TIP_SUGGESTED_MAX_WEI) if tips else TIP_DEFAULT_WEI
-    memory.tip = (latest.hash, tip)
+    cache.tip = (latest.hash, tip)
     return tip
 
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from node.executors.requests.calls import Logs
-from node.rpc.context import ASKER, Context, Method
+from node.rpc.context import CLIENT_USAGE, Context, Method
 from node.rpc.errors import SERVER, RpcError, invalid_params
 from node.rpc.params.forms import data, parse_filter
 from node.rpc.render import render_logs
@@ -12,12 +12,12 @@ from shard.views import LogFilter
 
 
 def _filters(context: Context) -> Filters:
-    return context.live.filters[context.chain]
+    return context.hub.filters[context.chain]
 
 
-async def _add(context: Context, *, wanted: LogFilter | None = None, of_pool: bool = False) -> str:
-    asker = ASKER.get()
-    return await _filters(context).add(None if asker is None else asker.name, wanted=wanted, of_pool=of_pool)
+async def _add(context: Context, *, criteria: LogFilter | None = None, is_pool: bool = False) -> str:
+    usage = CLIENT_USAGE.get()
+    return await _filters(context).add(None if usage is None else usage.name, criteria=criteria, is_pool=is_pool)
 
 
 def _id(argument: object) -> str:
@@ -28,10 +28,10 @@ def _id(argument: object) -> str:
 
 async def new_filter(context: Context, arguments: list[object]) -> object:
     """eth_newFilter: Id of a filter for logs of new blocks."""
-    wanted = parse_filter(arguments[0], "argument 0")
-    if wanted.block_hash is not None:
+    criteria = parse_filter(arguments[0], "argument 0")
+    if criteria.block_hash is not None:
         raise invalid_params("invalid argument 0, field blockHash: a filter is of a range of blocks")
-    return await _add(context, wanted=wanted)
+    return await _add(context, criteria=criteria)
 
 
 async def new_block_filter(context: Context, arguments: list[object]) -> object:
@@ -41,24 +41,24 @@ async def new_block_filter(context: Context, arguments: list[object]) -> object:
 
 async def new_pending_transaction_filter(context: Context, arguments: list[object]) -> object:
     """eth_newPendingTransactionFilter: Id of a filter for hashes of transactions that enter the pool."""
-    return await _add(context, of_pool=True)
+    return await _add(context, is_pool=True)
 
 
 async def get_filter_changes(context: Context, arguments: list[object]) -> object:
     """eth_getFilterChanges: Results of a filter since the last call."""
     filters = _filters(context)
-    asked = filters.get(_id(arguments[0]))
-    if asked.wanted is None:
-        return [data(found) for found in await filters.hashes(asked)]
-    return await render_logs(await filters.logs(asked))
+    filter_ = filters.get(_id(arguments[0]))
+    if filter_.criteria is None:
+        return [data(found) for found in await filters.hashes(filter_)]
+    return await render_logs(await filters.logs(filter_))
 
 
 async def get_filter_logs(context: Context, arguments: list[object]) -> object:
     """eth_getFilterLogs: All logs in the range of a log filter."""
-    asked = _filters(context).get(_id(arguments[0]))
-    if asked.wanted is None:
+    filter_ = _filters(context).get(_id(arguments[0]))
+    if filter_.criteria is None:
         raise RpcError(SERVER, "filter not found")
-    return await render_logs(await context.live.streams[context.chain].source.ask(Logs(asked.wanted)))
+    return await render_logs(await context.hub.streams[context.chain].source.request(Logs(filter_.criteria)))
 
 
 async def uninstall_filter(context: Context, arguments: list[object]) -> object:

@@ -9,12 +9,12 @@ from node.backend.values import BlockRef
 from node.executors.requests.reads import Header, OutgoingIn, Receipt
 from node.rpc.context import Context
 from node.rpc.errors import RpcError
-from node.rpc.history import begins_late
-from node.rpc.limits import CROSSINGS_PER_TRANSACTION_MAX
+from node.rpc.history import has_pruned_history
+from node.rpc.limits import MESSAGES_PER_TRANSACTION_MAX
 from node.rpc.methods.beacon import ref
 from node.rpc.methods.callbacks import callback_of
 from node.rpc.params.forms import data, moment, quantity
-from node.rpc.remote_shards import ask
+from node.rpc.remote_shards import request_remote
 from primitives.errors import InvalidQuery
 from primitives.headers import ShardHeader
 from shard.contracts import OUTBOX
@@ -36,18 +36,18 @@ class _Sent(msgspec.Struct):
     timestamp: str | None
 
 
-class _Life(msgspec.Struct):
+class _PeerStatus(msgspec.Struct):
     id: str
     source: str
     state: str
     sent: _Sent
 
 
-class _Told(msgspec.Struct):
+class _PeerResponse(msgspec.Struct):
     """What a peer's answer says about the place of messages."""
 
     transaction: str = msgspec.field(name="transactionHash")
-    receipts: list[_Life]
+    receipts: list[_PeerStatus]
 
 
 async def time_of(shard: ShardBackend, block_hash: bytes) -> str | None:
@@ -56,7 +56,7 @@ async def time_of(shard: ShardBackend, block_hash: bytes) -> str | None:
     return None if header is None else hex(ShardHeader.decode(header).timestamp)
 
 
-async def life(context: Context, receipt: OutgoingReceipt, sent_at: str | None, returns_max: int = RETURNS_MAX) -> Json:
+async def message_status(context: Context, receipt: OutgoingReceipt, sent_at: str | None, returns_max: int = RETURNS_MAX) -> Json:
     """Each step of a message that was sent in a block of time `sent_at`."""
     crossing = await context.backend.crossing(receipt)
     shard_count = context.backend.genesis.parameters.shard_count
@@ -102,30 +102,30 @@ async def life(context: Context, receipt: OutgoingReceipt, sent_at: str | None, 
     }
 
 
-async def completed(context: Context, told: msgspec.Raw) -> object:
+async def complete_status(context: Context, response: msgspec.Raw) -> object:
     """A peer's answer about the messages of a transaction. The peer may not run their destination, so deliveries are looked up."""
     try:
-        place = msgspec.json.decode(told, type=_Told)
+        place = msgspec.json.decode(response, type=_PeerResponse)
         lacking = next((one for one in place.receipts if one.state == "crosslinked"), None)
-        if lacking is None or len(place.receipts) > CROSSINGS_PER_TRANSACTION_MAX:
-            return told
+        if lacking is None or len(place.receipts) > MESSAGES_PER_TRANSACTION_MAX:
+            return response
         source, block_hash = int(lacking.source, 16), bytes.fromhex(lacking.sent.block.hash.removeprefix("0x"))
     except (msgspec.MsgspecError, ValueError):
-        return told
+        return response
     wanted = {one.id for one in place.receipts}
     sent = [receipt for receipt in await _sent_in(context, source, block_hash) if data(receipt.id) in wanted]
     if len(sent) != len(wanted):
-        return told
-    return {"transactionHash": place.transaction, "receipts": [await life(context, one, lacking.sent.timestamp) for one in sent]}
+        return response
+    return {"transactionHash": place.transaction, "receipts": [await message_status(context, one, lacking.sent.timestamp) for one in sent]}
 
 
 async def _sent_in(context: Context, shard: int, block_hash: bytes) -> list[OutgoingReceipt]:
     """Messages that a block sent, according to a peer that runs the shard. Empty if nobody answers."""
     shard_count = context.backend.genesis.parameters.shard_count
-    if context.elsewhere is None or not 0 <= shard < shard_count:
+    if context.remote is None or not 0 <= shard < shard_count:
         return []
     try:
-        sent = await ask(context.elsewhere, shard, OutgoingIn(block_hash))
+        sent = await request_remote(context.remote, shard, OutgoingIn(block_hash))
     except (RpcError, InvalidQuery):
         return []
     return [one for one in sent if one.source == shard and 0 <= one.destination <= shard_count and one.block_number >= 0]
@@ -135,10 +135,10 @@ async def _delivered(context: Context, receipt: OutgoingReceipt, is_crosslinked:
     """What the delivery left on the destination; None if it has not happened, or nobody answers."""
     here = context.backend.shard(receipt.destination)
     found = None if here is None else await here.receipt(receipt.id)
-    if found is not None or context.elsewhere is None or not is_crosslinked or (here is not None and not await begins_late(here)):
+    if found is not None or context.remote is None or not is_crosslinked or (here is not None and not await has_pruned_history(here)):
         return found
     try:
-        return await ask(context.elsewhere, receipt.destination, Receipt(receipt.id))
+        return await request_remote(context.remote, receipt.destination, Receipt(receipt.id))
     except (RpcError, InvalidQuery):
         return None
 
@@ -166,7 +166,7 @@ async def _returned(context: Context, receipt: OutgoingReceipt, delivered: Recei
             continue  # Outbox writes no such log, but a peer can invent one
         if sent is not None and sent.sender == OUTBOX and sent.destination == receipt.source:
             outgoing = await _sent_home(context, receipt.destination, delivered, log.topics[1])
-            return None if outgoing is None else await life(context, outgoing, hex(delivered.transaction.timestamp), returns_max)
+            return None if outgoing is None else await message_status(context, outgoing, hex(delivered.transaction.timestamp), returns_max)
     return None
 
 

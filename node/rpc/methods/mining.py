@@ -6,8 +6,8 @@ from node.backend.controls_interface import Mining
 from node.executors.requests.reads import Header
 from node.rpc.context import Context
 from node.rpc.errors import SERVER, RpcError, header_not_found, invalid_params
+from node.rpc.methods.control_helpers import control_method, controls_of, parse_number, parse_optional, shard_of
 from node.rpc.methods.execution import TIP_DEFAULT_WEI
-from node.rpc.methods.orders import controls_of, order, parse_number, parse_optional, shard_of
 from node.rpc.params.forms import data, kind_of, parse_address, parse_bool, parse_hash
 from primitives.headers import ShardHeader
 from shard.contracts import DEVELOPER
@@ -152,24 +152,24 @@ async def node_info(context: Context, arguments: list[object]) -> object:
 
 
 EVERYWHERE = {
-    "dev_mine": order(mine, 0, 2),
-    "dev_setAutomine": order(set_automine, 1),
-    "evm_setAutomine": order(hold_or_automine, 1),
-    "dev_getAutomine": order(get_automine),
-    "dev_setIntervalMining": order(set_interval, 1),
-    "evm_setIntervalMining": order(set_interval_of_either, 1),
-    "dev_getIntervalMining": order(get_interval),
-    "dev_reset": order(reset, 0, 1),
+    "dev_mine": control_method(mine, 0, 2),
+    "dev_setAutomine": control_method(set_automine, 1),
+    "evm_setAutomine": control_method(hold_or_automine, 1),
+    "dev_getAutomine": control_method(get_automine),
+    "dev_setIntervalMining": control_method(set_interval, 1),
+    "evm_setIntervalMining": control_method(set_interval_of_either, 1),
+    "dev_getIntervalMining": control_method(get_interval),
+    "dev_reset": control_method(reset, 0, 1),
 }
 SHARD = {
-    "evm_mine": order(evm_mine, 0, 1),
-    "dev_dropTransaction": order(drop, 1),
-    "anvil_dropTransaction": order(drop_for_anvil, 1),
-    "dev_setNextBlockBaseFeePerGas": order(set_base_fee, 1),
-    "dev_setPrevRandao": order(set_prev_randao, 1),
-    "dev_setCoinbase": order(set_coinbase, 1),
-    "dev_setBlockGasLimit": order(set_gas_limit, 1),
-    "anvil_nodeInfo": order(node_info),
+    "evm_mine": control_method(evm_mine, 0, 1),
+    "dev_dropTransaction": control_method(drop, 1),
+    "anvil_dropTransaction": control_method(drop_for_anvil, 1),
+    "dev_setNextBlockBaseFeePerGas": control_method(set_base_fee, 1),
+    "dev_setPrevRandao": control_method(set_prev_randao, 1),
+    "dev_setCoinbase": control_method(set_coinbase, 1),
+    "dev_setBlockGasLimit": control_method(set_gas_limit, 1),
+    "anvil_nodeInfo": control_method(node_info),
 }
 ALIASES = {
     "anvil_setAutomine": "evm_setAutomine",

@@ -6,12 +6,12 @@ from collections.abc import Iterator
 
 import trio
 
-from node.rpc.anywhere import view
 from node.rpc.context import Context, Method
 from node.rpc.contracts import read_code
 from node.rpc.errors import SERVER, RpcError, invalid_params
 from node.rpc.moving import Record, find_derivation, read_events, read_record
 from node.rpc.params.forms import data, parse_address, parse_hash, parse_quantity
+from node.rpc.shard_reads import view
 from primitives.hashing import keccak256
 from shard.contracts import MOVER, MOVER_CONTRACT
 from shard.moving.records import ASSETS_MAX, GROUP_MAX, Stage
@@ -123,13 +123,13 @@ async def get_move(context: Context, arguments: list[object]) -> object:
     source = next((shard for shard, record in records.items() if record.is_source), None)
     if source is None:
         return None
-    asked = records[source]
+    origin = records[source]
     logs = [(shard, log) for shard in records for log in await read_events(context, shard, move_id)]
-    there = records.get(asked.shard)
-    newest = there if there is not None and asked.stage in (Stage.LEFT, Stage.ACCEPTED) else asked
+    there = records.get(origin.shard)
+    newest = there if there is not None and origin.stage in (Stage.LEFT, Stage.ACCEPTED) else origin
     return {
-        "id": data(move_id), "source": hex(source), "target": hex(asked.shard), "sender": data(asked.sender), "state": STAGES[newest.stage],
-        "group": [data(one) for one in asked.group], "assets": [data(one) for one in asked.assets], "due": hex(asked.due),
+        "id": data(move_id), "source": hex(source), "target": hex(origin.shard), "sender": data(origin.sender), "state": STAGES[newest.stage],
+        "group": [data(one) for one in origin.group], "assets": [data(one) for one in origin.assets], "due": hex(origin.due),
         "steps": list(_steps(logs, source)), "next": await _next(context, move_id, source, records),
     }  # fmt: skip
 
@@ -155,15 +155,15 @@ def _reason(logged: bytes) -> str | None:
 
 async def _next(context: Context, move_id: bytes, source: int, records: dict[int, Record]) -> list[Json]:
     """What can be sent now. Where tokens are missing, they are sent first."""
-    asked = records[source]
-    there = records.get(asked.shard)
-    if asked.stage == Stage.REQUESTED:
+    origin = records[source]
+    there = records.get(origin.shard)
+    if origin.stage == Stage.REQUESTED:
         leave = _transaction(context, source, MOVER_CONTRACT.encode_call("leave", move_id))
-        return [{"step": "leave", "fromBlock": hex(asked.due)} | leave]
-    if asked.stage == Stage.ACCEPTED and there is not None and there.stage == Stage.ARRIVED:
-        at, left, record = asked.shard, source, there
-    elif asked.stage == Stage.RETURNED:
-        at, left, record = source, asked.shard, asked
+        return [{"step": "leave", "fromBlock": hex(origin.due)} | leave]
+    if origin.stage == Stage.ACCEPTED and there is not None and there.stage == Stage.ARRIVED:
+        at, left, record = origin.shard, source, there
+    elif origin.stage == Stage.RETURNED:
+        at, left, record = source, origin.shard, origin
     else:
         return []
     found = []

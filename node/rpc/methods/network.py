@@ -63,11 +63,11 @@ async def _account(context: Context, number: int, shard: ShardBackend | None, ad
     if shard is not None:
         account = await shard.ask(Account(tag, address))
         return None if account is None else (int.from_bytes(account.balance, "big"), account.nonce)
-    if context.elsewhere is None:
+    if context.remote is None:
         return None
     try:
         names, call = ("eth_getBalance", "eth_getTransactionCount"), [data(address), tag]
-        found = [(await context.elsewhere.call(number, name, [call]))[0] for name in names]
+        found = [(await context.remote.call(number, name, [call]))[0] for name in names]
         balance, nonce = (parse_quantity(msgspec.json.decode(part), "answer") for part in found if isinstance(part, msgspec.Raw))
     except (RpcError, ValueError):
         return None

@@ -60,9 +60,9 @@ async def has_code(context: Context, arguments: list[object]) -> object:
 
 
 async def _traced(context: Context, value: object, tracer: str) -> object:
-    wanted = parse_hash(value, "argument 0")
+    transaction_hash = parse_hash(value, "argument 0")
     with context.execution():
-        trace = await context.shard().ask(TraceTransaction(wanted, TraceConfig(tracer=tracer)))
+        trace = await context.shard().ask(TraceTransaction(transaction_hash, TraceConfig(tracer=tracer)))
     return None if trace is None else msgspec.Raw(trace)
 
 
@@ -127,8 +127,8 @@ async def block_transactions(context: Context, arguments: list[object]) -> objec
     part = slice(max(0, end - size), end)
     block = await _summary(view)
     block["transactions"] = [_listed(context, transaction) for transaction in view.transactions[part]]
-    told = [await render_receipt(receipt) | {"logs": None, "logsBloom": None} for receipt in receipts[part]]
-    return {"fullblock": block, "receipts": told}
+    rendered = [await render_receipt(receipt) | {"logs": None, "logsBloom": None} for receipt in receipts[part]]
+    return {"fullblock": block, "receipts": rendered}
 
 
 async def _found(context: Context, receipts: Sequence[ReceiptView], *, is_first: bool, is_last: bool) -> Json:

@@ -27,12 +27,12 @@ async def get_receipt_proof(context: Context, arguments: list[object]) -> object
                 raise invalid_params(f"the transaction sent {len(sent)} receipts: name one by its id (shard_getCrossShardTransaction)")
             if sent:
                 return await _prove(context, sent[0])
-        elif context.elsewhere is not None:
-            (told,) = await context.elsewhere.call(number, "shard_getReceiptProof", [[data(wanted)]])
-            if isinstance(told, RpcError):
-                raise told
-            if isinstance(told, msgspec.Raw) and bytes(told) != b"null":
-                return told
+        elif context.remote is not None:
+            (response,) = await context.remote.call(number, "shard_getReceiptProof", [[data(wanted)]])
+            if isinstance(response, RpcError):
+                raise response
+            if isinstance(response, msgspec.Raw) and bytes(response) != b"null":
+                return response
     return None
 
 

@@ -7,13 +7,13 @@ from node.rpc.methods import (
     beacon,
     blocks,
     controls,
-    crossing,
     debug,
     dev,
     economy,
     execution,
     filters,
     general,
+    messages,
     moving,
     network,
     otterscan,
@@ -58,7 +58,7 @@ EVERYWHERE: dict[str, Method] = (
     {"rpc_modules": Method(modules), "rpc.discover": Method(discover)}
     | general.METHODS
     | network.METHODS
-    | crossing.METHODS
+    | messages.METHODS
     | receipt_proofs.METHODS
     | placement.METHODS
     | beacon.METHODS

@@ -204,11 +204,11 @@ def _described(name: str, summary: str) -> Json:
 def summary(name: str, method: Method) -> str:
     """What a method returns or does, from the first line of its docstring."""
     first = (method.handler.__doc__ or "").strip().split("\n")[0]
-    told = first.partition(": ")[2] or first
-    return told if told.rstrip(".") != name else ""
+    described = first.partition(": ")[2] or first
+    return described if described.rstrip(".") != name else ""
 
 
 def describe(methods: Mapping[str, Method], version: str) -> Json:
     """The OpenRPC document of methods; `version` is the client's."""
-    told = [_described(name, summary(name, method)) for name, method in sorted(methods.items())]
-    return {"openrpc": OPENRPC_VERSION, "info": {"title": "shardnet JSON-RPC", "version": version}, "methods": told}
+    described = [_described(name, summary(name, method)) for name, method in sorted(methods.items())]
+    return {"openrpc": OPENRPC_VERSION, "info": {"title": "shardnet JSON-RPC", "version": version}, "methods": described}

@@ -5,7 +5,7 @@ from __future__ import annotations
 from node.executors.requests.calls import Simulate
 from node.executors.requests.reads import Header
 from node.rpc.context import Context, Method
-from node.rpc.errors import OVER_LIMIT, RpcError, header_not_found, of_outcome, of_simulation
+from node.rpc.errors import OVER_LIMIT, RpcError, header_not_found, outcome_error, simulation_error
 from node.rpc.params.forms import data, parse_block, quantity
 from node.rpc.params.simulations import parse_simulation, place
 from node.rpc.render import Json, render_header, render_logs
@@ -48,7 +48,7 @@ async def _call(call: SimulatedCall) -> Json:
         "status": hex(outcome.success),
     }
     if not outcome.success:
-        error = of_outcome(outcome)
+        error = outcome_error(outcome)
         reverted = error.data is not None
         body["error"] = error.body() if reverted else {"code": FAILED, "message": f"vm execution error: {error.message}"}
     return body
@@ -79,7 +79,7 @@ async def simulate(context: Context, arguments: list[object]) -> object:
         with context.execution():
             made = await shard.ask(Simulate(header.hash(), blocks, request.validation, request.transfers))
     except InvalidTransaction as error:
-        raise of_simulation(error) from error
+        raise simulation_error(error) from error
     except InvalidQuery as error:
         if error.reason is not QueryReason.OVER_LIMIT:
             raise

@@ -26,12 +26,12 @@ async def block_number(context: Context, arguments: list[object]) -> object:
 async def syncing(context: Context, arguments: list[object]) -> object:
     """eth_syncing: `false`, or the heights while the node catches up."""
     current = context.shard().heads().latest.number
-    if context.memory.starting_block is None:
-        context.memory.starting_block = current
+    if context.cache.starting_block is None:
+        context.cache.starting_block = current
     if context.backend.is_ready():
         return False
     recorded = context.backend.beacon_head().crosslinks[context.chain].block.number
-    return {"startingBlock": hex(context.memory.starting_block), "currentBlock": hex(current), "highestBlock": hex(max(current, recorded))}
+    return {"startingBlock": hex(context.cache.starting_block), "currentBlock": hex(current), "highestBlock": hex(max(current, recorded))}
 
 
 async def capabilities(context: Context, arguments: list[object]) -> object:

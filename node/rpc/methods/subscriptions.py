@@ -5,8 +5,8 @@ from __future__ import annotations
 from node.rpc.context import Context, Method
 from node.rpc.errors import METHOD_NOT_FOUND, SERVER, RpcError, invalid_params
 from node.rpc.params.forms import parse_address, parse_bool, parse_filter, parse_hash, parse_quantity
-from node.rpc.subscriptions.crossings import ReceiptFilter
-from node.rpc.subscriptions.filters import choices_of
+from node.rpc.subscriptions.cross_shard import ReceiptFilter
+from node.rpc.subscriptions.filters import count_choices
 from node.rpc.subscriptions.session import Notifier
 from shard.executor.logs import Matcher
 
@@ -21,22 +21,22 @@ def _notifier(context: Context) -> Notifier:
 
 async def subscribe(context: Context, arguments: list[object]) -> object:
     """eth_subscribe: Id of a subscription to blocks, logs, pool transactions or sync status (WebSocket)."""
-    notifier, name, wanted = _notifier(context), arguments[0], arguments[1]
-    stream = context.live.streams[context.chain]
+    notifier, name, options = _notifier(context), arguments[0], arguments[1]
+    stream = context.hub.streams[context.chain]
     await stream.source.latest()  # whoever subscribes is told at once where nobody can be asked for the shard
     match name:
         case "newHeads":
             return notifier.subscribe(stream.heads, "eth_subscription", None)
         case "logs":
-            wanted_logs = parse_filter({} if wanted is None else wanted, "argument 1")
-            if wanted_logs.block_hash is not None:
+            log_filter = parse_filter({} if options is None else options, "argument 1")
+            if log_filter.block_hash is not None:
                 raise invalid_params("invalid argument 1, field blockHash: a subscription is to blocks that are yet to come")
-            return notifier.subscribe(stream.logs, "eth_subscription", Matcher(wanted_logs), choices_of(wanted_logs))
+            return notifier.subscribe(stream.logs, "eth_subscription", Matcher(log_filter), count_choices(log_filter))
         case "newPendingTransactions":
-            topic = stream.pooled_whole if parse_bool(wanted, "argument 1") else stream.pooled_hashes
-            await stream.peers_pool.refresh()
+            topic = stream.pooled_whole if parse_bool(options, "argument 1") else stream.pooled_hashes
+            await stream.remote_pool.refresh()
             id = notifier.subscribe(topic, "eth_subscription", None)
-            stream.on_pool_wanted()
+            stream.on_pool_subscribed()
             return id
         case "syncing":
             return notifier.subscribe(stream.syncing, "eth_subscription", None)
@@ -45,19 +45,19 @@ async def subscribe(context: Context, arguments: list[object]) -> object:
 
 async def shard_subscribe(context: Context, arguments: list[object]) -> object:
     """shard_subscribe: Id of a subscription to final heads or messages between shards (WebSocket)."""
-    notifier, name, crossings = _notifier(context), arguments[0], context.live.crossings
-    wanted = {} if arguments[1] is None else arguments[1]
-    if not isinstance(wanted, dict):
+    notifier, name, cross_shard = _notifier(context), arguments[0], context.hub.cross_shard
+    options = {} if arguments[1] is None else arguments[1]
+    if not isinstance(options, dict):
         raise invalid_params("invalid argument 1: want a filter object")
     match name:
         case "finalized":
-            return notifier.subscribe(crossings.finalized, "shard_subscription", _shard(context, wanted, "shard"))
+            return notifier.subscribe(cross_shard.finalized, "shard_subscription", _shard(context, options, "shard"))
         case "receipts":
-            sender, id = wanted.get("sender"), wanted.get("id")
+            sender, id = options.get("sender"), options.get("id")
             return notifier.subscribe(
-                crossings.receipts, "shard_subscription",
+                cross_shard.receipts, "shard_subscription",
                 ReceiptFilter(
-                    source=_shard(context, wanted, "source"), destination=_shard(context, wanted, "destination"),
+                    source=_shard(context, options, "source"), destination=_shard(context, options, "destination"),
                     sender=None if sender is None else parse_address(sender, "argument 1, field sender"),
                     id=None if id is None else parse_hash(id, "argument 1, field id"),
                 ),
@@ -65,8 +65,8 @@ async def shard_subscribe(context: Context, arguments: list[object]) -> object:
     raise _no_such(name, "shard")
 
 
-def _shard(context: Context, wanted: dict[str, object], name: str) -> int | None:
-    value = wanted.get(name)
+def _shard(context: Context, options: dict[str, object], name: str) -> int | None:
+    value = options.get(name)
     if value is None:
         return None
     number = parse_quantity(value, f"argument 1, field {name}", SHARD_BITS)

@@ -65,9 +65,9 @@ def _opcodes(value: object, where: str) -> tuple[int, ...] | None:
 
 async def trace_transaction(context: Context, arguments: list[object]) -> object:
     """debug_traceTransaction: Trace of a transaction or a delivered message."""
-    wanted, config = parse_hash(arguments[0], "argument 0"), parse_config(arguments[1], "argument 1")
+    transaction_hash, config = parse_hash(arguments[0], "argument 0"), parse_config(arguments[1], "argument 1")
     with context.execution():
-        trace = await context.shard().ask(TraceTransaction(wanted, config))
+        trace = await context.shard().ask(TraceTransaction(transaction_hash, config))
     if trace is None:
         raise NotFound("transaction not found")
     return msgspec.Raw(trace)

@@ -12,24 +12,24 @@ from shard.views import BlockSelector, TransactionView
 
 async def raw_transaction(context: Context, arguments: list[object]) -> object:
     """eth_getRawTransactionByHash and debug_getRawTransaction: Signed bytes of a transaction, also while it is in the pool."""
-    wanted, shard = parse_hash(arguments[0], "argument 0"), context.shard()
-    pooled = await shard.pooled_transaction(wanted)
+    transaction_hash, shard = parse_hash(arguments[0], "argument 0"), context.shard()
+    pooled = await shard.pooled_transaction(transaction_hash)
     if pooled is not None:
         return data(pooled.raw)
-    view = await shard.transaction(wanted)
+    view = await shard.transaction(transaction_hash)
     return None if view is None else data(view.raw)
 
 
 async def get_transaction_by_hash(context: Context, arguments: list[object]) -> object:
     """eth_getTransactionByHash: Transaction; its block fields are null while it is in the pool."""
-    wanted, shard = parse_hash(arguments[0], "argument 0"), context.shard()
-    view = await shard.transaction(wanted)
+    transaction_hash, shard = parse_hash(arguments[0], "argument 0"), context.shard()
+    view = await shard.transaction(transaction_hash)
     if view is None:
-        pooled = await shard.pooled_transaction(wanted)
+        pooled = await shard.pooled_transaction(transaction_hash)
         if pooled is not None:
             return render_pooled(pooled)
         # It may have left the pool for a block between the two questions.
-        view = await shard.transaction(wanted)
+        view = await shard.transaction(transaction_hash)
     return None if view is None else render_transaction(view, context.nonce_base)
 
 

@@ -8,9 +8,9 @@ from shard.views import BlockOverride, big
 
 _NAMES = {"coinbase": "feeRecipient", "random": "prevRandao", "baseFee": "baseFeePerGas"}
 """Former names of geth, which Foundry still sends."""
-_PASSED_OVER = ("withdrawals", "blobBaseFee")
+_UNSUPPORTED = ("withdrawals", "blobBaseFee")
 """There are none of them here."""
-_FIELDS = ("number", "time", "gasLimit", "feeRecipient", "prevRandao", "baseFeePerGas", "beaconRoot", "difficulty", *_PASSED_OVER)
+_FIELDS = ("number", "time", "gasLimit", "feeRecipient", "prevRandao", "baseFeePerGas", "beaconRoot", "difficulty", *_UNSUPPORTED)
 """The difficulty is 0 since Ethereum has proof of stake, and geth does not look at it either."""
 _WORD_BYTES = 32
 
@@ -30,7 +30,7 @@ def parse_block_override(value: object, where: str, is_simulation: bool = False)
     given: dict[str, object] = {_NAMES.get(str(name), str(name)): field for name, field in value.items() if field is not None}
     for name in given.keys() - set(_FIELDS):
         raise invalid_params(f"invalid {where}: no field {name[:40]}: there are {', '.join(sorted(_FIELDS))}")
-    for name in _PASSED_OVER:
+    for name in _UNSUPPORTED:
         if given.get(name):
             raise invalid_params(f"invalid {where}, field {name}: a shard has none")
     if "beaconRoot" in given and not is_simulation:

@@ -15,9 +15,9 @@ from node.rpc.limits import (
     CLIENT_FILTERS_MAX,
     FILTER_CHOICES_MAX,
     FILTER_HASHES_MAX,
-    FILTER_SECONDS_MAX,
+    FILTER_TIMEOUT_SECONDS,
     FILTERS_MAX,
-    HASHES_ELSEWHERE_MAX,
+    REMOTE_FILTER_HASHES_MAX,
 )
 from node.rpc.subscriptions.session import new_id
 from node.rpc.subscriptions.stream import ShardStream
@@ -31,13 +31,13 @@ class Filter:
 
     owner: str | None
     """The client that has it; None: nobody whose share is counted."""
-    wanted: LogFilter | None
-    of_pool: bool
+    criteria: LogFilter | None
+    is_pool: bool
     next: int
     """Height, or place among the pooled transactions, from which on nothing was told yet."""
-    used: float = field(default_factory=trio.current_time)
+    polled_at: float = field(default_factory=trio.current_time)
     """When it was last asked for its changes."""
-    turn: trio.Lock = field(default_factory=trio.Lock)
+    lock: trio.Lock = field(default_factory=trio.Lock)
     """Held by whoever is being told: the next is told what comes after that, or the same if it failed."""
 
 
@@ -48,7 +48,7 @@ class Filters:
         self._source, self._stream, self._observe = stream.source, stream, observe
         self._filters: dict[str, Filter] = {}
 
-    async def add(self, owner: str | None, *, wanted: LogFilter | None = None, of_pool: bool = False) -> str:
+    async def add(self, owner: str | None, *, criteria: LogFilter | None = None, is_pool: bool = False) -> str:
         """A new filter; its id.
 
         Args:
@@ -60,27 +60,27 @@ class Filters:
             RpcError: there are too many, or the owner has its share, or nobody can be asked for the shard.
         """
         height = await self._source.latest()
-        if of_pool:
-            await self._stream.peers_pool.refresh()
+        if is_pool:
+            await self._stream.remote_pool.refresh()
         self._expire()
-        added, everybodys = Filter(owner, wanted, of_pool, 0), list(self._filters.values())
-        self._check_room(added, everybodys, FILTERS_MAX, FILTER_CHOICES_MAX, "")
+        added, all_filters = Filter(owner, criteria, is_pool, 0), list(self._filters.values())
+        self._check_room(added, all_filters, FILTERS_MAX, FILTER_CHOICES_MAX, "")
         if owner is not None:
-            own = [held for held in everybodys if held.owner == owner]
+            own = [existing for existing in all_filters if existing.owner == owner]
             self._check_room(added, own, CLIENT_FILTERS_MAX, CLIENT_FILTER_CHOICES_MAX, "client_")
-        added.next = self._stream.pooled.end if of_pool else height + 1
+        added.next = self._stream.pooled.end if is_pool else height + 1
         id = new_id()
         self._filters[id] = added
         return id
 
-    def _check_room(self, added: Filter, held: list[Filter], most: int, choices_most: int, whose: str) -> None:
-        of, then = ("of one address ", "end one with eth_uninstallFilter") if whose else ("", "try again")
-        if len(held) >= most:
-            self._observe.limit_hit(f"{whose}filters_max")
-            raise RpcError(BUSY, f"busy: {most} filters {of}are in use, {then} or subscribe over a WebSocket")
-        if sum(choices_of(one.wanted) for one in (*held, added) if one.wanted is not None) > choices_most:
-            self._observe.limit_hit(f"{whose}filter_choices_max")
-            raise RpcError(BUSY, f"busy: filters {of}with {choices_most} addresses and topics are in use, {then}")
+    def _check_room(self, added: Filter, existing: list[Filter], limit: int, choices_limit: int, prefix: str) -> None:
+        of, then = ("of one address ", "end one with eth_uninstallFilter") if prefix else ("", "try again")
+        if len(existing) >= limit:
+            self._observe.limit_hit(f"{prefix}filters_max")
+            raise RpcError(BUSY, f"busy: {limit} filters {of}are in use, {then} or subscribe over a WebSocket")
+        if sum(count_choices(one.criteria) for one in (*existing, added) if one.criteria is not None) > choices_limit:
+            self._observe.limit_hit(f"{prefix}filter_choices_max")
+            raise RpcError(BUSY, f"busy: filters {of}with {choices_limit} addresses and topics are in use, {then}")
 
     def remove(self, id: str) -> bool:
         """Ends a filter; False if there is none of that id."""
@@ -97,46 +97,46 @@ class Filters:
         found = self._filters.get(id)
         if found is None:
             raise RpcError(SERVER, "filter not found")
-        found.used = trio.current_time()
+        found.polled_at = trio.current_time()
         return found
 
-    def go_back(self) -> None:
+    def on_revert(self) -> None:
         """The shard's past is another: every filter of blocks and logs goes on after the head it has now."""
         first = self._source.known_height + 1
-        for held in self._filters.values():
-            if not held.of_pool:
-                held.next = min(held.next, first)
+        for existing in self._filters.values():
+            if not existing.is_pool:
+                existing.next = min(existing.next, first)
 
-    async def hashes(self, asked: Filter) -> list[bytes]:
+    async def hashes(self, filter_: Filter) -> list[bytes]:
         """Hashes of blocks or pooled transactions that were not told yet, at most `FILTER_HASHES_MAX`."""
-        if asked.of_pool:
-            await self._stream.peers_pool.refresh()
-            found = self._stream.pooled.since(asked.next)
-            asked.next = self._stream.pooled.end
+        if filter_.is_pool:
+            await self._stream.remote_pool.refresh()
+            found = self._stream.pooled.since(filter_.next)
+            filter_.next = self._stream.pooled.end
             return [pooled.hash for pooled in found]
-        async with asked.turn:
-            most = FILTER_HASHES_MAX if self._source.is_here else HASHES_ELSEWHERE_MAX
-            first, last = asked.next, min(await self._source.latest(), asked.next + most - 1)
+        async with filter_.lock:
+            limit = FILTER_HASHES_MAX if self._source.is_here else REMOTE_FILTER_HASHES_MAX
+            first, last = filter_.next, min(await self._source.latest(), filter_.next + limit - 1)
             hashes = [known for number in range(first, last + 1) if (known := await self._stream.block_hash(number)) is not None]
-            asked.next = last + 1
+            filter_.next = last + 1
             return hashes
 
-    async def logs(self, asked: Filter) -> tuple[LogView, ...]:
+    async def logs(self, filter_: Filter) -> tuple[LogView, ...]:
         """Logs that were not told yet; of more than one answer may hold, those of the first blocks, and one block at least."""
-        async with asked.turn:
-            return await self._logs(asked)
+        async with filter_.lock:
+            return await self._logs(filter_)
 
-    async def _logs(self, asked: Filter) -> tuple[LogView, ...]:
-        wanted = asked.wanted
-        assert wanted is not None
-        first, last = asked.next, await self._source.latest()
-        if isinstance(wanted.first, int):
-            first = max(first, wanted.first)
-        if isinstance(wanted.last, int):
-            last = min(last, wanted.last)
+    async def _logs(self, filter_: Filter) -> tuple[LogView, ...]:
+        criteria = filter_.criteria
+        assert criteria is not None
+        first, last = filter_.next, await self._source.latest()
+        if isinstance(criteria.first, int):
+            first = max(first, criteria.first)
+        if isinstance(criteria.last, int):
+            last = min(last, criteria.last)
         while first <= last:
             try:
-                logs = await self._source.ask(Logs(msgspec.structs.replace(wanted, first=first, last=last)))
+                logs = await self._source.request(Logs(msgspec.structs.replace(criteria, first=first, last=last)))
             except InvalidQuery as error:
                 if error.reason is QueryReason.BEYOND_HEAD:
                     break  # another peer than before, which does not have the last block yet
@@ -144,17 +144,17 @@ class Filters:
                     raise
                 last = (first + last) // 2
             else:
-                asked.next = last + 1
+                filter_.next = last + 1
                 return logs
         return ()
 
     def _expire(self) -> None:
-        oldest = trio.current_time() - FILTER_SECONDS_MAX
-        for id in [id for id, held in self._filters.items() if held.used < oldest]:
+        oldest = trio.current_time() - FILTER_TIMEOUT_SECONDS
+        for id in [id for id, existing in self._filters.items() if existing.polled_at < oldest]:
             self._observe.limit_hit("filter_seconds_max")
             del self._filters[id]
 
 
-def choices_of(wanted: LogFilter) -> int:
+def count_choices(criteria: LogFilter) -> int:
     """How many addresses and topics a filter chooses from."""
-    return len(wanted.addresses) + sum(len(choices or ()) for choices in wanted.topics)
+    return len(criteria.addresses) + sum(len(choices or ()) for choices in criteria.topics)

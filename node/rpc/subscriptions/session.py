@@ -22,14 +22,14 @@ from node.rpc.limits import (
     SUBSCRIPTIONS_MAX,
     WRITE_CHUNK_BYTES,
 )
-from node.rpc.rate_limits import Held
+from node.rpc.rate_limits import ClientUsage
 from node.rpc.subscriptions.frames import HEAD_BYTES_MAX, TEXT, frame_head
 
 _TAIL = b"}}"
 """Of a notification, after its result."""
 CLOSE_TOO_SLOW = 1008
 """Policy violation: notifications are not taken as fast as they come."""
-Wanted = TypeVar("Wanted")
+Criteria = TypeVar("Criteria")
 
 
 def new_id() -> str:
@@ -72,15 +72,15 @@ def _size_of(outgoing: Outgoing) -> int:
     return len(outgoing.head) + len(outgoing.payload)
 
 
-class Subscription(Generic[Wanted]):
+class Subscription(Generic[Criteria]):
     """One subscription; what it is told waits until the client has its id."""
 
-    def __init__(self, session: Session, topic: Topic[Wanted], method: str, wanted: Wanted, choices: int) -> None:
+    def __init__(self, session: Session, topic: Topic[Criteria], method: str, criteria: Criteria, choices: int) -> None:
         self.id = new_id()
-        self.wanted, self.choices = wanted, choices
+        self.criteria, self.choices = criteria, choices
         self._session, self._topic = session, topic
         self._prefix = b'{"jsonrpc":"2.0","method":"%b","params":{"subscription":"%b","result":' % (method.encode(), self.id.encode())
-        self._held: list[Notification] | None = []
+        self._buffered: list[Notification] | None = []
         self._has_ended = False
         topic.add(self)
 
@@ -89,50 +89,50 @@ class Subscription(Generic[Wanted]):
         if self._has_ended:
             return
         notification = (self._prefix, result)
-        if not self._session.takes(notification):
+        if not self._session.reserve(notification):
             return
-        if self._held is None:
+        if self._buffered is None:
             self._session.put(notification)
         else:
-            self._held.append(notification)
+            self._buffered.append(notification)
 
     @property
     def behind(self) -> Session | None:
         """The connection, if much waits to be sent on it."""
-        return self._session if self._held is None and self._session.is_behind else None
+        return self._session if self._buffered is None and self._session.is_behind else None
 
     def release(self) -> None:
         """The client's answer with the id is on its way: what was held back follows it."""
-        held, self._held = self._held or [], None
-        for notification in held:
+        buffered, self._buffered = self._buffered or [], None
+        for notification in buffered:
             self._session.put(notification)
 
     def end(self) -> None:
         """Nothing more is told."""
         self._has_ended = True
         self._topic.discard(self)
-        held, self._held = self._held or [], None
-        self._session.done(held)
+        buffered, self._buffered = self._buffered or [], None
+        self._session.done(buffered)
 
 
-class Topic(Generic[Wanted]):
+class Topic(Generic[Criteria]):
     """Subscriptions to one kind of thing."""
 
     def __init__(self) -> None:
-        self._all: dict[str, Subscription[Wanted]] = {}
+        self._all: dict[str, Subscription[Criteria]] = {}
 
     def __len__(self) -> int:
         return len(self._all)
 
-    def __iter__(self) -> Iterator[Subscription[Wanted]]:
+    def __iter__(self) -> Iterator[Subscription[Criteria]]:
         """As they are now: subscriptions come and go while they are told."""
         return iter(tuple(self._all.values()))
 
-    def add(self, subscription: Subscription[Wanted]) -> None:
+    def add(self, subscription: Subscription[Criteria]) -> None:
         """One more is to be told."""
         self._all[subscription.id] = subscription
 
-    def discard(self, subscription: Subscription[Wanted]) -> None:
+    def discard(self, subscription: Subscription[Criteria]) -> None:
         """One is not to be told any more."""
         self._all.pop(subscription.id, None)
 
@@ -151,9 +151,9 @@ class Totals:
 class Session:
     """What the tasks of one connection share: calls and feeds put in, the writer takes out."""
 
-    def __init__(self, observe: RpcObserver, totals: Totals, held: Held | None = None) -> None:
+    def __init__(self, observe: RpcObserver, totals: Totals, usage: ClientUsage | None = None) -> None:
         """`held` is what the client holds by all its connections; None for one of this machine."""
-        self._observe, self._totals, self._held = observe, totals, held
+        self._observe, self._totals, self._usage = observe, totals, usage
         self._outbox: deque[Outgoing] = deque()
         self._notifications = self._notification_bytes = 0
         self._control: dict[int, bytes] = {}
@@ -165,7 +165,7 @@ class Session:
         """Code and reason of the close frame to send; None while the connection is to stay."""
         totals.sessions.add(self)
 
-    def add(self, topic: Topic[Wanted], method: str, wanted: Wanted, choices: int) -> Subscription[Wanted]:
+    def add(self, topic: Topic[Criteria], method: str, criteria: Criteria, choices: int) -> Subscription[Criteria]:
         """Subscribes; `choices` is how many addresses and topics it chooses from.
 
         Raises:
@@ -175,26 +175,26 @@ class Session:
             raise self._refused("subscriptions_max", f"a connection has at most {SUBSCRIPTIONS_MAX} subscriptions, end one of them first")
         if choices + sum(s.choices for s in self._subscriptions.values()) > LOG_CHOICES_MAX:
             raise self._refused("log_choices_max", f"log subscriptions of a connection have at most {LOG_CHOICES_MAX} addresses and topics")
-        if self._held is not None and self._held.subscriptions >= CLIENT_SUBSCRIPTIONS_MAX:
-            sentence = f"one address has at most {CLIENT_SUBSCRIPTIONS_MAX} subscriptions, end one of them first"
-            raise self._refused("client_subscriptions_max", sentence)
+        if self._usage is not None and self._usage.subscriptions >= CLIENT_SUBSCRIPTIONS_MAX:
+            message = f"one address has at most {CLIENT_SUBSCRIPTIONS_MAX} subscriptions, end one of them first"
+            raise self._refused("client_subscriptions_max", message)
         if self._totals.subscriptions >= SUBSCRIPTIONS_ALL_MAX:
             raise self._refused("subscriptions_all_max", "this node has too many subscribers, try again")
         if self.closing is not None:
             raise RpcError(BUSY, "busy: the connection is being closed")
-        subscription = Subscription(self, topic, method, wanted, choices)
+        subscription = Subscription(self, topic, method, criteria, choices)
         self._subscriptions[subscription.id] = subscription
         self._count_subscriptions(1)
         return subscription
 
     def _count_subscriptions(self, change: int) -> None:
         self._totals.subscriptions += change
-        if self._held is not None:
-            self._held.subscriptions += change
+        if self._usage is not None:
+            self._usage.subscriptions += change
 
-    def _refused(self, limit: str, sentence: str) -> RpcError:
+    def _refused(self, limit: str, message: str) -> RpcError:
         self._observe.limit_hit(limit)
-        return RpcError(BUSY, f"busy: {sentence}")
+        return RpcError(BUSY, f"busy: {message}")
 
     def remove(self, id: str) -> bool:
         """Ends a subscription; False if there is none of that id."""
@@ -204,7 +204,7 @@ class Session:
             self._count_subscriptions(-1)
         return subscription is not None
 
-    def takes(self, notification: Notification) -> bool:
+    def reserve(self, notification: Notification) -> bool:
         """Whether there is room for a notification, which is counted until `done`.
 
         One too many closes the connection; where all together hold too much, the one that holds most.
@@ -229,14 +229,14 @@ class Session:
         """Whether half of what may wait does."""
         return 2 * self._notifications > NOTIFICATIONS_QUEUED_MAX or 2 * self._notification_bytes > NOTIFICATIONS_QUEUED_BYTES_MAX
 
-    async def caught_up(self) -> None:
+    async def wait_until_drained(self) -> None:
         """Returns when that is not so any more, or the connection is to be closed."""
         while self.is_behind and self.closing is None:
             if self._sent.is_set():
                 self._sent = trio.Event()
             await self._sent.wait()
 
-    def waited_for_in_vain(self) -> None:
+    def report_drain_timeout(self) -> None:
         """The others are told more now."""
         if self.is_behind:
             self._observe.limit_hit("behind_seconds_max")
@@ -256,7 +256,7 @@ class Session:
         self._observe.limit_hit(limit)
         self.close(CLOSE_TOO_SLOW, "notifications are not read as fast as they come")
 
-    async def answer(self, payload: bytes, notifier: Notifier) -> None:
+    async def send_response(self, payload: bytes, notifier: Notifier) -> None:
         """Sends the answer to a call, and after it what the call subscribed to; returns when the client's system has the answer."""
         if self.closing is not None:
             return
@@ -318,13 +318,13 @@ class Notifier:
         self.session = session
         self._fresh: list[Subscription[Any]] = []
 
-    def subscribe(self, topic: Topic[Wanted], method: str, wanted: Wanted, choices: int = 0) -> str:
+    def subscribe(self, topic: Topic[Criteria], method: str, criteria: Criteria, choices: int = 0) -> str:
         """Subscribes, see `Session.add`; the id.
 
         Raises:
             RpcError: the connection has too many subscriptions.
         """
-        subscription = self.session.add(topic, method, wanted, choices)
+        subscription = self.session.add(topic, method, criteria, choices)
         self._fresh.append(subscription)
         return subscription.id
 

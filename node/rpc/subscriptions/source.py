@@ -12,9 +12,8 @@ from node.backend.interface import NetworkBackend, ShardBackend
 from node.backend.values import PooledTransaction
 from node.executors.requests.base import Question, Request, Result
 from node.executors.requests.reads import Header, Receipt
-from node.rpc import remote_shards as elsewhere
 from node.rpc.errors import BUSY, RpcError, Unhosted
-from node.rpc.remote_shards import Elsewhere
+from node.rpc.remote_shards import RemoteShards, fetch_pooled, request_remote
 from primitives.errors import InvalidQuery, QueryReason
 from primitives.headers import ShardHeader
 from shard.views import ReceiptView
@@ -25,37 +24,37 @@ T = TypeVar("T")
 class ShardSource:
     """One shard of the network."""
 
-    def __init__(self, backend: NetworkBackend, number: int, peers: Elsewhere | None) -> None:
+    def __init__(self, backend: NetworkBackend, number: int, peers: RemoteShards | None) -> None:
         self._backend, self.number, self._peers = backend, number, peers
-        self.is_kept = backend.keeps(number)
+        self.is_permanent = backend.keeps(number)
         """Whether the node runs the shard as long as it lives, but while it joins from a snapshot."""
 
     @property
-    def _own(self) -> ShardBackend | None:
+    def _local(self) -> ShardBackend | None:
         return self._backend.shard(self.number) if self._backend.answers_for(self.number) else None
 
     @property
     def is_here(self) -> bool:
         """Whether this node answers for the shard."""
-        return self._own is not None
+        return self._local is not None
 
     @property
     def known_height(self) -> int:
         """Height of the newest block that this node knows of without asking."""
-        own = self._own
-        return self._backend.beacon_head().crosslinks[self.number].block.number if own is None else own.heads().latest.number
+        local = self._local
+        return self._backend.beacon_head().crosslinks[self.number].block.number if local is None else local.heads().latest.number
 
     async def latest(self) -> int:
         """Height of `latest`, as calls of clients find it; raises as `ask`."""
-        own = self._own
-        if own is not None:
-            return own.heads().latest.number
-        header = await self.ask(Header("latest"))
+        local = self._local
+        if local is not None:
+            return local.heads().latest.number
+        header = await self.request(Header("latest"))
         if header is None:
             raise RpcError(BUSY, f"busy: the peer that was asked for shard {self.number} has no block of it yet, try again")
         return ShardHeader.decode(header).number
 
-    async def ask(self, question: Question[Result]) -> Result:
+    async def request(self, request: Question[Result]) -> Result:
         """The shard's answer.
 
         Raises:
@@ -63,25 +62,25 @@ class ShardSource:
             Unavailable, Interrupted: this node's executor has no answer now.
             RpcError: nobody else has.
         """
-        return await self._ask(question, lambda shard: shard.ask(question))
+        return await self._request(request, lambda shard: shard.ask(request))
 
     async def receipt(self, hash: bytes) -> ReceiptView | None:
         """As `ShardBackend.receipt`; raises as `ask`."""
-        return await self._ask(Receipt(hash), lambda shard: shard.receipt(hash))
+        return await self._request(Receipt(hash), lambda shard: shard.receipt(hash))
 
-    async def _ask(self, question: Request[Result], own: Callable[[ShardBackend], Awaitable[Result]]) -> Result:
-        shard = self._own
+    async def _request(self, request: Request[Result], local: Callable[[ShardBackend], Awaitable[Result]]) -> Result:
+        shard = self._local
         if shard is not None:
             try:
-                return await own(shard)
+                return await local(shard)
             except InvalidQuery as error:
                 if error.reason is not QueryReason.HISTORY_BEGINS or self._peers is None:
                     raise
                 try:
-                    return await elsewhere.ask(self._peers, self.number, question)
+                    return await request_remote(self._peers, self.number, request)
                 except Unhosted:
                     raise error from None
-        return await self._elsewhere(lambda peers: elsewhere.ask(peers, self.number, question), own)
+        return await self._remote_or_local(lambda peers: request_remote(peers, self.number, request), local)
 
     async def pooled(self, age_ms: int) -> tuple[PooledTransaction, ...]:
         """Transactions that a peer's pool took within the last `age_ms`; none where this node alone runs the shard. Raises as `ask`."""
@@ -89,15 +88,15 @@ class ShardSource:
         async def nothing(shard: ShardBackend) -> tuple[PooledTransaction, ...]:
             return ()  # its own pool tells by itself
 
-        return await self._elsewhere(lambda peers: elsewhere.ask_pooled(peers, self.number, age_ms), nothing)
+        return await self._remote_or_local(lambda peers: fetch_pooled(peers, self.number, age_ms), nothing)
 
-    async def _elsewhere(self, ask: Callable[[Elsewhere], Awaitable[T]], own: Callable[[ShardBackend], Awaitable[T]]) -> T:
+    async def _remote_or_local(self, request: Callable[[RemoteShards], Awaitable[T]], local: Callable[[ShardBackend], Awaitable[T]]) -> T:
         try:
             if self._peers is None:
                 raise Unhosted(f"shard {self.number} is not hosted by this node: ask a node that hosts it")
-            return await ask(self._peers)
+            return await request(self._peers)
         except Unhosted:
             shard = self._backend.shard(self.number)
             if shard is None:
                 raise
-            return await own(shard)
+            return await local(shard)

@@ -24,11 +24,11 @@ from node.rpc.limits import (
 )
 from node.rpc.params.forms import data
 from node.rpc.render import render_header, render_log, render_pooled
-from node.rpc.subscriptions.crossings import Crossings
-from node.rpc.subscriptions.pooled import PeersPool, PooledTransactions
+from node.rpc.subscriptions.cross_shard import CrossShardEvents
+from node.rpc.subscriptions.pacing import NotificationPacer
+from node.rpc.subscriptions.pooled import PooledTransactions, RemotePool
 from node.rpc.subscriptions.session import Subscription, Topic
 from node.rpc.subscriptions.source import ShardSource
-from node.rpc.subscriptions.turns import Turns
 from primitives.errors import Interrupted, Unavailable
 from primitives.hashing import keccak256
 from primitives.headers import ShardHeader
@@ -40,27 +40,27 @@ _LOG = logging.getLogger(__name__)
 encode = msgspec.json.Encoder().encode
 
 
-class _NoAnswerError(Exception):
+class _BlockUnavailableError(Exception):
     """A block cannot be read now."""
 
 
 class ShardStream:
     """Tells one shard's subscribers."""
 
-    def __init__(self, source: ShardSource, crossings: Crossings, observe: RpcObserver, door: CallGate | None = None) -> None:
-        self._door = door or CallGate()
-        self.source, self._crossings, self._observe = source, crossings, observe
+    def __init__(self, source: ShardSource, cross_shard: CrossShardEvents, observe: RpcObserver, call_gate: CallGate | None = None) -> None:
+        self._call_gate = call_gate or CallGate()
+        self.source, self._cross_shard, self._observe = source, cross_shard, observe
         self.heads: Topic[None] = Topic()
         self.logs: Topic[Matcher] = Topic()
         self.pooled_hashes: Topic[None] = Topic()
         self.pooled_whole: Topic[None] = Topic()
         self.syncing: Topic[None] = Topic()
         self.pooled = PooledTransactions(observe)
-        self.peers_pool = PeersPool(source, self.on_pooled)
-        self._pool_wanted = trio.Event()
+        self.remote_pool = RemotePool(source, self.on_pooled)
+        self._pool_subscribed = trio.Event()
         self._newest: HeadMoved | None = None
-        self._told_height = source.known_height
-        self._told_pooled = 0
+        self._notified_height = source.known_height
+        self._notified_pooled = 0
         self._hashes: dict[int, bytes] = {}
         self._wake = trio.Event()
 
@@ -72,48 +72,48 @@ class ShardStream:
         self._hashes[event.number] = event.hash
         self._wake.set()
 
-    def go_back(self) -> None:
+    def on_revert(self) -> None:
         """The shard's past is another: the next block that is told is the one after the head it has now."""
         self._newest = None
         self._hashes.clear()
-        self._told_height = self.source.known_height
+        self._notified_height = self.source.known_height
 
     def on_pooled(self, event: TransactionPooled) -> None:
         """A transaction was taken into the pool, or into a peer's: that is told once."""
-        if self.source.is_kept or event.hash not in self.pooled:
+        if self.source.is_permanent or event.hash not in self.pooled:
             self.pooled.add(event)
             self._wake.set()
 
-    def on_pool_wanted(self) -> None:
+    def on_pool_subscribed(self) -> None:
         """Somebody has subscribed to pooled transactions."""
-        self._pool_wanted.set()
+        self._pool_subscribed.set()
 
     async def run(self) -> None:
         """Tells until cancelled."""
         async with trio.open_nursery() as nursery:
             nursery.start_soon(self._follow_pool)
-            await self._tell()
+            await self._notify()
 
     async def _follow_pool(self) -> None:
         while True:
-            await self._pool_wanted.wait()
+            await self._pool_subscribed.wait()
             while self.pooled_hashes or self.pooled_whole:
                 try:
-                    await self.peers_pool.refresh()
+                    await self.remote_pool.refresh()
                 except (RpcError, Unavailable) as error:
                     _LOG.debug(LogEvent("pool_unknown", shard=self.source.number, error=error))
                 await trio.sleep(POOLED_PAUSE_SECONDS)
-            self._pool_wanted = trio.Event()
+            self._pool_subscribed = trio.Event()
 
-    async def _tell(self) -> None:
+    async def _notify(self) -> None:
         while True:
             await self._wake.wait()
             self._wake = trio.Event()
             try:
-                async with self._door.passed():
-                    turns = Turns()
-                    await self._tell_pooled(turns)
-                    await self._tell_blocks(turns)
+                async with self._call_gate.passed():
+                    pacer = NotificationPacer()
+                    await self._notify_pooled(pacer)
+                    await self._notify_blocks(pacer)
             except Exception:
                 # A fault in telling readers must not stop a validator.
                 _LOG.exception(LogEvent("live_fault", chain=self.source.number))
@@ -122,86 +122,86 @@ class ShardStream:
         """Hash of a final block; None for a height not reached."""
         known = self._hashes.get(number)
         if known is None:
-            header = await self.source.ask(Header(number))
+            header = await self.source.request(Header(number))
             known = None if header is None else keccak256(header)
         return known
 
-    async def _tell_pooled(self, turns: Turns) -> None:
+    async def _notify_pooled(self, pacer: NotificationPacer) -> None:
         if not (self.pooled_hashes or self.pooled_whole):
-            self._told_pooled = self.pooled.end
+            self._notified_pooled = self.pooled.end
             return
-        fresh = self.pooled.since(self._told_pooled)
-        self._told_pooled = self.pooled.end
+        fresh = self.pooled.since(self._notified_pooled)
+        self._notified_pooled = self.pooled.end
         for i, event in enumerate(fresh):
             if self.pooled_hashes:
-                await turns.tell(self.pooled_hashes, encode(data(event.hash)))
+                await pacer.notify(self.pooled_hashes, encode(data(event.hash)))
             if self.pooled_whole:
-                await turns.tell(self.pooled_whole, encode(render_pooled(event.transaction)))
+                await pacer.notify(self.pooled_whole, encode(render_pooled(event.transaction)))
             if i % POOLED_PER_TURN == POOLED_PER_TURN - 1:
                 await trio.lowlevel.checkpoint()
 
-    async def _tell_blocks(self, turns: Turns) -> None:
+    async def _notify_blocks(self, pacer: NotificationPacer) -> None:
         newest = self._newest
         if newest is None:
             return
-        if newest.number - self._told_height > HEADS_BEHIND_MAX:
+        if newest.number - self._notified_height > HEADS_BEHIND_MAX:
             self._observe.limit_hit("heads_behind_max")
-            self._told_height = newest.number - 1
-        for number in range(self._told_height + 1, newest.number + 1):
-            self._told_height = number
-            if not (self.heads or self.logs or self._crossings.receipts):
+            self._notified_height = newest.number - 1
+        for number in range(self._notified_height + 1, newest.number + 1):
+            self._notified_height = number
+            if not (self.heads or self.logs or self._cross_shard.receipts):
                 continue
             try:
-                await self._tell_block(number, newest, turns)
-            except _NoAnswerError:
+                await self._notify_block(number, newest, pacer)
+            except _BlockUnavailableError:
                 # nothing of it has been told; with the next head it is asked for again
-                if self._told_height == number:
-                    self._told_height = number - 1
+                if self._notified_height == number:
+                    self._notified_height = number - 1
                 return
 
-    async def _tell_block(self, number: int, newest: HeadMoved, turns: Turns) -> None:
+    async def _notify_block(self, number: int, newest: HeadMoved, pacer: NotificationPacer) -> None:
         encoded = newest.header if number == newest.number else None
         if not encoded:
             encoded = await self._read(Header(number))
         if encoded is None:
             return
         block_hash, header = keccak256(encoded), ShardHeader.decode(encoded)
-        wanting = await self._wanting(header, turns)
-        logs = await self._read(BlockLogs(block_hash)) if wanting else ()
+        candidates = await self._log_candidates(header, pacer)
+        logs = await self._read(BlockLogs(block_hash)) if candidates else ()
         sent, view = None, None
-        if self._crossings.receipts:
+        if self._cross_shard.receipts:
             sent, view = await self._read(OutgoingIn(block_hash)), await self._read(Block(block_hash))
         # from here on it is told
         if self.heads:
-            await turns.tell(self.heads, encode(render_header(block_hash, header)))
-        await self._tell_logs(logs, wanting, turns)
+            await pacer.notify(self.heads, encode(render_header(block_hash, header)))
+        await self._notify_logs(logs, candidates, pacer)
         if sent is not None and view is not None:
-            await self._crossings.on_block(self.source, view, header, sent, turns)
+            await self._cross_shard.on_block(self.source, view, header, sent, pacer)
 
-    async def _wanting(self, header: ShardHeader, turns: Turns) -> list[Subscription[Matcher]]:
+    async def _log_candidates(self, header: ShardHeader, pacer: NotificationPacer) -> list[Subscription[Matcher]]:
         """Subscriptions that may match a log of a block."""
-        wanting = []
+        candidates = []
         for subscription in self.logs:
-            if subscription.wanted.may_match(header.logs_bloom):
-                wanting.append(subscription)
-            await turns.spend(count=1 + subscription.choices)
-        return wanting
+            if subscription.criteria.may_match(header.logs_bloom):
+                candidates.append(subscription)
+            await pacer.spend(count=1 + subscription.choices)
+        return candidates
 
-    async def _tell_logs(self, logs: Sequence[LogView], wanting: Sequence[Subscription[Matcher]], turns: Turns) -> None:
+    async def _notify_logs(self, logs: Sequence[LogView], candidates: Sequence[Subscription[Matcher]], pacer: NotificationPacer) -> None:
         for log in logs:
             rendered = b""
-            for subscription in wanting:
-                if subscription.wanted.matches(log):
+            for subscription in candidates:
+                if subscription.criteria.matches(log):
                     rendered = rendered or encode(render_log(log))
-                    await turns.tell_one(subscription, rendered)
+                    await pacer.notify_one(subscription, rendered)
                 else:
-                    await turns.spend()
+                    await pacer.spend()
 
-    async def tell_syncing(self, result: object) -> None:
+    async def notify_syncing(self, result: object) -> None:
         """The node has caught up, or fallen behind."""
-        await Turns().tell(self.syncing, encode(result))
+        await NotificationPacer().notify(self.syncing, encode(result))
 
-    async def _read(self, question: Question[Result]) -> Result:
+    async def _read(self, request: Question[Result]) -> Result:
         """The shard's answer.
 
         Raises:
@@ -209,12 +209,12 @@ class ShardStream:
         """
         for _ in range(LIVE_READ_ATTEMPTS_MAX):
             try:
-                found = await self.source.ask(question)
-                if found is not None or self.source.is_kept:
+                found = await self.source.request(request)
+                if found is not None or self.source.is_permanent:
                     return found
                 # a peer told of the block, and whoever answers does not have it yet
             except (Unavailable, Interrupted, RpcError) as error:
                 _LOG.debug(LogEvent("live_read_failed", chain=self.source.number, error=error))
             await trio.sleep(LIVE_READ_PAUSE_SECONDS)
         self._observe.limit_hit("live_read_attempts_max")
-        raise _NoAnswerError
+        raise _BlockUnavailableError

@@ -13,11 +13,11 @@ import trio
 
 from node.backend.call_gate import CallGate
 from node.backend.interface import NetworkBackend, RpcObserver
-from node.rpc.context import ASKER, Context, ShardMemory
-from node.rpc.dispatch import Charge, Dispatcher, error_answer
-from node.rpc.errors import BUSY, OverRate, RpcError
+from node.rpc.context import CLIENT_USAGE, Context, ShardCache
+from node.rpc.dispatch import Charge, Dispatcher, error_response
+from node.rpc.errors import BUSY, RateLimitError, RpcError
 from node.rpc.faucet import Faucet
-from node.rpc.forwarding import SERVED, answered
+from node.rpc.forwarding import PEER_METHODS, with_forwarding
 from node.rpc.limits import (
     ANSWERS_BYTES_MAX,
     BODIES_BYTES_MAX,
@@ -26,17 +26,17 @@ from node.rpc.limits import (
     CLIENT_ANSWERS_BYTES_MAX,
     CLIENT_BODIES_BYTES_MAX,
     CLIENT_REQUESTS_IN_FLIGHT_MAX,
-    OWN_REQUESTS_IN_FLIGHT,
+    DISCARD_TIMEOUT_SECONDS,
+    LOCAL_REQUESTS_IN_FLIGHT,
+    PEER_BATCH_TIMEOUT_SECONDS,
     REFUSAL_BYTES,
     REQUESTS_IN_FLIGHT_MAX,
-    SERVED_BATCH_SECONDS_MAX,
     SHORT_PART_BYTES,
-    UNREAD_SECONDS_MAX,
 )
 from node.rpc.methods.registry import EVERYWHERE, SHARD, existing
-from node.rpc.rate_limits import Guest, Held
-from node.rpc.remote_shards import Elsewhere
-from node.rpc.subscriptions.live import Live
+from node.rpc.rate_limits import ClientUsage, ConnectionQuota
+from node.rpc.remote_shards import RemoteShards
+from node.rpc.subscriptions.hub import SubscriptionHub
 from node.rpc.transport.hosts import HostGuard
 from p2p.messages import RPC_ANSWER_BYTES_MAX
 
@@ -79,7 +79,7 @@ class Connection(Protocol):
         ...
 
     @property
-    def guest(self) -> Guest | None:
+    def quota(self) -> ConnectionQuota | None:
         """What its client may ask; None for one of this machine, who may ask anything."""
         ...
 
@@ -87,7 +87,7 @@ class Connection(Protocol):
         """Returns the next part of the request's body, or nothing at its end."""
         ...
 
-    async def answer(self, status: int, headers: list[Header], body: bytes, *, is_last: bool) -> None:
+    async def send_response(self, status: int, headers: list[Header], body: bytes, *, is_last: bool) -> None:
         """Sends the answer; `is_last` ends the connection after it."""
         ...
 
@@ -95,14 +95,14 @@ class Connection(Protocol):
 class HttpError(Exception):
     """A request that is answered by HTTP alone: status, sentence, headers besides the usual."""
 
-    def __init__(self, status: int, sentence: str, *headers: Header) -> None:
-        super().__init__(sentence)
+    def __init__(self, status: int, message: str, *headers: Header) -> None:
+        super().__init__(message)
         self.status = status
-        self.sentence = sentence
+        self.message = message
         self.headers = headers
 
 
-class GoneError(Exception):
+class DisconnectedError(Exception):
     """There is nobody left to answer, or the connection is beyond use."""
 
 
@@ -116,31 +116,31 @@ class Application:
         version: str,
         allowed_hosts: Iterable[str],
         observe: RpcObserver,
-        elsewhere: Elsewhere | None = None,
-        door: CallGate | None = None,
+        remote: RemoteShards | None = None,
+        call_gate: CallGate | None = None,
         nonce_base: int = 0,
     ) -> None:
-        door = door or CallGate()
+        call_gate = call_gate or CallGate()
         self._backend = backend
         self._observe = observe
         self._hosts = HostGuard(allowed_hosts)
-        self._held = Held()
+        self._usage = ClientUsage()
         parameters = backend.genesis.parameters
         self._shard_count = parameters.shard_count
         self._addresses: dict[str, Dispatcher] = {}
         self._served: dict[int, Dispatcher] = {}
         faucet = Faucet(observe)
-        self.live = Live(backend, observe, door, elsewhere)
+        self.hub = SubscriptionHub(backend, observe, call_gate, remote)
         for chain in range(parameters.shard_count + 1):
             is_beacon = chain == parameters.beacon
-            context = Context(backend, observe, version, chain, ShardMemory(), faucet, self.live, door, elsewhere, nonce_base=nonce_base)
+            context = Context(backend, observe, version, chain, ShardCache(), faucet, self.hub, call_gate, remote, nonce_base=nonce_base)
             table = existing(EVERYWHERE if is_beacon else SHARD, parameters)
             if not is_beacon:
-                table = answered(table)
+                table = with_forwarding(table)
             dispatcher = Dispatcher(context, table)
             if not is_beacon:
                 self._served[chain] = Dispatcher(
-                    replace(context, elsewhere=None), SERVED, RPC_ANSWER_BYTES_MAX - BRACKETS_BYTES, SERVED_BATCH_SECONDS_MAX
+                    replace(context, remote=None), PEER_METHODS, RPC_ANSWER_BYTES_MAX - BRACKETS_BYTES, PEER_BATCH_TIMEOUT_SECONDS
                 )
             path = "/beacon" if is_beacon else f"/shard/{chain}"
             self._addresses[path] = self._addresses[path + "/"] = dispatcher
@@ -152,84 +152,84 @@ class Application:
             GoneError: there is nobody left to answer, or the connection is beyond use.
         """
         body = _Body(request.headers, connection, self._observe)
-        with self._under_way(connection.guest) as has_room:
-            status, headers, answer = await self._respond(request, connection, body, has_room)
-            with self._sending(answer, connection.guest) as answer:
+        with self._in_flight(connection.quota) as has_room:
+            status, headers, response = await self._respond(request, connection, body, has_room)
+            with self._sending(response, connection.quota) as response:
                 if status != NO_CONTENT:  # which has none (RFC 9110, 8.6), and some proxies and clients refuse it
-                    headers.append((b"content-length", b"%d" % len(answer)))
+                    headers.append((b"content-length", b"%d" % len(response)))
                 # Looked at here alone: once this is answered, the next request may have made a flood of it, and wants its answer.
-                await connection.answer(status, headers, answer, is_last=not body.complete or _has_flooded(connection))
+                await connection.send_response(status, headers, response, is_last=not body.complete or _has_flooded(connection))
         if not body.complete:
             await body.discard()
 
     @contextmanager
-    def _under_way(self, guest: Guest | None) -> Iterator[bool]:
+    def _in_flight(self, quota: ConnectionQuota | None) -> Iterator[bool]:
         """A request, counted if its client has room for it: one that is to be refused takes nobody else's meanwhile."""
-        if guest is not None and guest.held.requests >= CLIENT_REQUESTS_IN_FLIGHT_MAX:
+        if quota is not None and quota.usage.requests >= CLIENT_REQUESTS_IN_FLIGHT_MAX:
             yield False
             return
-        for held in self._held_with(guest):
-            held.requests += 1
+        for usage in self._usages(quota):
+            usage.requests += 1
         try:
             yield True
         finally:
-            for held in self._held_with(guest):
-                held.requests -= 1
+            for usage in self._usages(quota):
+                usage.requests -= 1
 
-    def _held_with(self, guest: Guest | None) -> tuple[Held, ...]:
-        return (self._held,) if guest is None else (self._held, guest.held)
+    def _usages(self, quota: ConnectionQuota | None) -> tuple[ClientUsage, ...]:
+        return (self._usage,) if quota is None else (self._usage, quota.usage)
 
     async def _respond(self, request: Request, connection: Connection, body: _Body, has_room: bool) -> tuple[int, list[Header], bytes]:
         method, path, headers = request.method, request.path, request.headers
-        ASKER.set(None if connection.guest is None else connection.guest.held)
+        CLIENT_USAGE.set(None if connection.quota is None else connection.quota.usage)
         try:
             # A browser takes a refused preflight for a network that is down, and who watches a node for one that is.
             charge: Charge | None = None
             if method == "OPTIONS" or path in _STATUS_PATHS:
-                pay(connection.guest, self._observe)
+                charge_quota(connection.quota, self._observe)
             else:
-                charge = self.let_in(connection.guest)
+                charge = self.admit(connection.quota)
             self._check_host(headers)
             if method == "POST" and path not in _STATUS_PATHS:
                 dispatcher = self._dispatcher(path, connection)
                 _check_type(headers)
-                self._check_in_flight(has_room, connection.guest is None)
-                return 200, [_JSON, *_CORS], await dispatcher.answer(await self._read(body, connection.guest), charge)
+                self._check_in_flight(has_room, connection.quota is None)
+                return 200, [_JSON, *_CORS], await dispatcher.dispatch(await self._read(body, connection.quota), charge)
             await body.drain()
             return self._without_body(method, path, connection)
         except HttpError as refused:
             await body.drain()
-            return refused.status, [_TEXT, *_CORS, *refused.headers], refused.sentence.encode() + b"\n"
-        except OverRate as error:
+            return refused.status, [_TEXT, *_CORS, *refused.headers], refused.message.encode() + b"\n"
+        except RateLimitError as error:
             await body.drain()
-            return 429, [_JSON, *_CORS, (b"retry-after", b"%d" % error.seconds)], error_answer(error)
+            return 429, [_JSON, *_CORS, (b"retry-after", b"%d" % error.seconds)], error_response(error)
         except RpcError as error:
             await body.drain()
-            return 200, [_JSON, *_CORS], error_answer(error)
+            return 200, [_JSON, *_CORS], error_response(error)
 
-    def let_in(self, guest: Guest | None) -> Charge | None:
+    def admit(self, quota: ConnectionQuota | None) -> Charge | None:
         """Lets a request in that costs one call; what it costs besides is to be charged.
 
         Raises:
             OverRate: not one is left, now or when it is charged.
         """
-        if guest is None:
+        if quota is None:
             return None
 
         def charge(cost: int) -> None:
-            overrun = guest.take(cost, trio.current_time())
+            overrun = quota.take(cost, trio.current_time())
             if overrun is not None:
                 self._observe.limit_hit(overrun.limit)
-                self._refused(guest, 1)
-                raise OverRate(overrun)
+                self._refused(quota, 1)
+                raise RateLimitError(overrun)
 
         charge(1)
         return charge
 
-    def _refused(self, guest: Guest, count: int) -> None:
-        guest.refused(trio.current_time(), count)
-        if guest.flooded is not None:
-            self._observe.limit_hit(guest.flooded)
+    def _refused(self, quota: ConnectionQuota, count: int) -> None:
+        quota.count_refusal(trio.current_time(), count)
+        if quota.flood_limit is not None:
+            self._observe.limit_hit(quota.flood_limit)
 
     def _check_host(self, headers: dict[bytes, bytes]) -> None:
         if not self._hosts.accepts(headers.get(b"host", b"localhost")):
@@ -244,66 +244,66 @@ class Application:
         self._check_host(headers)
         return self._dispatcher(path, connection)
 
-    async def answer_peer(self, chain: int, body: bytes) -> bytes | None:
+    async def handle_peer_request(self, chain: int, body: bytes) -> bytes | None:
         """The answer to a request that a peer passes on; None for a shard that is not hosted here."""
-        ASKER.set(None)
+        CLIENT_USAGE.set(None)
         dispatcher = self._served.get(chain)
         if dispatcher is None or self._backend.shard(chain) is None:
             return None
-        answer = await dispatcher.answer(body)
+        response = await dispatcher.dispatch(body)
         # given up meanwhile: the next peer answers as if this one had not been asked
-        return None if self._backend.shard(chain) is None else answer
+        return None if self._backend.shard(chain) is None else response
 
-    def take_bytes(self, count: int, guest: Guest | None) -> bool:
+    def reserve_bytes(self, count: int, quota: ConnectionQuota | None) -> bool:
         """Whether there is room for a part of a body or WebSocket message; given back by a negative count."""
         if count > 0:
-            if guest is not None and guest.held.body_bytes + count > CLIENT_BODIES_BYTES_MAX:
+            if quota is not None and quota.usage.body_bytes + count > CLIENT_BODIES_BYTES_MAX:
                 self._observe.limit_hit("client_bodies_bytes_max")
                 return False
-            if self._held.body_bytes + count > BODIES_BYTES_MAX:
+            if self._usage.body_bytes + count > BODIES_BYTES_MAX:
                 self._observe.limit_hit("bodies_bytes_max")
                 return False
-        for held in self._held_with(guest):
-            held.body_bytes += count
+        for usage in self._usages(quota):
+            usage.body_bytes += count
         return True
 
     @asynccontextmanager
-    async def answered(self, dispatcher: Dispatcher, message: bytes, guest: Guest | None) -> AsyncIterator[bytes]:
+    async def handle_message(self, dispatcher: Dispatcher, message: bytes, quota: ConnectionQuota | None) -> AsyncIterator[bytes]:
         """The answer to a WebSocket message, to be sent meanwhile; empty when the message holds only notifications."""
-        ASKER.set(None if guest is None else guest.held)
-        with self._under_way(guest) as has_room:
+        CLIENT_USAGE.set(None if quota is None else quota.usage)
+        with self._in_flight(quota) as has_room:
             try:
-                charge = self.let_in(guest)
-                self._check_in_flight(has_room, guest is None)
-                answer = await dispatcher.answer(message, charge)
+                charge = self.admit(quota)
+                self._check_in_flight(has_room, quota is None)
+                response = await dispatcher.dispatch(message, charge)
             except RpcError as error:
-                answer = await dispatcher.refusal(message, error)
-                if guest is not None and (more := len(answer) // REFUSAL_BYTES):
-                    self._refused(guest, more)
-        with self._sending(answer, guest) as answer:
-            yield answer
+                response = await dispatcher.refusal(message, error)
+                if quota is not None and (more := len(response) // REFUSAL_BYTES):
+                    self._refused(quota, more)
+        with self._sending(response, quota) as response:
+            yield response
 
     @contextmanager
-    def _sending(self, answer: bytes, guest: Guest | None) -> Iterator[bytes]:
+    def _sending(self, response: bytes, quota: ConnectionQuota | None) -> Iterator[bytes]:
         """An answer that is being sent, or in its place that there is no room for it."""
-        is_share = guest is not None and guest.held.answer_bytes + len(answer) > CLIENT_ANSWERS_BYTES_MAX
-        if is_share or self._held.answer_bytes + len(answer) > ANSWERS_BYTES_MAX:
+        is_share = quota is not None and quota.usage.response_bytes + len(response) > CLIENT_ANSWERS_BYTES_MAX
+        if is_share or self._usage.response_bytes + len(response) > ANSWERS_BYTES_MAX:
             self._observe.limit_hit("client_answers_bytes_max" if is_share else "answers_bytes_max")
-            answer = error_answer(RpcError(BUSY, "busy: too many large answers are being sent, try again"))
-        for held in self._held_with(guest):
-            held.answer_bytes += len(answer)
+            response = error_response(RpcError(BUSY, "busy: too many large answers are being sent, try again"))
+        for usage in self._usages(quota):
+            usage.response_bytes += len(response)
         try:
-            yield answer
+            yield response
         finally:
-            for held in self._held_with(guest):
-                held.answer_bytes -= len(answer)
+            for usage in self._usages(quota):
+                usage.response_bytes -= len(response)
 
-    def _check_in_flight(self, has_room: bool, is_own: bool) -> None:
+    def _check_in_flight(self, has_room: bool, is_local: bool) -> None:
         if not has_room:
             self._observe.limit_hit("client_requests_in_flight_max")
             raise RpcError(BUSY, f"busy: {CLIENT_REQUESTS_IN_FLIGHT_MAX} requests of one address are being answered, try again")
-        most = REQUESTS_IN_FLIGHT_MAX if is_own else REQUESTS_IN_FLIGHT_MAX - OWN_REQUESTS_IN_FLIGHT
-        if self._held.requests > most:
+        most = REQUESTS_IN_FLIGHT_MAX if is_local else REQUESTS_IN_FLIGHT_MAX - LOCAL_REQUESTS_IN_FLIGHT
+        if self._usage.requests > most:
             self._observe.limit_hit("requests_in_flight_max")
             raise RpcError(BUSY, f"busy: {most} requests are being answered, try again")
 
@@ -333,7 +333,7 @@ class Application:
         status = {"status": "unhealthy" if problems else "ok", "problems": problems, "peers": self._backend.peers()}
         return (503 if problems else 200), [_JSON, *_CORS], msgspec.json.encode(status)
 
-    async def _read(self, body: _Body, guest: Guest | None) -> bytes:
+    async def _read(self, body: _Body, quota: ConnectionQuota | None) -> bytes:
         """The request's body.
 
         Raises:
@@ -350,12 +350,12 @@ class Application:
                 chunk = await body.chunk()
                 if size + len(chunk) > BODY_BYTES_MAX:
                     raise self._too_large()
-                if not self.take_bytes(len(chunk), guest):
+                if not self.reserve_bytes(len(chunk), quota):
                     raise RpcError(BUSY, "busy: too many large requests are being received, try again")
                 size += len(chunk)
                 chunks.append(chunk)
         finally:
-            self.take_bytes(-size, guest)
+            self.reserve_bytes(-size, quota)
         return b"".join(chunks)
 
     def _too_large(self) -> HttpError:
@@ -385,7 +385,7 @@ class _Body:
         if self._parts > 1 and chunk:
             await trio.lowlevel.checkpoint()  # thousands of parts may arrive at once
             if len(chunk) < SHORT_PART_BYTES:
-                pay(self._connection.guest, self._observe)
+                charge_quota(self._connection.quota, self._observe)
         return chunk
 
     async def drain(self) -> None:
@@ -407,22 +407,22 @@ class _Body:
             GoneError: as for `chunk`.
         """
         left = BODY_DRAINED_BYTES_MAX
-        with trio.move_on_after(UNREAD_SECONDS_MAX) as scope:
+        with trio.move_on_after(DISCARD_TIMEOUT_SECONDS) as scope:
             while not self.complete and left >= 0:
                 left -= len(await self.chunk())
         if scope.cancelled_caught:
             self._observe.limit_hit("unread_seconds_max")
 
 
-def pay(guest: Guest | None, observe: RpcObserver, cost: float = 1) -> None:
+def charge_quota(quota: ConnectionQuota | None, observe: RpcObserver, cost: float = 1) -> None:
     """Charges a client, even if it has no calls left. Raises GoneError if it has far overdrawn them."""
-    if guest is not None and not guest.spend(cost, trio.current_time()):
+    if quota is not None and not quota.spend(cost, trio.current_time()):
         observe.limit_hit("overdraft_bursts_max")
-        raise GoneError
+        raise DisconnectedError
 
 
 def _has_flooded(connection: Connection) -> bool:
-    return connection.guest is not None and connection.guest.flooded is not None
+    return connection.quota is not None and connection.quota.flood_limit is not None
 
 
 def _check_type(headers: dict[bytes, bytes]) -> None:

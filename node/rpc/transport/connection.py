@@ -15,19 +15,19 @@ import trio
 
 from node.backend.interface import RpcObserver
 from node.rpc.limits import (
-    BODY_SECONDS_MAX,
+    BODY_TIMEOUT_SECONDS,
     BYTES_PER_CALL,
     CONNECTION_REQUESTS_MAX,
     HEAD_BYTES_MAX,
-    HEAD_SECONDS_MAX,
+    HEAD_TIMEOUT_SECONDS,
     HTTP_READ_BYTES,
-    IDLE_SECONDS_MAX,
+    IDLE_TIMEOUT_SECONDS,
     PART_COST,
     WRITE_CHUNK_BYTES,
-    WRITE_SECONDS_MAX,
+    WRITE_TIMEOUT_SECONDS,
 )
-from node.rpc.rate_limits import Guest
-from node.rpc.transport.app import Application, GoneError, Header, Request, pay
+from node.rpc.rate_limits import ConnectionQuota
+from node.rpc.transport.app import Application, DisconnectedError, Header, Request, charge_quota
 from node.rpc.transport.websocket import WebSockets
 from primitives.log_events import LogEvent
 
@@ -41,11 +41,11 @@ class ClientConnection:
     """A client's connection, from its first byte to its last."""
 
     def __init__(
-        self, stream: trio.SocketStream, default_path: str, guest: Guest | None, app: Application, observe: RpcObserver,
+        self, stream: trio.SocketStream, default_path: str, quota: ConnectionQuota | None, app: Application, observe: RpcObserver,
         stopping: trio.Event,
     ) -> None:  # fmt: skip
         """`stopping` is set when the server stops."""
-        self.default_path, self.guest = default_path, guest
+        self.default_path, self.quota = default_path, quota
         self.is_working = False
         """Whether the application is working on a request; False once the answer is being sent."""
         self._stream, self._app, self._observe, self._stopping = stream, app, observe, stopping
@@ -72,7 +72,7 @@ class ClientConnection:
         with self._scope:
             try:
                 await self._serve(websockets)
-            except (GoneError, trio.BrokenResourceError, trio.ClosedResourceError):
+            except (DisconnectedError, trio.BrokenResourceError, trio.ClosedResourceError):
                 pass  # there is nobody left to answer
         if self._scope.cancelled_caught and self._limit:
             self._observe.limit_hit(self._limit)
@@ -98,7 +98,7 @@ class ClientConnection:
             if not received:
                 received = await self._first_part()
                 if received.startswith(b"GET ") and _HANDSHAKE.search(received, 0, received.find(_HEAD_END) + 2):
-                    self._begin_work()
+                    self._start_work()
                     await websockets.serve(self, received)
                     return
             await self._exchange(received)
@@ -106,10 +106,10 @@ class ClientConnection:
 
     async def _first_part(self) -> bytes:
         """Returns the first bytes of a request, and the whole head of a GET request, which may be a WebSocket handshake."""
-        self._end_at(trio.current_time() + IDLE_SECONDS_MAX)
+        self._end_at(trio.current_time() + IDLE_TIMEOUT_SECONDS)
         received = await self.receive_some(HTTP_READ_BYTES)
         if received.startswith(b"GET "):
-            self._end_at(trio.current_time() + HEAD_SECONDS_MAX, "head_seconds_max")
+            self._end_at(trio.current_time() + HEAD_TIMEOUT_SECONDS, "head_seconds_max")
             while _HEAD_END not in received and len(received) <= HEAD_BYTES_MAX and (more := await self._receive_more()):
                 received += more
         return received
@@ -121,7 +121,7 @@ class ClientConnection:
             if head is None or head.http_version not in _VERSIONS:
                 self._is_last = True
                 return
-            self._begin_work()
+            self._start_work()
             request = self._request(head)
             if self._parser.they_are_waiting_for_100_continue:
                 await self.send_all(b"HTTP/1.1 100 \r\n\r\n")
@@ -131,7 +131,7 @@ class ClientConnection:
                 await self._app.serve(request, self)
         except h11.RemoteProtocolError as error:
             await self._refuse(error.error_status_hint)
-        except (GoneError, trio.BrokenResourceError, trio.ClosedResourceError):
+        except (DisconnectedError, trio.BrokenResourceError, trio.ClosedResourceError):
             raise
         except Exception:
             _LOG.exception(LogEvent("rpc_request_fault"))
@@ -148,7 +148,7 @@ class ClientConnection:
         event: object = self._parser.next_event()
         if event is h11.NEED_DATA:
             self._end_at(math.inf)
-            with trio.move_on_after(HEAD_SECONDS_MAX) as scope:
+            with trio.move_on_after(HEAD_TIMEOUT_SECONDS) as scope:
                 event = await self._next_event()
             if scope.cancelled_caught:
                 self._observe.limit_hit("head_seconds_max")
@@ -167,9 +167,9 @@ class ClientConnection:
         self._is_head = method == "HEAD"
         return Request(method, unquote(head.target.partition(b"?")[0].decode()), headers)
 
-    def _begin_work(self) -> None:
+    def _start_work(self) -> None:
         self._is_waiting, self.is_working = False, True
-        self._body_deadline = trio.current_time() + BODY_SECONDS_MAX
+        self._body_deadline = trio.current_time() + BODY_TIMEOUT_SECONDS
         self._end_at(math.inf)
 
     async def receive_body(self) -> bytes:
@@ -196,14 +196,14 @@ class ClientConnection:
     async def _receive_more(self) -> bytes:
         """Reads more of a request, and charges the client for it."""
         received = await self.receive_some(HTTP_READ_BYTES)
-        pay(self.guest, self._observe, PART_COST + len(received) / BYTES_PER_CALL)
+        charge_quota(self.quota, self._observe, PART_COST + len(received) / BYTES_PER_CALL)
         return received
 
     async def receive_some(self, max_bytes: int) -> bytes:
         """Returns bytes from the client, or nothing if it sends no more."""
         return bytes(await self._stream.receive_some(max_bytes))
 
-    async def answer(self, status: int, headers: list[Header], body: bytes, *, is_last: bool) -> None:
+    async def send_response(self, status: int, headers: list[Header], body: bytes, *, is_last: bool) -> None:
         """Sends the answer; `is_last` ends the connection after it."""
         self.is_working = False
         self._is_last |= is_last
@@ -218,12 +218,12 @@ class ClientConnection:
         """Ends the connection, and sends this status unless an answer has begun."""
         self._is_last = True
         if self._is_waiting or self.is_working:
-            await self.answer(status, [(b"content-length", b"0")], b"", is_last=True)
+            await self.send_response(status, [(b"content-length", b"0")], b"", is_last=True)
 
     async def send_all(self, data: bytes) -> None:
         """Sends all data. The connection ends if the client reads too slowly."""
         view = memoryview(data)
         for start in range(0, len(view), WRITE_CHUNK_BYTES):
-            self._end_at(trio.current_time() + WRITE_SECONDS_MAX, "write_seconds_max")
+            self._end_at(trio.current_time() + WRITE_TIMEOUT_SECONDS, "write_seconds_max")
             await self._stream.send_all(view[start : start + WRITE_CHUNK_BYTES])
         self._end_at(math.inf)

@@ -13,7 +13,7 @@ from typing import Protocol
 import trio
 
 from node.backend.interface import RpcObserver
-from node.rpc.limits import GONE_SECONDS_MAX
+from node.rpc.limits import DISCONNECT_CHECK_SECONDS
 
 
 class Watched(Protocol):
@@ -34,18 +34,18 @@ class Watched(Protocol):
         ...
 
 
-async def end_gone(connections: Collection[Watched], observe: RpcObserver) -> None:
+async def abort_disconnected(connections: Collection[Watched], observe: RpcObserver) -> None:
     """Looks at the connections every `GONE_SECONDS_MAX`, and aborts those whose client is gone at two looks in a row, until cancelled."""
-    gone: set[Watched] = set()
+    disconnected: set[Watched] = set()
     while True:
-        await trio.sleep(GONE_SECONDS_MAX)
-        gone_before, gone = gone, _gone(connections)
-        for connection in gone & gone_before:
+        await trio.sleep(DISCONNECT_CHECK_SECONDS)
+        previous, disconnected = disconnected, _disconnected(connections)
+        for connection in disconnected & previous:
             observe.limit_hit("gone_seconds_max")
             connection.abort()
 
 
-def _gone(connections: Collection[Watched]) -> set[Watched]:
+def _disconnected(connections: Collection[Watched]) -> set[Watched]:
     working = {connection.socket.fileno(): connection for connection in connections if connection.is_working}
     working.pop(-1, None)
     poll = select.poll()

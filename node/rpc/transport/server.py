@@ -6,18 +6,19 @@ import errno
 import logging
 import socket
 from collections.abc import Iterable, Sequence
+from functools import partial
 
 import trio
 from trio_typing import TaskStatus
 
 from node.admission.waiting import SOURCE
 from node.backend.interface import NetworkBackend, RpcObserver
-from node.rpc.limits import ACCEPT_BACKLOG_MAX, CLIENT_CONNECTIONS_MAX, CONNECTIONS_MAX, OWN_CONNECTIONS, SHUTDOWN_SECONDS_MAX
-from node.rpc.rate_limits import Clients, Guest
+from node.rpc.limits import ACCEPT_BACKLOG_MAX, CLIENT_CONNECTIONS_MAX, CONNECTIONS_MAX, LOCAL_CONNECTIONS, SHUTDOWN_TIMEOUT_SECONDS
+from node.rpc.rate_limits import ConnectionQuota, rpc_rates
 from node.rpc.transport.app import Application
 from node.rpc.transport.connection import ClientConnection
-from node.rpc.transport.connection_limits import Shares, client_of
-from node.rpc.transport.disconnects import end_gone
+from node.rpc.transport.connection_limits import ConnectionLimiter, ConnectionLimits
+from node.rpc.transport.disconnects import abort_disconnected
 from node.rpc.transport.websocket import WebSockets
 from primitives.errors import StartupRefused
 from primitives.log_events import LogEvent
@@ -34,61 +35,34 @@ class _Server:
         self._stopping, self._all_closed = trio.Event(), trio.Event()
         self._websockets = WebSockets(app, observe, self._stopping.wait)
         self._open: set[ClientConnection] = set()
-        self._shares, self._clients = Shares(), Clients()
+        labels = ("connections_max", "client_connections_max", "client_refusals_rate")
+        limits = ConnectionLimits(CONNECTIONS_MAX, CLIENT_CONNECTIONS_MAX, LOCAL_CONNECTIONS, rpc_rates(), labels, charges_when_full=True)
+        self._limiter = ConnectionLimiter(limits, observe.limit_hit)
 
     async def run(self, listeners: Sequence[tuple[trio.SocketListener, str]], task_status: TaskStatus[list[int]]) -> None:
         async with trio.open_nursery() as connections:
             try:
                 async with trio.open_nursery() as accepting:
-                    accepting.start_soon(self._app.live.run)
-                    accepting.start_soon(end_gone, self._open, self._observe)
+                    accepting.start_soon(self._app.hub.run)
+                    accepting.start_soon(abort_disconnected, self._open, self._observe)
                     for listener, default_path in listeners:
-                        accepting.start_soon(self._accept, listener, default_path, connections)
+                        handle = partial(self._limiter.serve, partial(self._connection, default_path))
+                        accepting.start_soon(partial(trio.serve_listeners, handle, [listener], handler_nursery=connections))
                     task_status.started([listener.socket.getsockname()[1] for listener, _ in listeners])
             finally:
                 self._stopping.set()
                 for connection in self._open:
                     connection.stop_when_idle()
                 if self._open:
-                    with trio.CancelScope(shield=True, deadline=trio.current_time() + SHUTDOWN_SECONDS_MAX):
+                    with trio.CancelScope(shield=True, deadline=trio.current_time() + SHUTDOWN_TIMEOUT_SECONDS):
                         await self._all_closed.wait()
                 for connection in list(self._open):
                     connection.abort()
 
-    async def _accept(self, listener: trio.SocketListener, default_path: str, connections: trio.Nursery) -> None:
-        async def handle(stream: trio.SocketStream) -> None:
-            client = client_of(stream)
-            with self._shares.hold(client, CLIENT_CONNECTIONS_MAX) as has_room:
-                if not has_room:
-                    self._observe.limit_hit("client_connections_max")
-                    stream.socket.close()
-                elif client is None:
-                    await self._connection(stream, default_path, None)
-                else:
-                    await self._guest_connection(stream, default_path, client)
-
-        await trio.serve_listeners(handle, [listener], handler_nursery=connections)
-
-    async def _guest_connection(self, stream: trio.SocketStream, default_path: str, client: str) -> None:
-        guest = self._clients.enter(client, trio.current_time())
-        try:
-            if guest is None:
-                self._observe.limit_hit("client_refusals_rate")
-                stream.socket.close()
-            else:
-                await self._connection(stream, default_path, guest)
-        finally:
-            if not self._clients.leave(client, trio.current_time()):
-                self._observe.limit_hit("clients_remembered_max")
-
-    async def _connection(self, stream: trio.SocketStream, default_path: str, guest: Guest | None) -> None:
+    async def _connection(self, default_path: str, stream: trio.SocketStream, quota: ConnectionQuota | None) -> None:
         # Programs of this machine have one address, so each connection of theirs is a source of its own.
-        SOURCE.set(stream if guest is None else guest.held.name)
-        if len(self._open) >= (CONNECTIONS_MAX if guest is None else CONNECTIONS_MAX - OWN_CONNECTIONS):
-            self._observe.limit_hit("connections_max")
-            stream.socket.close()
-            return
-        connection = ClientConnection(stream, default_path, guest, self._app, self._observe, self._stopping)
+        SOURCE.set(stream if quota is None else quota.usage.name)
+        connection = ClientConnection(stream, default_path, quota, self._app, self._observe, self._stopping)
         self._open.add(connection)
         self._observe.connections(len(self._open))
         try:
@@ -97,7 +71,6 @@ class _Server:
             # Whatever a client provokes ends its own connection and no other.
             _LOG.exception(LogEvent("rpc_connection_fault"))
         finally:
-            stream.socket.close()
             self._open.discard(connection)
             if self._stopping.is_set() and not self._open:
                 self._all_closed.set()

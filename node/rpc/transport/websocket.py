@@ -21,28 +21,28 @@ from wsproto.utilities import generate_accept_token
 
 from node.backend.interface import RpcObserver
 from node.rpc.dispatch import Dispatcher
-from node.rpc.errors import OverRate
+from node.rpc.errors import RateLimitError
 from node.rpc.limits import (
     BODY_BYTES_MAX,
-    BODY_SECONDS_MAX,
+    BODY_TIMEOUT_SECONDS,
     BYTES_PER_CALL,
     HEAD_BYTES_MAX,
     PART_COST,
     WEBSOCKET_CALLS_MAX,
-    WEBSOCKET_CLOSE_SECONDS_MAX,
+    WEBSOCKET_CLOSE_TIMEOUT_SECONDS,
     WEBSOCKET_FRAMES_AFTER_CLOSE_MAX,
     WEBSOCKET_FRAMES_PER_TURN,
+    WEBSOCKET_IDLE_TIMEOUT_SECONDS,
     WEBSOCKET_PING_SECONDS,
     WEBSOCKET_READ_BYTES,
-    WEBSOCKET_SILENCE_SECONDS_MAX,
     WEBSOCKETS_MAX,
 )
-from node.rpc.rate_limits import Guest
+from node.rpc.rate_limits import ConnectionQuota
 from node.rpc.subscriptions.frames import close_frame, ping_frame, pong_frame
 from node.rpc.subscriptions.session import CLOSE_TOO_SLOW, Notifier, Session, Totals, frame_of
 from node.rpc.transport.app import Application, Connection, HttpError
 
-CLOSE_NORMAL, CLOSE_STOPPING, CLOSE_NO_CODE, CLOSE_FLOOD, CLOSE_TOO_LARGE, CLOSE_BUSY = 1000, 1001, 1005, 1008, 1009, 1013
+CLOSE_NORMAL, CLOSE_STOPPING, CLOSE_FLOOD, CLOSE_TOO_LARGE, CLOSE_BUSY = 1000, 1001, 1008, 1009, 1013
 _VERSION = b"13"
 
 
@@ -90,8 +90,8 @@ class WebSockets:
 
     def _handshake(self, stream: Stream, head: bytes) -> tuple[Dispatcher, bytes]:
         try:
-            self._app.let_in(stream.guest)
-        except OverRate as error:
+            self._app.admit(stream.quota)
+        except RateLimitError as error:
             raise HttpError(429, error.message, (b"retry-after", b"%d" % error.seconds)) from error
         request = _parse(head)
         headers: dict[bytes, bytes] = dict(request.headers)
@@ -139,7 +139,7 @@ def _is_key(key: bytes) -> bool:
 
 
 def _refusal(refused: HttpError) -> bytes:
-    body = refused.sentence.encode() + b"\n"
+    body = refused.message.encode() + b"\n"
     lines = [
         f"HTTP/1.1 {refused.status} {HTTPStatus(refused.status).phrase}".encode(),
         b"Content-Type: text/plain; charset=utf-8",
@@ -158,10 +158,10 @@ class _Socket:
     def __init__(self, stream: Stream, app: Application, dispatcher: Dispatcher, observe: RpcObserver, totals: Totals) -> None:
         self._stream, self._app, self._dispatcher, self._observe = stream, app, dispatcher, observe
         self._frames = Frames(ConnectionType.SERVER)
-        self._guest: Guest | None = stream.guest
-        self._session = Session(observe, totals, None if stream.guest is None else stream.guest.held)
+        self._quota: ConnectionQuota | None = stream.quota
+        self._session = Session(observe, totals, None if stream.quota is None else stream.quota.usage)
         self._slots = trio.Semaphore(WEBSOCKET_CALLS_MAX)
-        self._heard = trio.current_time()
+        self._last_received = trio.current_time()
         self._message = bytearray()
         self._frames_after_close = 0
         self._message_deadline = math.inf
@@ -181,7 +181,7 @@ class _Socket:
             pass  # the client is gone
         finally:
             self._session.close(CLOSE_NORMAL, "")
-            self._app.take_bytes(-len(self._message), self._guest)
+            self._app.reserve_bytes(-len(self._message), self._quota)
 
     async def _write(self) -> None:
         session = self._session
@@ -196,7 +196,7 @@ class _Socket:
 
     async def _limit_close(self, scope: trio.CancelScope) -> None:
         await self._session.closed.wait()
-        await trio.sleep(WEBSOCKET_CLOSE_SECONDS_MAX)
+        await trio.sleep(WEBSOCKET_CLOSE_TIMEOUT_SECONDS)
         scope.cancel()
 
     async def _stop(self, stopping: Callable[[], Awaitable[None]]) -> None:
@@ -206,7 +206,7 @@ class _Socket:
     async def _ping(self) -> None:
         while True:
             await trio.sleep(WEBSOCKET_PING_SECONDS)
-            if trio.current_time() - self._heard > WEBSOCKET_SILENCE_SECONDS_MAX:
+            if trio.current_time() - self._last_received > WEBSOCKET_IDLE_TIMEOUT_SECONDS:
                 self._observe.limit_hit("websocket_silence_seconds_max")
                 self._stream.abort()
             self._session.control(ping_frame())
@@ -214,7 +214,7 @@ class _Socket:
     async def _read(self, received: bytes, nursery: trio.Nursery) -> None:
         while not self._peer_closed.is_set():
             if received:
-                self._heard = trio.current_time()
+                self._last_received = trio.current_time()
                 await self._take(received, nursery)
             with trio.move_on_at(self._message_deadline) as scope:
                 received = await self._stream.receive_some(WEBSOCKET_READ_BYTES)
@@ -224,7 +224,7 @@ class _Socket:
             if scope.cancelled_caught:
                 self._message_deadline = math.inf
                 self._observe.limit_hit("body_seconds_max")
-                self._session.close(CLOSE_TOO_SLOW, f"a message may take {BODY_SECONDS_MAX:g} s")
+                self._session.close(CLOSE_TOO_SLOW, f"a message may take {BODY_TIMEOUT_SECONDS:g} s")
                 received = b""
 
     async def _take(self, received: bytes, nursery: trio.Nursery) -> None:
@@ -266,7 +266,7 @@ class _Socket:
         return True
 
     def _spend(self, cost: float) -> None:
-        if self._guest is not None and self._session.closing is None and not self._guest.spend(cost, trio.current_time()):
+        if self._quota is not None and self._session.closing is None and not self._quota.spend(cost, trio.current_time()):
             self._observe.limit_hit("overdraft_bursts_max")
             self._close_flood()
 
@@ -278,12 +278,12 @@ class _Socket:
         if self._session.closing is not None:
             return
         if self._message_deadline == math.inf:
-            self._message_deadline = trio.current_time() + BODY_SECONDS_MAX
+            self._message_deadline = trio.current_time() + BODY_TIMEOUT_SECONDS
         if len(self._message) + len(part) > BODY_BYTES_MAX:
             self._observe.limit_hit("body_bytes_max")
             self._session.close(CLOSE_TOO_LARGE, f"a message has at most {BODY_BYTES_MAX} bytes")
             return
-        if not self._app.take_bytes(len(part), self._guest):
+        if not self._app.reserve_bytes(len(part), self._quota):
             self._session.close(CLOSE_BUSY, "too many large messages are being received, try again")
             return
         self._message += part
@@ -291,12 +291,12 @@ class _Socket:
             return
         message = bytes(self._message)
         self._message.clear()
-        self._app.take_bytes(-len(message), self._guest)
+        self._app.reserve_bytes(-len(message), self._quota)
         self._message_deadline = math.inf
         if self._slots.value == 0:
             self._observe.limit_hit("websocket_calls_max")
             await self._slots.acquire()
-            self._heard = trio.current_time()  # it was we who did not listen
+            self._last_received = trio.current_time()  # it was we who did not listen
         else:
             self._slots.acquire_nowait()
         nursery.start_soon(self._call, message)
@@ -304,9 +304,9 @@ class _Socket:
     async def _call(self, message: bytes) -> None:
         try:
             notifier = Notifier(self._session)
-            async with self._app.answered(self._dispatcher.with_notifier(notifier), message, self._guest) as answer:
-                await self._session.answer(answer, notifier)
-            if self._guest is not None and self._guest.flooded is not None:
+            async with self._app.handle_message(self._dispatcher.with_notifier(notifier), message, self._quota) as response:
+                await self._session.send_response(response, notifier)
+            if self._quota is not None and self._quota.flood_limit is not None:
                 self._close_flood()
         finally:
             self._slots.release()

@@ -16,7 +16,7 @@ from node.core.records import CLOCK_KEY
 from node.developer.controls import MINED_BLOCKS_MAX, OPERATION_BLOCKS_MAX, ORDER_SECONDS_MAX, TIMESTAMP_MAX, Controls
 from node.driver.clock import Clock
 from node.driver.loop import clocks
-from node.rpc.errors import of_control
+from node.rpc.errors import control_error
 from node.wiring import load_identity
 from primitives.errors import ControlReason, Interrupted, InvalidConfig, InvalidControl
 from primitives.genesis import parse_genesis
@@ -55,8 +55,8 @@ def make_controls():
 
 
 def reason_of(caught):
-    assert len(of_control(caught.value).message.split(". ")) == 1
-    assert of_control(caught.value).data == caught.value.reason.code
+    assert len(control_error(caught.value).message.split(". ")) == 1
+    assert control_error(caught.value).data == caught.value.reason.code
     return caught.value.reason
 
 

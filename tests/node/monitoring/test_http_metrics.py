@@ -8,9 +8,9 @@ import trio
 
 from node.monitoring import http_metrics
 from node.monitoring.explorer.site import Site
-from node.monitoring.http_metrics import CLIENT_CONNECTIONS_MAX, CONNECTIONS_MAX, IDLE_SECONDS_MAX, serve_metrics
+from node.monitoring.http_metrics import CLIENT_CONNECTIONS_MAX, CONNECTIONS_MAX, IDLE_TIMEOUT_SECONDS, serve_metrics
 from node.monitoring.metrics import NodeMetrics
-from node.rpc.transport import connection_limits as shares
+from node.rpc.transport import connection_limits
 from p2p.limits import Rate
 from primitives.errors import StartupRefused
 from tests.node.rpc.fake import GENESIS
@@ -166,10 +166,10 @@ async def test_a_connection_too_many_is_closed_and_counted(served):
 
 @pytest.mark.parametrize("sent", [b"", b"GET /ready HTTP/1.1\r\nHost: x\r\n"])
 async def test_a_first_request_that_does_not_come_frees_its_connection_soon(served, monkeypatch, sent):
-    monkeypatch.setattr(http_metrics, "HEAD_SECONDS_MAX", 0.2)
+    monkeypatch.setattr(http_metrics, "HEAD_TIMEOUT_SECONDS", 0.2)
     _, port = served
     streams = [await trio.open_tcp_stream("127.0.0.1", port) for _ in range(CONNECTIONS_MAX)]
-    with trio.fail_after(IDLE_SECONDS_MAX / 3):
+    with trio.fail_after(IDLE_TIMEOUT_SECONDS / 3):
         for stream in streams:
             if sent:
                 await stream.send_all(sent)
@@ -182,9 +182,9 @@ async def test_a_first_request_that_does_not_come_frees_its_connection_soon(serv
 
 
 async def test_a_later_request_may_be_waited_for_but_not_its_rest(served, monkeypatch):
-    monkeypatch.setattr(http_metrics, "HEAD_SECONDS_MAX", 0.2)
+    monkeypatch.setattr(http_metrics, "HEAD_TIMEOUT_SECONDS", 0.2)
     stream = await trio.open_tcp_stream("127.0.0.1", served[1])
-    with trio.fail_after(IDLE_SECONDS_MAX / 3):
+    with trio.fail_after(IDLE_TIMEOUT_SECONDS / 3):
         for _ in range(2):
             await stream.send_all(b"GET /ready HTTP/1.1\r\nHost: x\r\n\r\n")
             assert (await stream.receive_some()).startswith(b"HTTP/1.1 200")
@@ -197,7 +197,7 @@ async def test_a_later_request_may_be_waited_for_but_not_its_rest(served, monkey
 
 
 async def test_one_address_leaves_room_for_others(served, monkeypatch):
-    monkeypatch.setattr(shares, "_host_of", lambda stream: stream.socket.getpeername()[0].replace("127.0.0.2", "192.0.2.2"))
+    monkeypatch.setattr(connection_limits, "_host_of", lambda stream: stream.socket.getpeername()[0].replace("127.0.0.2", "192.0.2.2"))
     _, port = served
     streams = [await trio.open_tcp_stream("127.0.0.1", port, local_address="127.0.0.2") for _ in range(CLIENT_CONNECTIONS_MAX)]
     for stream in streams:
@@ -215,7 +215,7 @@ async def test_one_address_leaves_room_for_others(served, monkeypatch):
 
 
 async def test_an_address_asks_so_often_and_who_goes_on_is_disconnected(nursery, monkeypatch):
-    monkeypatch.setattr(shares, "_host_of", lambda stream: stream.socket.getpeername()[0].replace("127.0.0.2", "192.0.2.2"))
+    monkeypatch.setattr(connection_limits, "_host_of", lambda stream: stream.socket.getpeername()[0].replace("127.0.0.2", "192.0.2.2"))
     monkeypatch.setattr(http_metrics, "CALLS_RATE", Rate(1e-3, 4))
     monkeypatch.setattr(http_metrics, "REFUSALS_RATE", Rate(1e-3, 2))
     port, metrics = free_port(), NodeMetrics(make_core())

@@ -14,7 +14,7 @@ from node.executors.requests.calls import Call
 from node.peers import forwarding
 from node.peers.forwarding import Forwarder, PeerRpc, read_answers
 from node.rpc.errors import RpcError
-from node.rpc.forwarding import SERVED, STAY, answered
+from node.rpc.forwarding import LOCAL_ONLY, PEER_METHODS, with_forwarding
 from node.rpc.limits import BRACKETS_UNCHECKED_MAX, NESTING_MAX
 from node.rpc.methods.registry import EVERYWHERE, SHARD
 from node.rpc.transport.app import Application
@@ -90,7 +90,7 @@ class Guest:
         self.client = Client()
         self.client.node.shards[1] = None
         self.client.app = Application(
-            self.client.node, version="guest", allowed_hosts=["node.example"], observe=self.client.observer, elsewhere=self.forwarder
+            self.client.node, version="guest", allowed_hosts=["node.example"], observe=self.client.observer, remote=self.forwarder
         )
 
     async def ask(self, *calls: dict[str, object], path: str = "/shard/1") -> list[dict[str, object]]:
@@ -348,15 +348,15 @@ async def test_a_host_does_for_peers_only_what_it_can_do_alone() -> None:
         body = json.dumps([call(0, name)]).encode()
         (answer,) = json.loads(RpcAnswer.decode(await serving.answer("peer", 0, body)).body)
         assert answer["error"]["code"] == -32601, name
-    assert {"eth_getBalance", "eth_sendRawTransaction", "shard_getAccountsPage", "shard_getCrossShardTransaction"} <= set(SERVED)
-    assert [name for name in SERVED if name.startswith(("dev_", "web3_", "net_", "beacon_"))] == ["beacon_getDelegations"]
+    assert {"eth_getBalance", "eth_sendRawTransaction", "shard_getAccountsPage", "shard_getCrossShardTransaction"} <= set(PEER_METHODS)
+    assert [name for name in PEER_METHODS if name.startswith(("dev_", "web3_", "net_", "beacon_"))] == ["beacon_getDelegations"]
 
 
 def test_every_method_stays_or_is_served() -> None:
-    passed = {name for name, method in answered(SHARD).items() if method is not SHARD[name]}
-    assert passed == set(SHARD) - STAY
-    assert passed <= set(SERVED)
-    assert {"eth_subscribe", "eth_getFilterChanges", "eth_chainId"} <= STAY
+    passed = {name for name, method in with_forwarding(SHARD).items() if method is not SHARD[name]}
+    assert passed == set(SHARD) - LOCAL_ONLY
+    assert passed <= set(PEER_METHODS)
+    assert {"eth_subscribe", "eth_getFilterChanges", "eth_chainId"} <= LOCAL_ONLY
     assert "shard_getAccountsPage" in passed
     assert set(EVERYWHERE) - passed == set(EVERYWHERE) - {"shard_getAccountsPage"}
 

@@ -8,7 +8,7 @@ class FakeConnection:
 
     def __init__(self, default_path: str, parts: Iterable[bytes] = ()) -> None:
         self.default_path = default_path
-        self.guest = None
+        self.quota = None
         self.parts = iter(parts)
         self.answered: tuple[int, dict[bytes, bytes], bytes] | None = None
         self.is_last = False
@@ -16,5 +16,5 @@ class FakeConnection:
     async def receive_body(self) -> bytes:
         return next(self.parts, b"")
 
-    async def answer(self, status, headers, body, *, is_last) -> None:
+    async def send_response(self, status, headers, body, *, is_last) -> None:
         self.answered, self.is_last = (status, dict(headers), body), is_last

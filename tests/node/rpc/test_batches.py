@@ -6,7 +6,7 @@ import trio
 from node.executors.requests.calls import Call
 from node.executors.requests.reads import Account
 from node.rpc import dispatch
-from node.rpc.limits import BATCH_SECONDS_MAX
+from node.rpc.limits import BATCH_TIMEOUT_SECONDS
 from primitives.errors import Busy, InvalidTransaction, TransactionReason
 from tests.node.peers.test_forwarding import Guest
 from tests.node.rpc.fake import ALICE, Client
@@ -69,7 +69,7 @@ async def test_after_its_time_no_call_of_a_batch_is_begun(autojump_clock):
 
     async def call(request):
         begun.append(request)
-        await trio.sleep(BATCH_SECONDS_MAX / 4)
+        await trio.sleep(BATCH_TIMEOUT_SECONDS / 4)
         return client.shard.outcome
 
     client.shard.answers[Call] = call
@@ -107,7 +107,7 @@ async def test_a_call_that_is_refused_says_nothing_of_the_others():
 async def test_a_shard_for_which_peers_should_answer_and_none_does_has_the_same_limits(autojump_clock):
     node = Guest()
     node.client.node.answers_for = lambda shard: False
-    begun = refuses_every_other(node.client, BATCH_SECONDS_MAX / 4)
+    begun = refuses_every_other(node.client, BATCH_TIMEOUT_SECONDS / 4)
     answers = await node.ask(*(balance(i, {"to": NOBODY}, method="eth_call") for i in range(6)), path="/shard/0")
     assert ["result" in answer for answer in answers] == [True, False, True, False, False, False]
     assert len(begun) == 4
@@ -117,7 +117,7 @@ async def test_what_was_found_within_the_time_is_answered(autojump_clock):
     client = Client()
 
     async def accounts(wanted):
-        await trio.sleep(2 * BATCH_SECONDS_MAX)
+        await trio.sleep(2 * BATCH_TIMEOUT_SECONDS)
         return [await client.shard.ask(Account(*one)) for one in wanted]
 
     client.shard.accounts = accounts

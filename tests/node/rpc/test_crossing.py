@@ -92,11 +92,11 @@ async def test_what_has_not_happened_is_null(client):
 
 async def test_at_most_so_many_messages_of_one_transaction(client):
     source = client.node.shards[1]
-    for n in range(limits.CROSSINGS_PER_TRANSACTION_MAX + 1):
+    for n in range(limits.MESSAGES_PER_TRANSACTION_MAX + 1):
         source.outgoing[bytes([n]) * 32] = sent(RECEIPT, bytes([n]) * 32, source, transaction=b"\x56" * 32)
     asked = source.asked = []
     answer = await client.result("shard_getCrossShardTransaction", "0x" + "56" * 32)
-    assert len(answer["receipts"]) == limits.CROSSINGS_PER_TRANSACTION_MAX
+    assert len(answer["receipts"]) == limits.MESSAGES_PER_TRANSACTION_MAX
     assert {receipt["sent"]["timestamp"] for receipt in answer["receipts"]} == {hex(GENESIS_TIME + 4)}
     headers = [question for question in asked if isinstance(question, Header)]
     assert headers == [Header(source.blocks[4].hash)], "the block they are all in is looked at once"
@@ -186,7 +186,7 @@ async def test_pending_receipts(client):
 
 
 async def test_pending_receipts_of_a_long_channel_come_in_pages(client, monkeypatch):
-    monkeypatch.setattr("node.rpc.methods.crossing.BUNDLE_RECEIPTS_MAX", 2)
+    monkeypatch.setattr("node.rpc.methods.messages.BUNDLE_RECEIPTS_MAX", 2)
     page = await client.result("shard_getPendingReceipts", "0x1", "0x0")
     assert ([r["nonce"] for r in page["receipts"]], page["next"]) == (["0x2", "0x3"], "0x4")
 

@@ -81,7 +81,7 @@ async def test_delegations_on_shards_that_this_node_does_not_run_come_from_peers
             return [msgspec.Raw(told)]
 
     client.node.shards[:] = [None, None]
-    client.app = Application(client.node, version="test", allowed_hosts=["node.example"], observe=client.observer, elsewhere=Peers())
+    client.app = Application(client.node, version="test", allowed_hosts=["node.example"], observe=client.observer, remote=Peers())
     assert await client.result("beacon_getDelegations", account) == [mine]
     assert asked == [(shard, "beacon_getDelegations", [[account]]) for shard in (0, 1)]
     for nonsense in (b"7", b"[7]", b"{"):

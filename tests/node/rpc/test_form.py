@@ -204,7 +204,7 @@ async def test_the_sender_of_a_body_without_end_has_so_long_to_read_its_answer(m
     connection = FakeConnection("/shard/0")
     connection.receive_body = trio.sleep_forever
     await client.app.serve(replace(POST, headers=POST.headers | {b"content-length": b"99999999999999999999"}), connection)
-    assert trio.current_time() - began == limits.UNREAD_SECONDS_MAX
+    assert trio.current_time() - began == limits.DISCARD_TIMEOUT_SECONDS
     assert connection.is_last
     assert client.observer.limits[-1] == "unread_seconds_max"
 

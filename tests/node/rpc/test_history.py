@@ -3,8 +3,8 @@
 import pytest
 
 from node.executors.requests.reads import Block
-from node.rpc.forwarding import SERVED
-from node.rpc.remote_shards import ask
+from node.rpc.forwarding import PEER_METHODS
+from node.rpc.remote_shards import request_remote
 from primitives.errors import InvalidQuery, QueryReason
 from tests.node.peers.test_forwarding import Guest, call, elsewhere, host, silent
 from tests.node.rpc.fake import ALICE, POOLED, RECEIPT_ID, FakeNode
@@ -130,13 +130,13 @@ async def test_a_message_sent_before_the_history_is_found_at_a_peer():
 
 async def test_the_reason_travels_between_nodes():
     with pytest.raises(InvalidQuery, match=BEGINS) as caught:
-        await ask(Peers(late_node()), 0, Block(7))
+        await request_remote(Peers(late_node()), 0, Block(7))
     assert caught.value.reason is QueryReason.HISTORY_BEGINS
 
 
 async def test_peers_that_answer_from_their_history_pass_nothing_on():
     late = guest(a=host())
     body = b'[{"jsonrpc":"2.0","id":0,"method":"eth_getBlockByNumber","params":["0x5",false]}]'
-    assert b'"code":4444' in await late.client.app.answer_peer(0, body)
+    assert b'"code":4444' in await late.client.app.handle_peer_request(0, body)
     assert late.network.asked == []
-    assert "eth_getBlockByNumber" in SERVED
+    assert "eth_getBlockByNumber" in PEER_METHODS

@@ -3,8 +3,8 @@
 import msgspec
 import pytest
 
-from node.rpc.limits import CROSSINGS_PER_TRANSACTION_MAX
-from node.rpc.methods import crossing
+from node.rpc.limits import MESSAGES_PER_TRANSACTION_MAX
+from node.rpc.methods import messages
 from node.rpc.transport.app import Application
 from shard.system import sent_log
 from tests.node.rpc.fake import FORM, RECEIPT, RECEIPT_ID, Client, FakeNode
@@ -36,7 +36,7 @@ def part_of(whole: Client, *shards: int) -> FakeNode:
 
 def asking(node: FakeNode, *peers: FakeNode) -> Client:
     client = Client(node=node)
-    client.app = Application(node, version="t", allowed_hosts=[], observe=client.observer, elsewhere=Peers(*peers))
+    client.app = Application(node, version="t", allowed_hosts=[], observe=client.observer, remote=Peers(*peers))
     return client
 
 
@@ -60,7 +60,7 @@ async def test_a_message_whose_destination_nobody_runs_is_told_as_far_as_it_is_k
 
 
 async def test_a_peer_cannot_cause_a_question_for_each_of_any_number_of_messages(whole, monkeypatch):
-    monkeypatch.setattr(crossing, "CROSSINGS_PER_TRANSACTION_MAX", 1000)  # the peer ignores the limit
+    monkeypatch.setattr(messages, "MESSAGES_PER_TRANSACTION_MAX", 1000)  # the peer ignores the limit
     source, asked, call = whole.node.shards[1], [], Peers.call
     for number in range(300):
         id = number.to_bytes(32, "big")
@@ -68,7 +68,7 @@ async def test_a_peer_cannot_cause_a_question_for_each_of_any_number_of_messages
     monkeypatch.setattr(Peers, "call", lambda *arguments: asked.append(arguments) or call(*arguments))
     client = asking(part_of(whole), part_of(whole, 0), part_of(whole, 1))
     await client.result("shard_getCrossShardTransaction", "0x" + TRANSACTION.hex())
-    assert len(asked) <= CROSSINGS_PER_TRANSACTION_MAX
+    assert len(asked) <= MESSAGES_PER_TRANSACTION_MAX
 
 
 @pytest.mark.parametrize("fault", ["few topics", "long address", "large destination"])

@@ -110,7 +110,7 @@ class Peer:
 )
 async def test_peers_answer_for_shards_that_do_not_run_here(client, answer, gas):
     client.node.shards[1] = None
-    client.app = Application(client.node, version="test", allowed_hosts=["node.example"], observe=client.observer, elsewhere=Peer(answer))
+    client.app = Application(client.node, version="test", allowed_hosts=["node.example"], observe=client.observer, remote=Peer(answer))
     _, second = (await client.result("shard_getLoad"))["shards"]
     assert (second["load"] and second["load"]["gas"]) == gas
 
@@ -128,7 +128,7 @@ async def test_a_peer_stands_in_for_counts_that_are_not_whole(client, begins, fi
     shard = client.node.shards[1] = LateShard(begins)
     shard.load = msgspec.structs.replace(EMPTY, height=last, first=first)
     client.app = Application(
-        client.node, version="test", allowed_hosts=["node.example"], observe=client.observer, elsewhere=Peer(told(shard=1))
+        client.node, version="test", allowed_hosts=["node.example"], observe=client.observer, remote=Peer(told(shard=1))
     )
     assert (await client.result("shard_getLoad"))["shards"][1]["load"]["gas"] == gas
 

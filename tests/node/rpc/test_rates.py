@@ -6,11 +6,10 @@ from contextlib import suppress
 import pytest
 import trio
 
-from node.rpc import rate_limits as allowances
+from node.rpc import rate_limits
 from node.rpc.limits import CLIENT_EXECUTIONS_MAX
 from node.rpc.subscriptions import filters, session
-from node.rpc.transport import app, server, websocket
-from node.rpc.transport import connection_limits as shares
+from node.rpc.transport import app, connection_limits, server, websocket
 from p2p.limits import Rate
 from tests.node.rpc.subscriptions.support import Running, Socket, accepted, handshake, masked, running
 from tests.node.rpc.transport.test_server import CALL, Peer, request, result
@@ -25,13 +24,13 @@ TEXT, PING = 0x1, 0x9
 @pytest.fixture(autouse=True)
 def _strangers(monkeypatch):
     strangers = {ONE: "192.0.2.2", OTHER: "2001:db8::3"}
-    monkeypatch.setattr(shares, "_host_of", lambda stream: strangers.get(host := stream.socket.getpeername()[0], host))
+    monkeypatch.setattr(connection_limits, "_host_of", lambda stream: strangers.get(host := stream.socket.getpeername()[0], host))
     rates(monkeypatch, connection_calls=(NEVER, 10), client_calls=(NEVER, 50), connection_refusals=(NEVER, 5), client_refusals=(NEVER, 20))
 
 
 def rates(monkeypatch, **changed):
     for name, rate in changed.items():
-        monkeypatch.setattr(allowances, f"{name.upper()}_RATE", Rate(*rate))
+        monkeypatch.setattr(rate_limits, f"{name.upper()}_RATE", Rate(*rate))
 
 
 async def peer(it: Running, address: str = ONE) -> Peer:
@@ -319,7 +318,7 @@ async def test_a_handshake_is_refused_too():
 async def test_one_address_leaves_room_for_the_requests_of_others(monkeypatch):
     monkeypatch.setattr(app, "CLIENT_REQUESTS_IN_FLIGHT_MAX", 2)
     monkeypatch.setattr(app, "REQUESTS_IN_FLIGHT_MAX", 5)
-    monkeypatch.setattr(app, "OWN_REQUESTS_IN_FLIGHT", 1)
+    monkeypatch.setattr(app, "LOCAL_REQUESTS_IN_FLIGHT", 1)
     rates(monkeypatch, client_calls=(NEVER, 1000))
     async with running() as it:
         slow = [await peer(it) for _ in range(6)]
@@ -422,7 +421,7 @@ async def test_one_address_leaves_filters_to_others_and_keeps_its_share_when_it_
 
 async def test_some_connections_are_kept_for_the_nodes_own_machine(monkeypatch):
     monkeypatch.setattr(server, "CONNECTIONS_MAX", 4)
-    monkeypatch.setattr(server, "OWN_CONNECTIONS", 1)
+    monkeypatch.setattr(server, "LOCAL_CONNECTIONS", 1)
     async with running() as it:
         for _ in range(3):
             assert result(await ask(await peer(it))) == hex(735_700)

@@ -67,7 +67,7 @@ async def test_a_peer_is_asked_for_a_shard_that_is_not_hosted(client):
     proof = {"id": WANTED, "proof": "0x03"}
     client.node.shards[1] = None
     peers = Elsewhere(msgspec.Raw(msgspec.json.encode(proof)))
-    client.app = Application(client.node, version="test", allowed_hosts=["node.example"], observe=client.observer, elsewhere=peers)
+    client.app = Application(client.node, version="test", allowed_hosts=["node.example"], observe=client.observer, remote=peers)
     assert await client.result("shard_getReceiptProof", WANTED) == proof
     assert peers.asked == [(1, "shard_getReceiptProof", [[WANTED]])]
     peers.told = msgspec.Raw(b"null")

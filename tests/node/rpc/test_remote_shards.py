@@ -4,7 +4,7 @@ import msgspec
 import pytest
 
 from node.rpc.errors import RpcError
-from node.rpc.remote_shards import ask_leaving, ask_pooled
+from node.rpc.remote_shards import fetch_leaving, fetch_pooled
 from shard.moving.records import Lacking
 from shard.results import Leaving
 
@@ -20,7 +20,7 @@ class Peer:
 
 
 async def test_contracts_that_are_about_to_leave_are_as_the_peer_has_them():
-    assert await ask_leaving(Peer((HONEST,)), 1) == (HONEST,)
+    assert await fetch_leaving(Peer((HONEST,)), 1) == (HONEST,)
 
 
 @pytest.mark.parametrize("field", ["contract", "code_hash", "storage_root"])
@@ -28,7 +28,7 @@ async def test_contracts_that_are_about_to_leave_are_as_the_peer_has_them():
 async def test_a_hash_of_another_length_is_no_answer(field, size):
     """No honest peer could be asked for such a node, and each would be blamed for not having it."""
     lie = msgspec.structs.replace(HONEST.storage, **{field: bytes(size)})
-    assert await ask_leaving(Peer((HONEST, msgspec.structs.replace(HONEST, storage=lie))), 1) == ()
+    assert await fetch_leaving(Peer((HONEST, msgspec.structs.replace(HONEST, storage=lie))), 1) == ()
 
 
 class NestingPeer(Peer):
@@ -39,6 +39,6 @@ class NestingPeer(Peer):
 @pytest.mark.parametrize("level", [b"\x91", b"\x81\x00"], ids=["arrays", "maps"])
 async def test_an_unknown_field_that_nests_too_deeply_is_no_answer(level):
     """The node asks in tasks of its own, where any other error would end it."""
-    assert await ask_leaving(NestingPeer(level), 1) == ()
+    assert await fetch_leaving(NestingPeer(level), 1) == ()
     with pytest.raises(RpcError, match="no valid answer"):
-        await ask_pooled(NestingPeer(level), 1, 0)
+        await fetch_pooled(NestingPeer(level), 1, 0)

@@ -136,7 +136,7 @@ class Node(FakeNode):
             fake.outgoing[receipt.id] = replace_view(receipt, block_number=number, block_hash=block_hash)
         event = HeadMoved(shard, number, block_hash, view.encode())
         if told:
-            self.feed.tell(event)
+            self.feed.notify(event)
         return event
 
     def go_back(self, count: int, shard: int = 0) -> None:
@@ -144,15 +144,15 @@ class Node(FakeNode):
         fake = self.shards[shard]
         assert isinstance(fake, Chain)
         del fake.blocks[-count:]
-        self.feed.tell(WentBack())
+        self.feed.notify(WentBack())
 
     def crosslink(self, shard: int, number: int) -> None:
         self.links[shard] = BlockRef(number, b"\x0f" * 32)
-        self.feed.tell(HeadMoved(BEACON, 13, b"\x0b" * 32, b""))
+        self.feed.notify(HeadMoved(BEACON, 13, b"\x0b" * 32, b""))
 
     def pool(self, raw: bytes = POOLED, shard: int = 0) -> bytes:
         hash = decode_transaction(raw).hash
-        self.feed.tell(TransactionPooled(shard, hash, PooledTransaction(raw, ALICE)))
+        self.feed.notify(TransactionPooled(shard, hash, PooledTransaction(raw, ALICE)))
         return hash
 
 
@@ -228,10 +228,10 @@ async def accepted(stream: trio.SocketStream) -> trio.SocketStream:
 
 
 @asynccontextmanager
-async def running(node: Node | None = None, elsewhere=None):
+async def running(node: Node | None = None, remote=None):
     node, observer = node or make_node(), Observer()
     listeners = [("127.0.0.1", 0, "/shard/0"), ("127.0.0.1", 0, "/shard/1")]
-    app = Application(node, version="shardnet/test", allowed_hosts=[], observe=observer, elsewhere=elsewhere)
+    app = Application(node, version="shardnet/test", allowed_hosts=[], observe=observer, remote=remote)
 
     async def start(task_status):
         await server.serve_application(app, listeners, observer, task_status=task_status)

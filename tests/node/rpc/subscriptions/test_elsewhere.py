@@ -9,7 +9,7 @@ from node.executors.requests.calls import Logs
 from node.executors.requests.reads import Block, Header
 from node.peers.forwarding import read_answers
 from node.rpc.errors import RpcError, Unhosted
-from node.rpc.remote_shards import ASK, POOLED, ask
+from node.rpc.remote_shards import ASK, POOLED, request_remote
 from node.rpc.subscriptions import pooled, stream
 from node.rpc.transport.app import Application
 from primitives.errors import ExecutorLost
@@ -37,7 +37,7 @@ class Mover(Node):
 
     def hear(self, event: HeadMoved) -> None:
         """A head of shard 0 was gossiped."""
-        self.feed.tell(HeadMoved(event.chain, event.number, event.hash, b""))
+        self.feed.notify(HeadMoved(event.chain, event.number, event.hash, b""))
 
 
 class Peers:
@@ -49,7 +49,7 @@ class Peers:
     async def call(self, shard, name, calls):
         body = msgspec.json.encode([{"jsonrpc": "2.0", "id": i, "method": name, "params": call} for i, call in enumerate(calls)])
         for app in self.apps:
-            answer = await app.answer_peer(shard, body)
+            answer = await app.handle_peer_request(shard, body)
             if answer is not None:
                 return await read_answers(answer, len(calls))
         raise Unhosted(NOBODY)
@@ -132,8 +132,8 @@ async def test_logs_are_not_asked_of_a_peer_that_lacks_the_block(peer, mover):
     peers = Peers(peer)
     event = peer.block(logs=(log(),))
     with pytest.raises(RpcError, match="does not have the block yet"):
-        await ask(Peers(late), 0, stream.BlockLogs(event.hash))
-    (found,) = await ask(peers, 0, stream.BlockLogs(event.hash))
+        await request_remote(Peers(late), 0, stream.BlockLogs(event.hash))
+    (found,) = await request_remote(peers, 0, stream.BlockLogs(event.hash))
     assert found.block_number == 11
 
 
@@ -207,7 +207,7 @@ async def test_while_a_kept_shard_joins_from_a_snapshot_peers_stand_in_for_it(pe
         assert (await socket.call("eth_blockNumber"))["result"] == "0xb"
         mover.shards[0] = peer.shards[0]
         event = peer.block(told=False)
-        mover.feed.tell(event)
+        mover.feed.notify(event)
         assert await numbers(socket, 1) == [12]
         assert not socket.messages
 
@@ -250,13 +250,13 @@ async def test_syncing_is_told_of_every_shard(peer, mover):
 
 def client_of(node: Node, peers: Peers) -> Client:
     client = Client(node=node)
-    client.app = Application(node, version="t", allowed_hosts=[], observe=client.observer, elsewhere=peers)
+    client.app = Application(node, version="t", allowed_hosts=[], observe=client.observer, remote=peers)
     return client
 
 
 async def test_filters_go_on_through_every_change(peer, mover):
     async def of_range(request):
-        return tuple(msgspec.structs.replace(log(), block_number=n) for n in range(request.wanted.first, request.wanted.last + 1))
+        return tuple(msgspec.structs.replace(log(), block_number=n) for n in range(request.criteria.first, request.criteria.last + 1))
 
     async def heights(method: str) -> list[int]:
         return [int(found["blockNumber"], 16) for found in await client.result(method, logs)]
@@ -332,4 +332,4 @@ async def test_a_peers_answer_of_the_wrong_form_is_no_answer():
 
     for question in (Header(3), Block(3)):
         with pytest.raises(RpcError, match="sent no valid answer"):
-            await ask(Liar(), 0, question)
+            await request_remote(Liar(), 0, question)

@@ -9,8 +9,7 @@ import trio.testing
 
 from node.backend.values import BlockRef, HeadMoved
 from node.executors.requests.reads import BlockLogs
-from node.rpc.subscriptions import session as sessions
-from node.rpc.subscriptions import stream
+from node.rpc.subscriptions import session, stream
 from primitives.errors import Busy
 from shard.views import LogView, OutgoingReceipt, TransactionView, big
 from tests.node.rpc.fake import ALICE, BASE_FEE, CONTRACT, DYNAMIC, FORM, RECEIPT, RECEIPT_ID, TOPIC, Client, sign
@@ -173,7 +172,7 @@ async def test_a_fault_of_one_block_is_logged_and_the_next_is_told(monkeypatch, 
     async with running() as it:
         socket = await it.socket()
         await socket.subscribe("eth_subscribe", "newHeads")
-        it.node.feed.tell(HeadMoved(0, 11, b"\1" * 32, b"not a header"))
+        it.node.feed.notify(HeadMoved(0, 11, b"\1" * 32, b"not a header"))
         await settled()
         assert "live_fault chain=0" in caplog.text
         it.node.block(told=False)
@@ -377,7 +376,7 @@ async def test_a_shard_that_is_not_hosted_is_said_so():
 
 
 async def test_subscriptions_of_a_connection_are_bounded(monkeypatch):
-    monkeypatch.setattr(sessions, "SUBSCRIPTIONS_MAX", 2)
+    monkeypatch.setattr(session, "SUBSCRIPTIONS_MAX", 2)
     async with running() as it:
         socket = await it.socket()
         for _ in range(2):
@@ -390,7 +389,7 @@ async def test_subscriptions_of_a_connection_are_bounded(monkeypatch):
 
 
 async def test_subscriptions_of_all_connections_are_bounded_and_given_back(monkeypatch):
-    monkeypatch.setattr(sessions, "SUBSCRIPTIONS_ALL_MAX", 1)
+    monkeypatch.setattr(session, "SUBSCRIPTIONS_ALL_MAX", 1)
     async with running() as it:
         first, second = await it.socket(), await it.socket()
         id = await first.subscribe("eth_subscribe", "newHeads")
@@ -404,7 +403,7 @@ async def test_subscriptions_of_all_connections_are_bounded_and_given_back(monke
 
 
 async def test_choices_of_a_connection_are_bounded(monkeypatch):
-    monkeypatch.setattr(sessions, "LOG_CHOICES_MAX", 5)
+    monkeypatch.setattr(session, "LOG_CHOICES_MAX", 5)
     wanted = {"address": ["0x" + "01" * 20, "0x" + "02" * 20], "topics": ["0x" + "03" * 32]}
     async with running() as it:
         socket = await it.socket()
@@ -415,7 +414,7 @@ async def test_choices_of_a_connection_are_bounded(monkeypatch):
 
 
 async def test_notifications_of_all_connections_are_bounded(monkeypatch):
-    monkeypatch.setattr(sessions, "NOTIFICATIONS_ALL_BYTES_MAX", 20_000)
+    monkeypatch.setattr(session, "NOTIFICATIONS_ALL_BYTES_MAX", 20_000)
     async with running() as it:
         socket = await it.socket()
         await socket.subscribe("eth_subscribe", "logs")
@@ -429,7 +428,7 @@ async def test_notifications_of_all_connections_are_bounded(monkeypatch):
 
 
 async def test_a_reader_that_falls_behind_is_closed_with_1008(monkeypatch):
-    monkeypatch.setattr(sessions, "NOTIFICATIONS_QUEUED_MAX", 50)
+    monkeypatch.setattr(session, "NOTIFICATIONS_QUEUED_MAX", 50)
     async with running() as it:
         slow, other = await it.socket(), await it.socket()
         await slow.subscribe("eth_subscribe", "logs")
@@ -442,8 +441,8 @@ async def test_a_reader_that_falls_behind_is_closed_with_1008(monkeypatch):
 
 
 async def test_a_client_that_never_reads_is_cut_off_and_holds_up_nobody(monkeypatch):
-    monkeypatch.setattr(sessions, "NOTIFICATIONS_QUEUED_BYTES_MAX", 1_000_000)
-    monkeypatch.setattr("node.rpc.transport.websocket.WEBSOCKET_CLOSE_SECONDS_MAX", 0.2)
+    monkeypatch.setattr(session, "NOTIFICATIONS_QUEUED_BYTES_MAX", 1_000_000)
+    monkeypatch.setattr("node.rpc.transport.websocket.WEBSOCKET_CLOSE_TIMEOUT_SECONDS", 0.2)
     async with running() as it:
         deaf, other = await it.socket(), await it.socket()
         await deaf.subscribe("eth_subscribe", "newPendingTransactions", True)

@@ -153,7 +153,7 @@ async def test_room_for_messages_under_way_is_bounded_and_given_back(monkeypatch
 
 
 async def test_a_message_that_drips_in_is_cut_off(monkeypatch):
-    monkeypatch.setattr(websocket, "BODY_SECONDS_MAX", 0.2)
+    monkeypatch.setattr(websocket, "BODY_TIMEOUT_SECONDS", 0.2)
     async with running() as it:
         socket = await it.socket()
         await socket.raw(masked(TEXT, b"{", fin=False))
@@ -205,7 +205,7 @@ async def test_connections_are_bounded(monkeypatch):
 
 async def test_a_silent_client_is_pinged_and_cut_off(monkeypatch):
     monkeypatch.setattr(websocket, "WEBSOCKET_PING_SECONDS", 0.05)
-    monkeypatch.setattr(websocket, "WEBSOCKET_SILENCE_SECONDS_MAX", 0.3)
+    monkeypatch.setattr(websocket, "WEBSOCKET_IDLE_TIMEOUT_SECONDS", 0.3)
     async with running() as it:
         socket = await it.socket()
         assert await socket.closed() is None
@@ -223,7 +223,7 @@ async def test_a_stopping_node_says_so():
 
 
 async def test_half_a_handshake_is_cut_off(monkeypatch):
-    monkeypatch.setattr("node.rpc.transport.connection.HEAD_SECONDS_MAX", 0.2)
+    monkeypatch.setattr("node.rpc.transport.connection.HEAD_TIMEOUT_SECONDS", 0.2)
     async with running() as it:
         stream = await it.stream()
         await stream.send_all(handshake()[:60])

@@ -87,7 +87,7 @@ async def test_requests_of_one_connection_are_bounded(monkeypatch):
     ("limit", "begun", "status"), [("head_seconds_max", b"", 400), ("body_seconds_max", HEAD + b"Content-Length: 1000000\r\n\r\n", None)]
 )
 async def test_what_drips_in_gains_no_time(monkeypatch, limit, begun, status):
-    monkeypatch.setattr(connection, limit.upper(), 0.3)
+    monkeypatch.setattr(connection, limit.upper().replace("SECONDS_MAX", "TIMEOUT_SECONDS"), 0.3)
     async with running() as it:
         peer = await it.peer()
         await peer.send(begun)

@@ -6,8 +6,8 @@ import struct
 import pytest
 import trio
 
-from node.rpc.transport import connection_limits as shares
-from node.rpc.transport.connection_limits import Shares, client_of
+from node.rpc.transport import connection_limits
+from node.rpc.transport.connection_limits import ConnectionCounter, client_of
 
 
 @pytest.mark.parametrize(("host", "client"), [
@@ -17,7 +17,7 @@ from node.rpc.transport.connection_limits import Shares, client_of
     ("127.0.0.1", None), ("127.9.9.9", None), ("::1", None), ("::ffff:127.0.0.1", None), ("::ffff:127.9.9.9", None),
 ])  # fmt: skip
 def test_whose_an_address_is(monkeypatch, host, client):
-    monkeypatch.setattr(shares, "_host_of", lambda stream: host)
+    monkeypatch.setattr(connection_limits, "_host_of", lambda stream: host)
     assert client_of(None) == client
 
 
@@ -33,7 +33,7 @@ async def test_who_is_gone_before_it_is_asked_for_is_not_taken_for_a_friend():
 
 
 def test_a_share_is_held_and_given_back():
-    counted = Shares()
+    counted = ConnectionCounter()
     with counted.hold("a", 2) as first, counted.hold("a", 2) as second, counted.hold("a", 2) as third:
         assert (first, second, third) == (True, True, False)
         with counted.hold("192.0.2.7", 2) as other, counted.hold(None, 0) as own:

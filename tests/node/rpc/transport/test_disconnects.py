@@ -54,7 +54,7 @@ async def test_work_for_a_client_that_has_gone_is_ended(sent):
 
 
 async def test_a_client_that_waits_is_not_ended(monkeypatch):
-    monkeypatch.setattr("node.rpc.transport.disconnects.GONE_SECONDS_MAX", 0.01)
+    monkeypatch.setattr("node.rpc.transport.disconnects.DISCONNECT_CHECK_SECONDS", 0.01)
     async with running() as it:
         ended = watch(it.node.shards[0])
         patient, gone = await it.peer(), await it.peer()

@@ -9,8 +9,7 @@ import trio
 
 from node.executors.requests.reads import Code
 from node.rpc import limits
-from node.rpc.transport import connection, server
-from node.rpc.transport import connection_limits as shares
+from node.rpc.transport import connection, connection_limits, server
 from primitives.errors import StartupRefused
 from tests.node.rpc.fake import FakeNode, Observer
 
@@ -208,7 +207,7 @@ async def test_verbs():
 
 
 async def test_slow_head_is_cut_off(monkeypatch):
-    monkeypatch.setattr(connection, "HEAD_SECONDS_MAX", 0.2)
+    monkeypatch.setattr(connection, "HEAD_TIMEOUT_SECONDS", 0.2)
     async with running() as it:
         peer = await it.peer()
         await peer.send(b"POST / HTTP/1.1\r\n")
@@ -218,7 +217,7 @@ async def test_slow_head_is_cut_off(monkeypatch):
 
 
 async def test_slow_body_is_cut_off(monkeypatch):
-    monkeypatch.setattr("node.rpc.transport.connection.BODY_SECONDS_MAX", 0.2)
+    monkeypatch.setattr("node.rpc.transport.connection.BODY_TIMEOUT_SECONDS", 0.2)
     async with running() as it:
         peer = await it.peer()
         await peer.send(request(CALL)[:-5])
@@ -227,7 +226,7 @@ async def test_slow_body_is_cut_off(monkeypatch):
 
 
 async def test_idle_connection_is_closed(monkeypatch):
-    monkeypatch.setattr(connection, "IDLE_SECONDS_MAX", 0.2)
+    monkeypatch.setattr(connection, "IDLE_TIMEOUT_SECONDS", 0.2)
     async with running() as it:
         peer = await it.peer()
         await peer.send(request(CALL))
@@ -236,7 +235,7 @@ async def test_idle_connection_is_closed(monkeypatch):
 
 
 async def test_a_client_that_does_not_read_is_cut_off(monkeypatch):
-    monkeypatch.setattr(connection, "WRITE_SECONDS_MAX", 0.2)
+    monkeypatch.setattr(connection, "WRITE_TIMEOUT_SECONDS", 0.2)
     async with running() as it:
         it.node.shards[0].answers[Code] = _large
         peer = await it.peer()
@@ -266,7 +265,7 @@ async def test_connections_are_bounded(monkeypatch):
 
 async def test_one_address_leaves_room_for_others(monkeypatch):
     monkeypatch.setattr(server, "CLIENT_CONNECTIONS_MAX", 2)
-    monkeypatch.setattr(shares, "_host_of", lambda stream: stream.socket.getpeername()[0].replace("127.0.0.2", "192.0.2.2"))
+    monkeypatch.setattr(connection_limits, "_host_of", lambda stream: stream.socket.getpeername()[0].replace("127.0.0.2", "192.0.2.2"))
     async with running() as it:
         held = [await it.peer(index, local_address="127.0.0.2") for index in (0, 1)]
         for peer in held:
@@ -318,7 +317,7 @@ async def test_an_answer_under_way_is_finished_when_the_server_stops():
 
 
 async def test_a_call_without_end_does_not_hold_up_the_stop(monkeypatch):
-    monkeypatch.setattr(server, "SHUTDOWN_SECONDS_MAX", 0.1)
+    monkeypatch.setattr(server, "SHUTDOWN_TIMEOUT_SECONDS", 0.1)
     async with running() as it:
         it.node.shards[0].gate = trio.Event()
         peer = await it.peer()

@@ -10,10 +10,10 @@ from node.executors.requests.base import Request, request_decoder
 from node.executors.requests.calls import Logs
 from node.executors.requests.reads import Receipt
 from node.rpc.context import Context, Method
-from node.rpc.errors import RpcError, invalid_params, of_query
+from node.rpc.errors import RpcError, invalid_params, query_error
 from node.rpc.nesting import has_more_values
 from node.rpc.params.forms import TAGS
-from node.rpc.remote_shards import ASK, POOLED, QUESTIONS, UNDECODABLE
+from node.rpc.remote_shards import ASK, PEER_REQUESTS, POOLED, UNDECODABLE
 from primitives.errors import InvalidQuery
 
 HASH_BYTES = 32
@@ -23,33 +23,33 @@ VALUES_MAX = 6000
 _encode = msgspec.msgpack.Encoder().encode
 
 
-async def ask(context: Context, arguments: list[object]) -> object:
+async def handle_request(context: Context, arguments: list[object]) -> object:
     """peer_ask: Answer of the shard's executor, as MessagePack."""
-    question, shard = _question(arguments[0], arguments[1]), context.shard()
+    request, shard = _decode_request(arguments[0], arguments[1]), context.shard()
     try:
-        if isinstance(question, Receipt):
-            return _encode(await shard.receipt(question.transaction_hash))
-        return _encode(await shard.ask(question))  # type: ignore[arg-type]
+        if isinstance(request, Receipt):
+            return _encode(await shard.receipt(request.transaction_hash))
+        return _encode(await shard.ask(request))  # type: ignore[arg-type]
     except InvalidQuery as error:
-        told = of_query(error)
-        raise RpcError(told.code, error.message, error.reason.code) from error
+        converted = query_error(error)
+        raise RpcError(converted.code, error.message, error.reason.code) from error
 
 
-def _question(name: object, encoded: object) -> Request[Any]:
-    kind = QUESTIONS.get(name) if isinstance(name, str) else None
+def _decode_request(name: object, encoded: object) -> Request[Any]:
+    kind = PEER_REQUESTS.get(name) if isinstance(name, str) else None
     if kind is None:
-        raise invalid_params(f"invalid argument 0: want one of {', '.join(QUESTIONS)}")
+        raise invalid_params(f"invalid argument 0: want one of {', '.join(PEER_REQUESTS)}")
     try:
         packed = msgspec.convert(encoded, bytes)
         if has_more_values(packed, VALUES_MAX):
             raise invalid_params(f"invalid argument 1: a question has at most {VALUES_MAX} values")
-        question: Request[Any] = request_decoder(kind).decode(packed)
+        request: Request[Any] = request_decoder(kind).decode(packed)
     except UNDECODABLE as error:
         raise invalid_params(f"invalid argument 1: not a question: {error}") from error
-    blocks = (question.wanted.first, question.wanted.last) if isinstance(question, Logs) else (getattr(question, "selector", 0),)
+    blocks = (request.wanted.first, request.wanted.last) if isinstance(request, Logs) else (getattr(request, "selector", 0),)
     if not all(map(_is_block, blocks)):
         raise invalid_params("invalid argument 1: a block is a height, a hash or a tag")
-    return question
+    return request
 
 
 def _is_block(selector: object) -> bool:
@@ -65,7 +65,7 @@ async def pooled(context: Context, arguments: list[object]) -> object:
     age_ms = arguments[0]
     if not isinstance(age_ms, int) or age_ms < 0:
         raise invalid_params("invalid argument 0: want milliseconds")
-    return _encode(context.live.streams[context.chain].pooled.within(age_ms / 1000))
+    return _encode(context.hub.streams[context.chain].pooled.within(age_ms / 1000))
 
 
-METHODS = {ASK: Method(ask, 2), POOLED: Method(pooled, 1)}
+METHODS = {ASK: Method(handle_request, 2), POOLED: Method(pooled, 1)}

@@ -6,7 +6,7 @@ import pytest
 from node.executors.requests.calls import Logs
 from node.rpc.limits import LOGS_ADDRESSES_MAX, LOGS_TOPICS_MAX
 from node.rpc.nesting import has_more_values, is_packed_deeper
-from node.rpc.remote_shards import ASK, ask
+from node.rpc.remote_shards import ASK, request_remote
 from shard.views import LogFilter
 from tests.node.rpc.fake import FakeNode
 from tests.node.rpc.subscriptions.test_elsewhere import Peers
@@ -23,7 +23,7 @@ async def test_a_question_that_nests_deeply_is_refused(level):
 
 async def test_the_largest_filter_is_a_question():
     wanted = LogFilter(addresses=(b"\x91" * 20,) * LOGS_ADDRESSES_MAX, topics=((b"\x91" * 32,) * LOGS_TOPICS_MAX,) * 4)
-    await ask(Peers(FakeNode()), 0, Logs(wanted))
+    await request_remote(Peers(FakeNode()), 0, Logs(wanted))
 
 
 def test_values_of_every_format_are_counted():

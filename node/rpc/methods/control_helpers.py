@@ -39,6 +39,6 @@ def parse_optional(value: object, where: str, default: int) -> int:
     return default if value is None else parse_number(value, where)
 
 
-def order(handler: Handler, required: int = 0, optional: int = 0) -> Method:
+def control_method(handler: Handler, required: int = 0, optional: int = 0) -> Method:
     """A method that carries out an order."""
-    return Method(handler, required, optional, is_order=True)
+    return Method(handler, required, optional, is_control=True)

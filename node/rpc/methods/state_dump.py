@@ -11,7 +11,7 @@ import trio
 from node.executors.requests.calls import DumpState
 from node.rpc.context import Context
 from node.rpc.errors import invalid_params
-from node.rpc.methods.orders import controls_of, order, parse_number
+from node.rpc.methods.control_helpers import control_method, controls_of, parse_number
 from node.rpc.params.forms import data, parse_address, parse_data
 from primitives.json_depth import is_deeper_at_once
 from primitives.rules import Rules
@@ -73,5 +73,5 @@ def _shortened(storage: dict[str, str]) -> list[tuple[str, str]]:
     return [(hex(int(slot, 16)), hex(int(word, 16))) for slot, word in storage.items()]
 
 
-SHARD = {"dev_dumpState": order(dump, 0, 1), "dev_loadState": order(load, 1)}
+SHARD = {"dev_dumpState": control_method(dump, 0, 1), "dev_loadState": control_method(load, 1)}
 ALIASES = {"anvil_dumpState": "dev_dumpState", "anvil_loadState": "dev_loadState"}

@@ -7,11 +7,11 @@ from typing import Any
 
 import trio
 
-from node.rpc.limits import BEHIND_SECONDS_MAX, SUBSCRIBERS_PER_TURN, TOLD_BYTES_PER_TURN
+from node.rpc.limits import DRAIN_TIMEOUT_SECONDS, NOTIFIED_BYTES_PER_TURN, SUBSCRIBERS_PER_TURN
 from node.rpc.subscriptions.session import Session, Subscription
 
 
-class Turns:
+class NotificationPacer:
     """Lets the event loop turn while many are told much, and those who read the time to do so.
 
     What is told in one go may be more than a connection may leave unread, and comes faster than anybody reads.
@@ -20,33 +20,33 @@ class Turns:
     def __init__(self) -> None:
         self._count = self._bytes = 0
         self._behind: set[Session] = set()
-        self._patience_seconds = BEHIND_SECONDS_MAX
+        self._wait_left_seconds = DRAIN_TIMEOUT_SECONDS
 
     async def spend(self, size: int = 0, count: int = 1) -> None:
         """One subscriber more was looked at, or told a result of `size` bytes."""
         self._count += count
         self._bytes += size
-        if self._count < SUBSCRIBERS_PER_TURN and self._bytes < TOLD_BYTES_PER_TURN:
+        if self._count < SUBSCRIBERS_PER_TURN and self._bytes < NOTIFIED_BYTES_PER_TURN:
             return
         self._count = self._bytes = 0
         await trio.lowlevel.checkpoint()
-        if self._behind and self._patience_seconds > 0:
-            began = trio.current_time()
-            with trio.move_on_after(self._patience_seconds) as scope:
+        if self._behind and self._wait_left_seconds > 0:
+            started = trio.current_time()
+            with trio.move_on_after(self._wait_left_seconds) as scope:
                 for session in self._behind:
-                    await session.caught_up()
+                    await session.wait_until_drained()
             if scope.cancelled_caught:
                 for session in self._behind:
-                    session.waited_for_in_vain()
-            self._patience_seconds -= trio.current_time() - began
+                    session.report_drain_timeout()
+            self._wait_left_seconds -= trio.current_time() - started
             self._behind.clear()
 
-    async def tell(self, subscriptions: Iterable[Subscription[Any]], result: bytes) -> None:
+    async def notify(self, subscriptions: Iterable[Subscription[Any]], result: bytes) -> None:
         """Tells subscribers one result, encoded."""
         for subscription in subscriptions:
-            await self.tell_one(subscription, result)
+            await self.notify_one(subscription, result)
 
-    async def tell_one(self, subscription: Subscription[Any], result: bytes) -> None:
+    async def notify_one(self, subscription: Subscription[Any], result: bytes) -> None:
         """Tells one of them."""
         subscription.notify(result)
         if (session := subscription.behind) is not None:

@@ -10,9 +10,9 @@ from node.backend.interface import ShardBackend
 from node.executors.requests.reads import Storage
 from node.rpc.context import Context, Method
 from node.rpc.errors import SERVER, RpcError, invalid_params
-from node.rpc.history import begins_late
-from node.rpc.limits import CROSSINGS_PER_TRANSACTION_MAX
-from node.rpc.methods.message_status import completed, life, time_of
+from node.rpc.history import has_pruned_history
+from node.rpc.limits import MESSAGES_PER_TRANSACTION_MAX
+from node.rpc.methods.message_status import complete_status, message_status, time_of
 from node.rpc.params.forms import data, moment, parse_address, parse_data, parse_hash, parse_quantity
 from primitives.callbacks import CALLBACK_GAS_BYTES
 from primitives.receipts import BUNDLE_RECEIPTS_MAX, CrossShardReceipt
@@ -34,30 +34,30 @@ _DATA_BYTE_GAS = FLOOR_TOKEN_GAS * NONZERO_BYTE_TOKENS
 async def get_cross_shard_transaction(context: Context, arguments: list[object]) -> object:
     """shard_getCrossShardTransaction: Each step of the messages that a transaction sent, or of one message by its id."""
     wanted = parse_hash(arguments[0], "argument 0")
-    found = await _crossing_here(context, wanted)
-    if found is not None or context.elsewhere is None:
+    found = await _local_status(context, wanted)
+    if found is not None or context.remote is None:
         return found
     for number, shard in context.hosted():
-        if shard is None or await begins_late(shard):
+        if shard is None or await has_pruned_history(shard):
             try:
-                (told,) = await context.elsewhere.call(number, "shard_getCrossShardTransaction", [[data(wanted)]])
+                (response,) = await context.remote.call(number, "shard_getCrossShardTransaction", [[data(wanted)]])
             except RpcError:
                 if shard is None:
                     raise
                 break
-            if isinstance(told, msgspec.Raw) and bytes(told) != b"null":
-                return await completed(context, told)
+            if isinstance(response, msgspec.Raw) and bytes(response) != b"null":
+                return await complete_status(context, response)
     return None
 
 
-async def _crossing_here(context: Context, wanted: bytes) -> dict[str, Any] | None:
+async def _local_status(context: Context, wanted: bytes) -> dict[str, Any] | None:
     shards = [shard for _, shard in context.hosted() if shard is not None]
     # Ids first: the transaction that delivers a receipt has its id for a hash, and may have sent others.
     for shard in shards:
         outgoing = await shard.outgoing_receipt(wanted)
         if outgoing is not None:
-            lives = [await life(context, outgoing, await time_of(shard, outgoing.block_hash))]
-            return {"transactionHash": data(outgoing.transaction_hash), "receipts": lives}
+            statuses = [await message_status(context, outgoing, await time_of(shard, outgoing.block_hash))]
+            return {"transactionHash": data(outgoing.transaction_hash), "receipts": statuses}
     for shard in shards:
         sent = await shard.outgoing_of(wanted)
         if sent:
@@ -65,8 +65,8 @@ async def _crossing_here(context: Context, wanted: bytes) -> dict[str, Any] | No
             if sender is not None and sender.raw[0] in RECEIPT_TYPES:
                 return None  # it is the id of a message whose source is elsewhere
             sent_at = await time_of(shard, sent[0].block_hash)
-            lives = [await life(context, receipt, sent_at) for receipt in sent[:CROSSINGS_PER_TRANSACTION_MAX]]
-            return {"transactionHash": data(wanted), "receipts": lives}
+            statuses = [await message_status(context, receipt, sent_at) for receipt in sent[:MESSAGES_PER_TRANSACTION_MAX]]
+            return {"transactionHash": data(wanted), "receipts": statuses}
     return await _waiting(context, shards, wanted)
 
 

@@ -9,8 +9,8 @@ import trio
 from node.backend.call_gate import CallGate
 from node.backend.interface import NetworkBackend, RpcObserver
 from node.backend.values import FeedEvent, HeadMoved, TransactionPooled, WentBack
-from node.rpc.remote_shards import Elsewhere
-from node.rpc.subscriptions.crossings import Crossings
+from node.rpc.remote_shards import RemoteShards
+from node.rpc.subscriptions.cross_shard import CrossShardEvents
 from node.rpc.subscriptions.filters import Filters
 from node.rpc.subscriptions.source import ShardSource
 from node.rpc.subscriptions.stream import ShardStream
@@ -19,23 +19,23 @@ from primitives.log_events import LogEvent
 _LOG = logging.getLogger(__name__)
 
 
-class Live:
+class SubscriptionHub:
     """The streams of all shards, and what is told of the whole network."""
 
     def __init__(
-        self, backend: NetworkBackend, observe: RpcObserver, door: CallGate | None = None, elsewhere: Elsewhere | None = None
+        self, backend: NetworkBackend, observe: RpcObserver, call_gate: CallGate | None = None, remote: RemoteShards | None = None
     ) -> None:
         """What is told goes through `door` as calls do; `elsewhere` is asked for shards that may run elsewhere."""
-        self._door = door or CallGate()
+        self._call_gate = call_gate or CallGate()
         self._backend = backend
         self._beacon = backend.genesis.parameters.beacon
         self._beacon_moved = trio.Event()
         self._was_ready = backend.is_ready()
-        self.crossings = Crossings(backend, observe)
+        self.cross_shard = CrossShardEvents(backend, observe)
         self.streams: dict[int, ShardStream] = {}
         self.filters: dict[int, Filters] = {}
         for number in range(backend.genesis.parameters.shard_count):
-            stream = self.streams[number] = ShardStream(ShardSource(backend, number, elsewhere), self.crossings, observe, self._door)
+            stream = self.streams[number] = ShardStream(ShardSource(backend, number, remote), self.cross_shard, observe, self._call_gate)
             self.filters[number] = Filters(stream, observe)
         backend.feed.listen(self._on_event)
 
@@ -48,9 +48,9 @@ class Live:
                 await self._beacon_moved.wait()
                 self._beacon_moved = trio.Event()
                 try:
-                    async with self._door.passed():
-                        await self.crossings.on_beacon_head()
-                        await self._tell_syncing()
+                    async with self._call_gate.passed():
+                        await self.cross_shard.on_beacon_head()
+                        await self._notify_syncing()
                 except Exception:
                     # A fault in telling readers must not stop a validator.
                     _LOG.exception(LogEvent("live_fault", chain=self._beacon))
@@ -58,10 +58,10 @@ class Live:
     def _on_event(self, event: FeedEvent) -> None:
         match event:
             case WentBack():
-                self.crossings.go_back()
+                self.cross_shard.on_revert()
                 for number, stream in self.streams.items():
-                    stream.go_back()
-                    self.filters[number].go_back()
+                    stream.on_revert()
+                    self.filters[number].on_revert()
             case HeadMoved(chain) if chain == self._beacon:
                 self._beacon_moved.set()
             case HeadMoved(chain) if chain in self.streams:
@@ -69,7 +69,7 @@ class Live:
             case TransactionPooled(shard) if shard in self.streams:
                 self.streams[shard].on_pooled(event)
 
-    async def _tell_syncing(self) -> None:
+    async def _notify_syncing(self) -> None:
         ready = self._backend.is_ready()
         if ready == self._was_ready:
             return
@@ -78,4 +78,4 @@ class Live:
         for number, stream in self.streams.items():
             current, recorded = stream.source.known_height, crosslinks[number].block.number
             status = {"currentBlock": hex(current), "highestBlock": hex(max(current, recorded))}
-            await stream.tell_syncing(False if ready else {"syncing": True, "status": status})
+            await stream.notify_syncing(False if ready else {"syncing": True, "status": status})

@@ -13,9 +13,9 @@ from node.backend.interface import NetworkBackend, RpcObserver
 from node.backend.values import BlockRef
 from node.rpc.limits import ITEMS_PER_TURN, RECEIPTS_REMEMBERED_MAX, SUBSCRIBERS_PER_TURN
 from node.rpc.params.forms import data, moment, quantity
+from node.rpc.subscriptions.pacing import NotificationPacer
 from node.rpc.subscriptions.session import Subscription, Topic
 from node.rpc.subscriptions.source import ShardSource
-from node.rpc.subscriptions.turns import Turns
 from primitives.headers import ShardHeader
 from primitives.receipts import CrossShardReceipt
 from primitives.rules import RECEIPT_TYPES
@@ -41,28 +41,28 @@ class ReceiptTopic(Topic[ReceiptFilter]):
 
     def __init__(self) -> None:
         super().__init__()
-        self._wanting: dict[ReceiptFilter, dict[str, Subscription[ReceiptFilter]]] = {}
+        self._by_criteria: dict[ReceiptFilter, dict[str, Subscription[ReceiptFilter]]] = {}
 
     def add(self, subscription: Subscription[ReceiptFilter]) -> None:
         """See `Topic`."""
         super().add(subscription)
-        self._wanting.setdefault(subscription.wanted, {})[subscription.id] = subscription
+        self._by_criteria.setdefault(subscription.criteria, {})[subscription.id] = subscription
 
     def discard(self, subscription: Subscription[ReceiptFilter]) -> None:
         """See `Topic`."""
         super().discard(subscription)
-        wanting = self._wanting.get(subscription.wanted, {})
-        wanting.pop(subscription.id, None)
-        if not wanting:
-            self._wanting.pop(subscription.wanted, None)
+        candidates = self._by_criteria.get(subscription.criteria, {})
+        candidates.pop(subscription.id, None)
+        if not candidates:
+            self._by_criteria.pop(subscription.criteria, None)
 
     def matching(self, receipt: CrossShardReceipt | OutgoingReceipt, id: bytes) -> list[Subscription[ReceiptFilter]]:
         """Those that are to be told of a receipt."""
         choices = product((receipt.source, None), (receipt.destination, None), (receipt.sender, None), (id, None))
-        return [subscription for choice in choices for subscription in self._wanting.get(ReceiptFilter(*choice), {}).values()]
+        return [subscription for choice in choices for subscription in self._by_criteria.get(ReceiptFilter(*choice), {}).values()]
 
 
-class Crossings:
+class CrossShardEvents:
     """Tells of shards' finalized blocks, and of receipts that were sent, crosslinked, received or delivered."""
 
     def __init__(self, backend: NetworkBackend, observe: RpcObserver) -> None:
@@ -75,53 +75,53 @@ class Crossings:
         self._sent: dict[int, deque[OutgoingReceipt]] = {shard: deque() for shard in shards}
         self._awaited: dict[int, deque[OutgoingReceipt]] = {shard: deque() for shard in shards}
         """By destination: crosslinked, and not told as received."""
-        self._told = [crosslink.block.number for crosslink in backend.beacon_head().crosslinks]
+        self._notified = [crosslink.block.number for crosslink in backend.beacon_head().crosslinks]
 
-    def go_back(self) -> None:
+    def on_revert(self) -> None:
         """The past is another: receipts of what is no more are forgotten."""
         for receipts in (*self._sent.values(), *self._awaited.values()):
             receipts.clear()
-        self._told = [crosslink.block.number for crosslink in self._backend.beacon_head().crosslinks]
+        self._notified = [crosslink.block.number for crosslink in self._backend.beacon_head().crosslinks]
 
     async def on_beacon_head(self) -> None:
         """The beacon chain has a new final block, and with it shards may have."""
-        head, turns = self._backend.beacon_head(), Turns()
+        head, pacer = self._backend.beacon_head(), NotificationPacer()
         for shard, crosslink in enumerate(head.crosslinks):
-            if crosslink.block.number <= self._told[shard]:
+            if crosslink.block.number <= self._notified[shard]:
                 continue
-            self._told[shard] = crosslink.block.number
+            self._notified[shard] = crosslink.block.number
             if self.finalized:
                 place = {"shard": hex(shard), **_place(crosslink.block)}
                 result = _encode({**place, "beacon": _place(head.block), "timestamp": hex(head.timestamp)})
-                await turns.tell((s for s in self.finalized if s.wanted in (None, shard)), result)
-            await self._tell_crosslinked(shard, turns)
+                await pacer.notify((s for s in self.finalized if s.criteria in (None, shard)), result)
+            await self._notify_crosslinked(shard, pacer)
         for shard in self._awaited:
-            await self._tell_received(shard, turns)
+            await self._notify_received(shard, pacer)
 
     async def on_block(
-        self, shard: ShardSource, view: BlockView, header: ShardHeader, sent: Sequence[OutgoingReceipt], turns: Turns
+        self, shard: ShardSource, view: BlockView, header: ShardHeader, sent: Sequence[OutgoingReceipt], pacer: NotificationPacer
     ) -> None:
         """A block of a shard is final: what it sent, and what it delivered."""
         number = shard.number
         place: Json = {"block": _place(BlockRef(header.number, view.hash)), "timestamp": hex(header.timestamp)}
         for receipt in sent:
             queued = moment(self._backend.queued_at(receipt.transaction_hash))
-            told = place | {"transactionHash": data(receipt.transaction_hash), "queued": queued}
-            await self._tell("sent", receipt, receipt.id, told | self._final(receipt.source, header.number), turns)
+            details = place | {"transactionHash": data(receipt.transaction_hash), "queued": queued}
+            await self._notify("sent", receipt, receipt.id, details | self._final(receipt.source, header.number), pacer)
             self._remember(self._sent[receipt.source], receipt)
         if sent:
-            await self._tell_crosslinked(sent[0].source, turns)
-        await self._tell_received(number, turns)
+            await self._notify_crosslinked(sent[0].source, pacer)
+        await self._notify_received(number, pacer)
         for transaction in view.transactions:
             if transaction.raw[0] not in RECEIPT_TYPES:
                 break  # deliveries come first
             delivered = CrossShardReceipt.from_transaction_bytes(transaction.raw, self._backend.genesis.parameters.receipt_form)
-            await turns.spend(count=_ITEM_COUNT)
+            await pacer.spend(count=_ITEM_COUNT)
             if self.receipts.matching(delivered, transaction.hash):
                 result = await shard.receipt(transaction.hash)
                 status = None if result is None else hex(result.status)
-                told = place | {"transactionHash": data(transaction.hash), "status": status} | self._final(number, header.number)
-                await self._tell("delivered", delivered, transaction.hash, told, turns)
+                details = place | {"transactionHash": data(transaction.hash), "status": status} | self._final(number, header.number)
+                await self._notify("delivered", delivered, transaction.hash, details, pacer)
 
     def _final(self, chain: int, height: int) -> Json:
         return {"final": moment(self._backend.final_at(chain, height))}
@@ -132,29 +132,31 @@ class Crossings:
             remembered.popleft()
         remembered.append(receipt)
 
-    async def _tell_crosslinked(self, source: int, turns: Turns) -> None:
+    async def _notify_crosslinked(self, source: int, pacer: NotificationPacer) -> None:
         remembered, head = self._sent[source], self._backend.beacon_head()
-        while remembered and remembered[0].block_number <= self._told[source]:
+        while remembered and remembered[0].block_number <= self._notified[source]:
             receipt = remembered.popleft()
-            told = {"block": _place(head.block), "timestamp": hex(head.timestamp)} | self._final(self._beacon, head.block.number)
+            details = {"block": _place(head.block), "timestamp": hex(head.timestamp)} | self._final(self._beacon, head.block.number)
             if receipt.destination in self._awaited and self._backend.shard(receipt.destination) is not None:
                 self._remember(self._awaited[receipt.destination], receipt)
-            await self._tell("crosslinked", receipt, receipt.id, told, turns)
+            await self._notify("crosslinked", receipt, receipt.id, details, pacer)
 
-    async def _tell_received(self, destination: int, turns: Turns) -> None:
+    async def _notify_received(self, destination: int, pacer: NotificationPacer) -> None:
         """What of the crosslinked receipts has come here, or can no longer come: it has been delivered."""
         waiting, self._awaited[destination] = self._awaited[destination], deque()
         for receipt in waiting:
             at = moment(self._backend.arrived_at(receipt.source, destination, receipt.nonce))
             if at is not None:
-                await self._tell("received", receipt, receipt.id, at, turns)
+                await self._notify("received", receipt, receipt.id, at, pacer)
             elif self._backend.channels.view(receipt.source, destination).delivered <= receipt.nonce:
                 self._awaited[destination].append(receipt)
-                await turns.spend(count=_ITEM_COUNT)
+                await pacer.spend(count=_ITEM_COUNT)
 
-    async def _tell(self, event: str, receipt: CrossShardReceipt | OutgoingReceipt, id: bytes, place: Json, turns: Turns) -> None:
+    async def _notify(
+        self, event: str, receipt: CrossShardReceipt | OutgoingReceipt, id: bytes, place: Json, pacer: NotificationPacer
+    ) -> None:
         matching = self.receipts.matching(receipt, id)
-        await turns.spend(count=_ITEM_COUNT)
+        await pacer.spend(count=_ITEM_COUNT)
         if not matching:
             return
         amount = receipt.amount if isinstance(receipt.amount, bytes) else big(receipt.amount)
@@ -163,7 +165,7 @@ class Crossings:
             "nonce": hex(receipt.nonce), "kind": hex(receipt.kind), "sender": data(receipt.sender), "to": data(receipt.to),
             "amount": quantity(amount), **place,
         })  # fmt: skip
-        await turns.tell(matching, result)
+        await pacer.notify(matching, result)
 
 
 def _place(block: BlockRef) -> Json:
