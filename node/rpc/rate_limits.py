@@ -103,7 +103,7 @@ def rpc_rates() -> Rates:
 class Client:
     """What all connections of one client share."""
 
-    __slots__ = ("calls", "connections", "held", "rates", "refusals")
+    __slots__ = ("calls", "connections", "rates", "refusals", "usage")
 
     def __init__(self, name: str, rates: Rates, now_seconds: float) -> None:
         self.rates = rates
