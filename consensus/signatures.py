@@ -42,7 +42,7 @@ class SignatureScheme(Protocol):
         """Whether the signature is the aggregate of all these keys' over one message; malformed input is simply False."""
 
 
-class Verified:
+class VerifiedCache:
     """Signatures or certificates that are known to be good. When there are too many, the one used longest ago is forgotten."""
 
     def __init__(self, capacity: int = VERIFIED_CERTIFICATES_MAX) -> None:
@@ -71,7 +71,7 @@ class BlsScheme:
 
     def __init__(self, secret_keys: Mapping[int, bls.SecretKey]) -> None:
         self._keys = dict(secret_keys)
-        self._own = Verified(OWN_SIGNATURES_MAX)
+        self._own = VerifiedCache(OWN_SIGNATURES_MAX)
 
     def sign(self, validator_index: int, message: bytes) -> bytes:
         """See `SignatureScheme`."""
@@ -98,11 +98,11 @@ class BlsScheme:
 
 
 def _key(certificate: Certificate, committee: Committee, message: bytes) -> bytes:
-    """What `Verified` holds for a certificate: the certificate and the terms that it was checked under."""
+    """What `VerifiedCache` holds for a certificate: the certificate and the terms that it was checked under."""
     return sha256(committee.digest + message + bytes(certificate.participation) + certificate.signature)
 
 
-def note_formed(certificate: Certificate, committee: Committee, message: bytes, verified: Verified) -> None:
+def mark_verified(certificate: Certificate, committee: Committee, message: bytes, verified: VerifiedCache) -> None:
     """Remembers a certificate that was formed here from verified votes over `message`, so that it is not verified again."""
     verified.add(_key(certificate, committee, message))
 
@@ -113,7 +113,7 @@ def verify_certificate(
     scheme: SignatureScheme,
     fork_version: int,
     genesis_root: Root,
-    verified: Verified | None = None,
+    verified: VerifiedCache | None = None,
 ) -> None:
     """Checks form, quorum and aggregate signature of a certificate of `committee`'s instance; BASE never passes.
 

@@ -9,7 +9,7 @@ import msgspec
 
 from primitives.blocks import ShardReference
 from primitives.receipts import CrossShardReceipt
-from shard.moving.records import Lacking
+from shard.moving.records import RequiredStorage
 from shard.views import Big
 
 
@@ -194,13 +194,13 @@ class Leaving(msgspec.Struct, frozen=True):
     target: int
     blocks: int
     """Until it can leave."""
-    storage: Lacking
+    storage: RequiredStorage
     """As it is now."""
 
 
 class MovingStorage(msgspec.Struct, frozen=True):
     """Storage that is on its way from or to a shard."""
 
-    arrived: tuple[Lacking, ...]
+    arrived: tuple[RequiredStorage, ...]
     """Of contracts that have come without theirs."""
     leaving: tuple[Leaving, ...]

@@ -33,7 +33,7 @@ from shard.contracts import (
     STAKING_CONTRACT,
 )
 from shard.engine.interface import Log
-from shard.moving.signs import ACCOUNTS_OPCODE
+from shard.moving.stubs import ACCOUNTS_OPCODE
 
 ReadWord = Callable[[bytes, int], int]
 """(account, slot) -> word."""

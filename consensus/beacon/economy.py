@@ -6,11 +6,11 @@ from collections.abc import Sequence
 from dataclasses import replace
 from typing import Any
 
-from consensus.beacon.staked import Accounts, Earned, Sent, StakedState
+from consensus.beacon.staked import Accounts, Earnings, OutgoingReceipt, StakedState
 from consensus.beacon.state import BeaconState, FrozenMember
 from consensus.beacon.supply import supply_terms
 from consensus.economy.epoch import end_epoch
-from consensus.economy.flows import PLACES, Term, closing
+from consensus.economy.flows import FLOW_INDEX, Term, closing_balances
 from consensus.economy.ledger import Ledger, Payment, Reward, Settlement
 from consensus.economy.records import PARAMETERS
 from consensus.economy.staking import slash
@@ -74,7 +74,7 @@ def _send(state: StakedState, messages: Sequence[Payment | Settlement], paramete
         )  # fmt: skip
         outgoing[shard] = channel.add([receipt], parameters.receipt_form)
         in_flight[state.beacon][shard] += message.wei
-        sent.append(Sent(channel.accumulator, receipt))
+        sent.append(OutgoingReceipt(channel.accumulator, receipt))
     own = Summary(state.own.burned, state.own.fees, tuple(outgoing), state.own.incoming)
     return replace(state, own=own, in_flight=tuple(map(tuple, in_flight)), economy=replace(state.economy, sent=tuple(sent)))
 
@@ -100,7 +100,7 @@ def slash_validator(state: StakedState, validator: int, proposer: int, parameter
     return close_ledger(state, ledger, parameters)
 
 
-def note_crosslinks(before: BeaconState, state: BeaconState) -> BeaconState:
+def record_crosslink_flows(before: BeaconState, state: BeaconState) -> BeaconState:
     """Books what crosslinks of a block have moved."""
     if not isinstance(state, StakedState):
         return state
@@ -108,17 +108,17 @@ def note_crosslinks(before: BeaconState, state: BeaconState) -> BeaconState:
     for old, new in zip(before.shards, state.shards, strict=True):
         if old.summary is new.summary:
             continue
-        flows[PLACES["fees"]] += new.summary.fees - old.summary.fees
-        flows[PLACES["burnedOnShards"]] += new.summary.burned - old.summary.burned
+        flows[FLOW_INDEX["fees"]] += new.summary.fees - old.summary.fees
+        flows[FLOW_INDEX["burnedOnShards"]] += new.summary.burned - old.summary.burned
         for name, side in (("sent", "outgoing"), ("received", "incoming")):
-            flows[PLACES[name]] += sum(channel.value for channel in getattr(new.summary, side))
-            flows[PLACES[name]] -= sum(channel.value for channel in getattr(old.summary, side))
+            flows[FLOW_INDEX[name]] += sum(channel.value for channel in getattr(new.summary, side))
+            flows[FLOW_INDEX[name]] -= sum(channel.value for channel in getattr(old.summary, side))
     if tuple(flows) == state.economy.accounts.flows:
         return state
     return replace(state, economy=replace(state.economy, accounts=replace(state.economy.accounts, flows=tuple(flows))))
 
 
-def note_votes(before: BeaconState, state: BeaconState, proposer: int) -> BeaconState:
+def award_proposer_points(before: BeaconState, state: BeaconState, proposer: int) -> BeaconState:
     """Gives the proposer a point for each vote in the certificates of its block."""
     if not isinstance(state, StakedState):
         return state
@@ -138,8 +138,8 @@ def settle_epoch(state: StakedState, parameters: Parameters) -> tuple[StakedStat
     ledger.points, ledger.ordered = [0] * len(ledger.points), [0] * len(ledger.ordered)
     state = close_ledger(state, ledger, parameters)
     opening = tuple(supply_terms(state)[: len(Term)])
-    accounts = Accounts(state.epoch + 1, opening, (0,) * len(PLACES), ())
-    earned = tuple(Earned(*ledger.rewards.get(i, Reward(0, 0, 0))) for i in range(len(state.validators)))
+    accounts = Accounts(state.epoch + 1, opening, (0,) * len(FLOW_INDEX), ())
+    earned = tuple(Earnings(*ledger.rewards.get(i, Reward(0, 0, 0))) for i in range(len(state.validators)))
     state = replace(state, economy=replace(state.economy, last_accounts=replace(state.economy.accounts, earned=earned), accounts=accounts))
     members = tuple(FrozenMember(i, state.validators[i].public_key, weight) for i, weight in sorted(weights.items()))
     members = members or state.epoch_sets[-1].members
@@ -147,12 +147,12 @@ def settle_epoch(state: StakedState, parameters: Parameters) -> tuple[StakedStat
     return state, members, seated or [member.index for member in members]
 
 
-def wrong_terms(state: BeaconState) -> dict[str, int]:
+def term_mismatches(state: BeaconState) -> dict[str, int]:
     """By name: wei that a term of the supply has beyond what the epoch's accounts give; empty in every valid state."""
     if not isinstance(state, StakedState):
         return {}
     accounts, terms = state.economy.accounts, supply_terms(state)
-    expected = closing(accounts.opening, accounts.flows)
+    expected = closing_balances(accounts.opening, accounts.flows)
     return {term.name.lower(): terms[term] - wei for term, wei in zip(Term, expected, strict=True) if terms[term] != wei}
 
 

@@ -8,7 +8,7 @@ from dataclasses import replace
 
 from consensus.beacon.committees import current_set, epoch_set
 from consensus.beacon.economy import settle_epoch
-from consensus.beacon.readiness import forget_ready, may_close
+from consensus.beacon.readiness import may_close, prune_ready
 from consensus.beacon.seats import Seats, draw_seats, redraw_seats
 from consensus.beacon.staked import StakedState
 from consensus.beacon.state import BeaconState, EpochSet, FrozenMember, SeatedState, ShardRecord, changed
@@ -47,7 +47,7 @@ def end_epoch(state: BeaconState, parameters: Parameters) -> BeaconState:
     needed = {newest.epoch, *newest.runs, epoch, *runs, *(record.instance_epoch for record in state.shards)}
     kept = [place for place, held in enumerate(sets) if held.epoch in needed]
     if isinstance(state, SeatedState):
-        state = forget_ready(replace(state, seats=tuple(state.seats[place] for place in kept)))
+        state = prune_ready(replace(state, seats=tuple(state.seats[place] for place in kept)))
     cleared = (0,) * len(state.validators)
     return replace(state, epoch_sets=tuple(sets[place] for place in kept), votes_due=cleared, votes_seen=cleared)
 
@@ -71,7 +71,7 @@ def _next_seats(state: SeatedState, validators: Sequence[int], parameters: Param
     return redraw_seats(validators, state.seats[-1], state.mix)
 
 
-def note_handovers(state: BeaconState, parent_root: Root, epoch_length: int) -> BeaconState:
+def schedule_handovers(state: BeaconState, parent_root: Root, epoch_length: int) -> BeaconState:
     """Marks the shards whose committee is to be closed, and remembers the parent while one is being closed.
 
     In version 1 of the rules that is each committee that this block's epoch replaced. Later it first waits for its successors.
@@ -79,7 +79,7 @@ def note_handovers(state: BeaconState, parent_root: Root, epoch_length: int) -> 
     runs = epoch_set(state, state.epoch).runs
     is_due = [record.closes_from == 0 and record.instance_epoch != began for record, began in zip(state.shards, runs, strict=False)]
     if isinstance(state, SeatedState):
-        state = _note_replaced(state, is_due)
+        state = _record_replaced(state, is_due)
         is_due = [due and may_close(state, shard, state.height, epoch_length) for shard, due in enumerate(is_due)]
     shards = tuple(replace(record, closes_from=state.height) if due else record for record, due in zip(state.shards, is_due, strict=True))
     parent_height = state.height - 1
@@ -89,7 +89,7 @@ def note_handovers(state: BeaconState, parent_root: Root, epoch_length: int) -> 
     return replace(state, shards=shards, handover_start=start, handover_roots=roots)
 
 
-def _note_replaced(state: SeatedState, is_due: Sequence[bool]) -> SeatedState:
+def _record_replaced(state: SeatedState, is_due: Sequence[bool]) -> SeatedState:
     """Notes the epoch in which committees were replaced first."""
     successions = tuple(
         replace(known, replaced_in=state.epoch) if due and not known.replaced_in else known

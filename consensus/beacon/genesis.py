@@ -9,7 +9,7 @@ from consensus.beacon.epochs import first_seats
 from consensus.beacon.staked import STATES, Accounts, Economy, StakedState
 from consensus.beacon.state import BeaconState, EpochSet, FrozenMember, SeatedState, ShardRecord, Succession, ValidatorRecord
 from consensus.beacon.supply import supply_terms
-from consensus.economy.flows import PLACES, Term
+from consensus.economy.flows import FLOW_INDEX, Term
 from consensus.economy.messages import new_validator
 from consensus.economy.records import PARAMETERS
 from primitives.blocks import BLOCK_VERSION, BeaconBlock
@@ -110,7 +110,7 @@ def _with_stakes(state: SeatedState, parameters: Parameters, owners: Sequence[tu
         )
         for v, owner in zip(state.validators, owners, strict=True)
     )  # fmt: skip
-    nobody, unmoved = (0,) * state.beacon, (0,) * len(PLACES)
+    nobody, unmoved = (0,) * state.beacon, (0,) * len(FLOW_INDEX)
     accounts = Accounts(0, tuple(supply_terms(state)[: len(Term)]), unmoved, ())
     economy = Economy(
         points=state.votes_due, ordered=nobody, requests=(), lots=(), results=((),) * state.beacon, exit_epoch=0, exit_left=0,

@@ -7,9 +7,9 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
 from consensus.beacon.economy import close_ledger, open_ledger
-from consensus.beacon.staked import Answer, StakedState
+from consensus.beacon.staked import CallResult, StakedState
 from consensus.beacon.state import BeaconState, changed
-from consensus.economy.messages import take_in
+from consensus.economy.messages import apply_receipt
 from primitives import bls
 from primitives.errors import BlockReason, InvalidBlock
 from primitives.hashing import keccak256
@@ -17,15 +17,15 @@ from primitives.operations import FOLLOWING_MAX, Inbound, deposit_message
 from primitives.parameters import Parameters
 from primitives.receipts import RECEIPT_FIXED_BYTES, ChannelTotals, CrossShardReceipt
 
-PROOFS_REMEMBERED_MAX = 256
+PROOF_CACHE_SIZE = 256
 
 
-@functools.lru_cache(PROOFS_REMEMBERED_MAX)
+@functools.lru_cache(PROOF_CACHE_SIZE)
 def _proves(key: bytes, proof: bytes, shard: int, owner: bytes) -> bool:
     return bls.verify(key, deposit_message(key, shard, owner), proof)
 
 
-def take_in_receipts(state: StakedState, pages: Sequence[Inbound], parameters: Parameters) -> StakedState:
+def apply_inbound(state: StakedState, pages: Sequence[Inbound], parameters: Parameters) -> StakedState:
     """Returns the state after the receipts of a block.
 
     Raises:
@@ -44,8 +44,8 @@ def take_in_receipts(state: StakedState, pages: Sequence[Inbound], parameters: P
     # the wei is in the ledger's books until the end: those who sent it get it, or it is sent back
     ledger, answers = open_ledger(state, parameters), []
     for receipt in received:
-        answer = take_in(ledger, receipt, _proves)
-        answers.append(Answer(receipt.identity(parameters.receipt_form), answer.outcome, answer.validator))
+        result = apply_receipt(ledger, receipt, _proves)
+        answers.append(CallResult(receipt.identity(parameters.receipt_form), result.outcome, result.validator))
     economy = replace(state.economy, answers=(*state.economy.answers, *answers))
     state = replace(state, own=own, in_flight=tuple(map(tuple, in_flight)), economy=economy)
     return close_ledger(state, ledger, parameters)

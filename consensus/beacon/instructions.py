@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from consensus.beacon.economy import close_ledger, open_ledger
-from consensus.beacon.staked import Answer, StakedState
+from consensus.beacon.staked import CallResult, StakedState
 from consensus.beacon.state import BeaconState
 from consensus.economy import decisions, owners
 from consensus.economy.ledger import Ledger
@@ -27,34 +27,34 @@ def apply_instructions(state: StakedState, instructions: Sequence[Instruction], 
     ledger, answers = open_ledger(state, parameters), list(state.economy.answers)
     for instruction in instructions:
         index = instruction.validator
-        why = why_not_next(_done(ledger, index), instruction)
+        why = sequence_error(_done(ledger, index), instruction)
         if why:
             raise InvalidBlock(BlockReason.BAD_OPERATION, why)
         outcome = Outcome.DONE
         try:
-            carry_out(ledger, instruction)
+            execute_instruction(ledger, instruction)
         except InvalidBlock:
             outcome = Outcome.REFUSED
         ledger.change(index, operations=instruction.number + 1)
-        answers.append(Answer(instruction_id(instruction), outcome, index))
+        answers.append(CallResult(instruction_id(instruction), outcome, index))
     return close_ledger(replace(state, economy=replace(state.economy, answers=tuple(answers))), ledger, parameters)
 
 
-def refusal(state: BeaconState, instruction: Instruction, parameters: Parameters) -> str:
+def instruction_error(state: BeaconState, instruction: Instruction, parameters: Parameters) -> str:
     """Returns why an instruction could not be carried out on top of a state, whatever its signature; empty if it could."""
     if not isinstance(state, StakedState):
         return "version 1 of the rules has no instructions"
     ledger = open_ledger(state, parameters)
     try:
-        why = why_not_next(_done(ledger, instruction.validator), instruction)
+        why = sequence_error(_done(ledger, instruction.validator), instruction)
         if not why:
-            carry_out(ledger, instruction)
+            execute_instruction(ledger, instruction)
     except InvalidBlock as error:
         return error.message
     return why
 
 
-def why_not_next(done: int | None, instruction: Instruction) -> str:
+def sequence_error(done: int | None, instruction: Instruction) -> str:
     """Returns what is wrong with an instruction's number, if its validator has given `done`; empty if nothing is."""
     if done is None:
         return f"there is no validator {instruction.validator}"
@@ -67,7 +67,7 @@ def _done(ledger: Ledger, index: int) -> int | None:
     return ledger.validators[index].operations if index < len(ledger.validators) else None
 
 
-def carry_out(ledger: Ledger, instruction: Instruction) -> None:
+def execute_instruction(ledger: Ledger, instruction: Instruction) -> None:
     """Does what a validator wants.
 
     Raises:

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from consensus.beacon.inbound import take_in_receipts
+from consensus.beacon.inbound import apply_inbound
 from consensus.beacon.instructions import apply_instructions
-from consensus.beacon.readiness import record_ready, why_refused
+from consensus.beacon.readiness import ready_error, record_ready
 from consensus.beacon.staked import StakedState
 from consensus.beacon.state import BeaconState, SeatedState
 from consensus.beacon.verifier import Verifier
@@ -42,14 +42,14 @@ def apply_operations(state: BeaconState, encoded: Iterable[bytes], parameters: P
         if isinstance(operation, Instruction):
             instructions.append(operation)
             continue
-        why = why_refused(state, operation)
+        why = ready_error(state, operation)
         if why:
             raise InvalidBlock(BlockReason.BAD_OPERATION, why)
         assert isinstance(state, SeatedState), "others have been refused"
         state = record_ready(state, operation)
     if not isinstance(state, StakedState):
         return state
-    return take_in_receipts(apply_instructions(state, instructions, parameters), pages, parameters)
+    return apply_inbound(apply_instructions(state, instructions, parameters), pages, parameters)
 
 
 def verify_operations(state: BeaconState, encoded: Iterable[bytes], verifier: Verifier) -> None:

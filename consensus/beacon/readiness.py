@@ -18,7 +18,7 @@ CLOSING_BLOCKS = 3
 """Beacon blocks that it usually takes to close an instance. The one that opens is that of the epoch in which it ends."""
 
 
-def why_refused(state: BeaconState, ready: Ready) -> str:
+def ready_error(state: BeaconState, ready: Ready) -> str:
     """Returns why a block on this state may not carry a `Ready`, whatever its signature; empty if it may."""
     if not isinstance(state, SeatedState):
         return "this network's committees do not wait for it"
@@ -37,8 +37,8 @@ def why_refused(state: BeaconState, ready: Ready) -> str:
 def record_ready(state: SeatedState, ready: Ready) -> SeatedState:
     """Returns the state with the validator among those that are ready."""
     known = state.successions[ready.shard]
-    told = replace(known, ready=tuple(sorted((*known.ready, ready.validator))))
-    return replace(state, successions=changed(state.successions, ready.shard, told))
+    updated = replace(known, ready=tuple(sorted((*known.ready, ready.validator))))
+    return replace(state, successions=changed(state.successions, ready.shard, updated))
 
 
 def may_close(state: SeatedState, shard: int, height: int, epoch_length: int) -> bool:
@@ -51,19 +51,19 @@ def may_close(state: SeatedState, shard: int, height: int, epoch_length: int) ->
     return all(3 * len(ready.intersection(seats)) > 2 * len(seats) for seats in successors[: 1 + is_near_end])
 
 
-def lets_close(state: BeaconState, readies: Iterable[Ready], epoch_length: int) -> bool:
+def enables_close(state: BeaconState, readies: Iterable[Ready], epoch_length: int) -> bool:
     """Whether a block on this state that carries these lets an instance close that would go on without them."""
     if not isinstance(state, SeatedState):
         return False
-    told = state
+    updated = state
     for ready in readies:
-        told = record_ready(told, ready)
+        updated = record_ready(updated, ready)
     began, place = state.epoch_sets[-2].runs, (state.height + 1, epoch_length)
     due = [shard for shard, record in enumerate(state.shards) if record.closes_from == 0 and record.instance_epoch != began[shard]]
-    return any(may_close(told, shard, *place) and not may_close(state, shard, *place) for shard in due)
+    return any(may_close(updated, shard, *place) and not may_close(state, shard, *place) for shard in due)
 
 
-def forget_ready(state: SeatedState) -> SeatedState:
+def prune_ready(state: SeatedState) -> SeatedState:
     """At the end of an epoch: who has no seat in the two epochs to come may give the shard's state up, and no longer counts."""
 
     def seated(shard: int, known: Succession) -> Succession:

@@ -6,7 +6,7 @@ from dataclasses import dataclass, field
 from typing import Annotated, ClassVar
 
 from consensus.beacon.state import BeaconState, SeatedState
-from consensus.economy.flows import PLACES, Term
+from consensus.economy.flows import FLOW_INDEX, Term
 from consensus.economy.records import PARAMETERS, PROPOSALS_MAX, Lot, Proposal, Request, Result, Validator
 from primitives.blocks import SHARDS_MAX
 from primitives.genesis import VALIDATORS_MAX
@@ -20,11 +20,11 @@ SENT_MAX = 4096
 """Receipts that one block sends."""
 
 Terms = Annotated[tuple[Uint256, ...], Repeated(len(Term))]
-Flows = Annotated[tuple[Uint256, ...], Repeated(len(PLACES))]
+Flows = Annotated[tuple[Uint256, ...], Repeated(len(FLOW_INDEX))]
 
 
 @dataclass(frozen=True)
-class Earned(Container):
+class Earnings(Container):
     """Wei that a validator has earned in an epoch."""
 
     remembers_root: ClassVar[bool] = True
@@ -37,7 +37,7 @@ class Earned(Container):
 
 @dataclass(frozen=True)
 class Accounts(Container):
-    """The accounts of an epoch: `consensus.economy.flows.closing` gives what each term holds at its end."""
+    """The accounts of an epoch: `consensus.economy.flows.closing_balances` gives what each term holds at its end."""
 
     remembers_root: ClassVar[bool] = True
 
@@ -45,13 +45,13 @@ class Accounts(Container):
     opening: Terms
     """By `Term`, at the start of the epoch."""
     flows: Flows
-    """By `PLACES`, so far."""
-    earned: Annotated[tuple[Earned, ...], Repeated(VALIDATORS_MAX)]
+    """By `FLOW_INDEX`, so far."""
+    earned: Annotated[tuple[Earnings, ...], Repeated(VALIDATORS_MAX)]
     """By validator; empty until the epoch is over."""
 
 
 @dataclass(frozen=True)
-class Answer(Container):
+class CallResult(Container):
     """What became of a call of an owner."""
 
     receipt: Bytes32
@@ -62,7 +62,7 @@ class Answer(Container):
 
 
 @dataclass(frozen=True)
-class Sent(Container):
+class OutgoingReceipt(Container):
     """A receipt that the beacon chain sends."""
 
     accumulator_before: Bytes32
@@ -91,9 +91,9 @@ class Economy(Container):
     """Of the current epoch."""
     last_accounts: Accounts
     """Of the epoch before."""
-    sent: Annotated[tuple[Sent, ...], Repeated(SENT_MAX)]
+    sent: Annotated[tuple[OutgoingReceipt, ...], Repeated(SENT_MAX)]
     """Receipts that this block sends to shards."""
-    answers: Annotated[tuple[Answer, ...], Repeated(SENT_MAX)]
+    answers: Annotated[tuple[CallResult, ...], Repeated(SENT_MAX)]
     """To the calls that this block takes in."""
 
 

@@ -9,15 +9,15 @@ from dataclasses import replace
 from consensus.beacon.channels import update_channels
 from consensus.beacon.committees import committee_of, compute_epoch, instance_of, leader_seed
 from consensus.beacon.crosslinks import apply_crosslink, is_from_future, verify_finalization
-from consensus.beacon.economy import begin_block, note_crosslinks, note_votes
-from consensus.beacon.epochs import end_epoch, force_handovers, note_handovers
+from consensus.beacon.economy import award_proposer_points, begin_block, record_crosslink_flows
+from consensus.beacon.epochs import end_epoch, force_handovers, schedule_handovers
 from consensus.beacon.operations import apply_operations, verify_operations
 from consensus.beacon.slashing import apply_evidence
 from consensus.beacon.state import BeaconState, SeatedState
 from consensus.beacon.supply import imbalance
 from consensus.beacon.verifier import Verifier
 from consensus.committee import Committee
-from consensus.signatures import SignatureScheme, Verified
+from consensus.signatures import SignatureScheme, VerifiedCache
 from primitives.blocks import BLOCK_VERSION, BeaconBlock
 from primitives.errors import BlockReason, InvalidBlock, InvalidConsensusMessage
 from primitives.hashing import sha256
@@ -34,7 +34,7 @@ def process_block(
     genesis_root: Root,
     parameters: Parameters,
     scheme: SignatureScheme,
-    verified: Verified | None = None,
+    verified: VerifiedCache | None = None,
 ) -> BeaconState:
     """The state after `block`, whose parent has the root `parent_root` and led to `state`.
 
@@ -66,17 +66,17 @@ def apply_block(state: BeaconState, block: BeaconBlock, parameters: Parameters) 
     state = replace(state, height=block.height, epoch=block.epoch, timestamp=block.timestamp, mix=sha256(state.mix + block.randao_reveal))
     state = apply_evidence(begin_block(state), block.evidence, block.proposer, parameters)
     state = apply_operations(state, block.operations, parameters)
-    state = note_handovers(state, Root(block.parent_root), parameters.epoch_length)
+    state = schedule_handovers(state, Root(block.parent_root), parameters.epoch_length)
     for crosslink in block.crosslinks:
         state = apply_crosslink(state, crosslink, parameters)
         if is_from_future(state.shards[crosslink.shard].timestamp, block.timestamp, parameters):
             raise InvalidBlock(BlockReason.BAD_CROSSLINK, f"shard {crosslink.shard}: the block is from the future")
-    state = note_crosslinks(before, state)
+    state = record_crosslink_flows(before, state)
     state = force_handovers(state, parameters.handover_blocks)
     state = update_channels(state, parameters.channel_backlog_max)
     proofs = [(block.parent_certificate, committee_of(before, beacon))] if block.parent_certificate.kind != VoteKind.BASE else []
     proofs += [(crosslink.finalization, committee_of(before, crosslink.shard)) for crosslink in block.crosslinks]
-    state = note_votes(state, _count_participation(state, proofs), block.proposer)
+    state = award_proposer_points(state, _count_participation(state, proofs), block.proposer)
     if block.height % parameters.epoch_length == 0:
         state = end_epoch(state, parameters)
     surplus = imbalance(state)

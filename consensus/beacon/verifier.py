@@ -6,7 +6,7 @@ from dataclasses import dataclass
 
 from consensus.committee import Committee
 from consensus.evidence import verify_evidence
-from consensus.signatures import SignatureScheme, Verified, verify_certificate
+from consensus.signatures import SignatureScheme, VerifiedCache, verify_certificate
 from primitives.blocks import Evidence
 from primitives.hashing import sha256
 from primitives.instructions import Instruction, instruction_message
@@ -22,7 +22,7 @@ class Verifier:
     scheme: SignatureScheme
     genesis_root: Root
     fork_version: int
-    verified: Verified | None = None
+    verified: VerifiedCache | None = None
 
     def certificate(self, certificate: Certificate, committee: Committee) -> None:
         """As `consensus.signatures.verify_certificate`.

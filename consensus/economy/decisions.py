@@ -72,7 +72,7 @@ def decide(ledger: Ledger) -> None:
         if ledger.epoch < closes or (proposal.passed and ledger.epoch < closes + ledger.rules.notice):
             kept.append(proposal)
         elif proposal.passed:
-            _carry_out(ledger, proposal)
+            _enact(ledger, proposal)
     ledger.proposals = kept
 
 
@@ -81,7 +81,7 @@ def votes_for(ledger: Ledger, proposal: Proposal) -> int:
     return sum(ledger.weights.get(i, 0) for i in proposal.in_favour if ledger.validators[i].entered <= proposal.opened)
 
 
-def _carry_out(ledger: Ledger, proposal: Proposal) -> None:
+def _enact(ledger: Ledger, proposal: Proposal) -> None:
     if proposal.subject == PAYMENT:
         wei = min(proposal.value, ledger.terms[Term.TREASURY] * ledger.rules.spend_bp // BP)
         ledger.move("paidByTreasury", wei)

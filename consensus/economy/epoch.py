@@ -8,8 +8,8 @@ from consensus.economy.decisions import decide
 from consensus.economy.ledger import Ledger, Settlement
 from consensus.economy.records import RESULTS_MAX, ResultKind
 from consensus.economy.rewards import pay_rewards
-from consensus.economy.staking import leave, release, take_effect
-from consensus.economy.weights import judge, seat, weigh
+from consensus.economy.staking import apply_requests, leave, release
+from consensus.economy.weights import next_weights, update_seating, update_trust
 
 
 def end_epoch(ledger: Ledger, seed: bytes, on_duty: Container[int] = ()) -> dict[int, int]:
@@ -21,14 +21,14 @@ def end_epoch(ledger: Ledger, seed: bytes, on_duty: Container[int] = ()) -> dict
         The votes on the beacon chain for the next epoch that is frozen, by validator.
     """
     pay_rewards(ledger)
-    take_effect(ledger)
+    apply_requests(ledger)
     leave(ledger)
     release(ledger, on_duty)
     decide(ledger)
-    judge(ledger)
+    update_trust(ledger)
     _set_commissions(ledger)
-    seat(ledger, seed)
-    weights = weigh(ledger)
+    update_seating(ledger, seed)
+    weights = next_weights(ledger)
     for shard, results in enumerate(ledger.results):
         now, ledger.results[shard] = results[:RESULTS_MAX], results[RESULTS_MAX:]
         wei = sum(result.amount for result in now if result.kind != ResultKind.MINTED)

@@ -62,11 +62,11 @@ FLOWS = (
 )
 PARTS = ("commission", "proposers", "evidenceRewards")
 """Wei that the flows contain already."""
-PLACES = {name: place for place, name in enumerate((*(flow.name for flow in FLOWS), *PARTS))}
+FLOW_INDEX = {name: place for place, name in enumerate((*(flow.name for flow in FLOWS), *PARTS))}
 """Of each flow and part in the lists of the state."""
 
 
-def closing(opening: tuple[int, ...], flows: tuple[int, ...]) -> list[int]:
+def closing_balances(opening: tuple[int, ...], flows: tuple[int, ...]) -> list[int]:
     """What each term holds after the flows."""
     terms = list(opening)
     for flow, wei in zip(FLOWS, flows, strict=False):

@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any, NamedTuple
 
-from consensus.economy.flows import FLOWS, PLACES, Term
+from consensus.economy.flows import FLOW_INDEX, FLOWS, Term
 from consensus.economy.records import WEI_REQUESTS, Lot, Proposal, Request, Result, ResultKind, Validator
 from primitives.economy import EconomyRules, Policy
 from primitives.types import Address
@@ -69,8 +69,8 @@ class Ledger:
     exit_epoch: int = 0
     """The last epoch at whose end stake is released, and how much more it can take."""
     exit_left: int = 0
-    flows: list[int] = field(default_factory=lambda: [0] * len(PLACES))
-    """Of this epoch, by `PLACES`."""
+    flows: list[int] = field(default_factory=lambda: [0] * len(FLOW_INDEX))
+    """Of this epoch, by `FLOW_INDEX`."""
     banked: int = 0
     """Wei of developer accounts in genesis."""
     rewards: dict[int, Reward] = field(default_factory=dict)
@@ -85,8 +85,8 @@ class Ledger:
 
     def move(self, name: str, wei: int) -> None:
         """Books a flow."""
-        flow = FLOWS[PLACES[name]]
-        self.flows[PLACES[name]] += wei
+        flow = FLOWS[FLOW_INDEX[name]]
+        self.flows[FLOW_INDEX[name]] += wei
         if flow.source is None:
             self.issued += wei
         else:
@@ -98,7 +98,7 @@ class Ledger:
 
     def note(self, name: str, wei: int) -> None:
         """Adds to a part, which moves nothing."""
-        self.flows[PLACES[name]] += wei
+        self.flows[FLOW_INDEX[name]] += wei
 
     def change(self, validator: int, **values: Any) -> None:
         """Gives fields of a validator other values."""

@@ -10,7 +10,7 @@ from typing import NamedTuple
 from consensus.economy.ledger import Ledger, Payment
 from consensus.economy.owners import leave
 from consensus.economy.records import ORDER_ENTRIES_MAX, Request, RequestKind, Validator
-from consensus.economy.staking import ask
+from consensus.economy.staking import queue_owner_request
 from primitives.economy import STAKING
 from primitives.errors import InvalidBlock
 from primitives.genesis import VALIDATORS_MAX
@@ -58,7 +58,7 @@ class Outcome(IntEnum):
     """An instruction of a validator that could not be carried out."""
 
 
-class Answer(NamedTuple):
+class ReceiptResult(NamedTuple):
     """How the beacon chain answers a receipt."""
 
     outcome: Outcome
@@ -66,21 +66,21 @@ class Answer(NamedTuple):
     """Of a deposit: the new validator."""
 
 
-def take_in(ledger: Ledger, receipt: CrossShardReceipt, proves: Proves) -> Answer:
+def apply_receipt(ledger: Ledger, receipt: CrossShardReceipt, proves: Proves) -> ReceiptResult:
     """Carries out a receipt, or credits its value to `refund_to`."""
-    wei, answer = receipt.amount + receipt.fee, Answer(Outcome.NOT_FROM_STAKING)
+    wei, result = receipt.amount + receipt.fee, ReceiptResult(Outcome.NOT_FROM_STAKING)
     is_call = receipt.sender == STAKING and receipt.data[:1] != bytes([Message.ORDER])
     if is_call:
         fee = min(wei, ledger.rules.call_fee)
         ledger.move("callFees", fee)
         wei -= fee
-        answer = _call(ledger, receipt, wei, proves) if fee == ledger.rules.call_fee else Answer(Outcome.FEE_SHORT)
+        result = _call(ledger, receipt, wei, proves) if fee == ledger.rules.call_fee else ReceiptResult(Outcome.FEE_SHORT)
     elif receipt.sender == STAKING:
-        answer = Answer(_order(ledger, receipt, wei))
-    if answer.outcome != Outcome.DONE and wei:
+        result = ReceiptResult(_order(ledger, receipt, wei))
+    if result.outcome != Outcome.DONE and wei:
         to = receipt.refund_to if receipt.refund_to != ZERO_ADDRESS else receipt.sender
         ledger.sent.append(Payment(receipt.source, Address(to), wei))
-    return answer
+    return result
 
 
 def encode_order(number: int, entries: list[tuple[int, int, int]]) -> bytes:
@@ -114,36 +114,36 @@ def _order(ledger: Ledger, receipt: CrossShardReceipt, wei: int) -> Outcome:
     return Outcome.DONE
 
 
-def _call(ledger: Ledger, receipt: CrossShardReceipt, wei: int, proves: Proves) -> Answer:
+def _call(ledger: Ledger, receipt: CrossShardReceipt, wei: int, proves: Proves) -> ReceiptResult:
     kind, body, owner = receipt.data[:1], receipt.data[1:], (receipt.source, receipt.refund_to)
     if kind == bytes([Message.DEPOSIT]) and len(body) == DEPOSIT_BYTES:
         return _deposit(ledger, owner, body, wei, proves)
     if kind not in (bytes([Message.TOP_UP]), bytes([Message.LEAVE])) or len(body) != 4:
-        return Answer(Outcome.MALFORMED)
+        return ReceiptResult(Outcome.MALFORMED)
     validator = int.from_bytes(body, "big")
     v = ledger.validators[validator] if validator < len(ledger.validators) else None
     if v is None or (v.home, v.owner) != owner:
-        return Answer(Outcome.NOT_THE_OWNER)
+        return ReceiptResult(Outcome.NOT_THE_OWNER)
     if kind == bytes([Message.TOP_UP]):
         if v.leaving or v.slashed_at:
-            return Answer(Outcome.HAS_LEFT)
+            return ReceiptResult(Outcome.HAS_LEFT)
         if not wei:
-            return Answer(Outcome.MALFORMED)
+            return ReceiptResult(Outcome.MALFORMED)
         ledger.move("arrived", wei)
-        ask(ledger, RequestKind.ADD, validator, wei)
-        return Answer(Outcome.DONE, validator)
+        queue_owner_request(ledger, RequestKind.ADD, validator, wei)
+        return ReceiptResult(Outcome.DONE, validator)
     if wei:
-        return Answer(Outcome.MALFORMED)
+        return ReceiptResult(Outcome.MALFORMED)
     if v.trust and not v.slashed_at:
-        return Answer(Outcome.NEEDS_THE_KEY)
+        return ReceiptResult(Outcome.NEEDS_THE_KEY)
     try:
         leave(ledger, validator)
     except InvalidBlock:
-        return Answer(Outcome.HAS_LEFT)
-    return Answer(Outcome.DONE, validator)
+        return ReceiptResult(Outcome.HAS_LEFT)
+    return ReceiptResult(Outcome.DONE, validator)
 
 
-def _deposit(ledger: Ledger, owner: tuple[int, bytes], body: bytes, wei: int, proves: Proves) -> Answer:
+def _deposit(ledger: Ledger, owner: tuple[int, bytes], body: bytes, wei: int, proves: Proves) -> ReceiptResult:
     key, proof, commission, fee_address = body[:48], body[48:144], int.from_bytes(body[144:148], "big"), body[148:]
     refused = next((outcome for outcome, is_so in (
         (Outcome.BOND_SHORT, wei < ledger.bond()),
@@ -154,14 +154,14 @@ def _deposit(ledger: Ledger, owner: tuple[int, bytes], body: bytes, wei: int, pr
     if refused is None and not proves(key, proof, *owner):
         refused = Outcome.BAD_PROOF
     if refused is not None:
-        return Answer(refused)
+        return ReceiptResult(refused)
     index, shards = len(ledger.validators), len(ledger.ordered)
     ledger.validators.append(new_validator(key, fee_address, owner, 0, shards, commission, entered=ledger.epoch + 1))
     for counts in (ledger.votes_due, ledger.votes_seen, ledger.points):
         counts.append(0)
     ledger.move("arrived", wei)
-    ask(ledger, RequestKind.ADD, index, wei)
-    return Answer(Outcome.DONE, index)
+    queue_owner_request(ledger, RequestKind.ADD, index, wei)
+    return ReceiptResult(Outcome.DONE, index)
 
 
 def new_validator(

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from consensus.economy.ledger import Ledger
 from consensus.economy.records import RequestKind, Validator
-from consensus.economy.staking import ask
+from consensus.economy.staking import queue_owner_request
 from primitives.errors import BlockReason, InvalidBlock
 
 
@@ -21,7 +21,7 @@ def reduce(ledger: Ledger, validator: int, wei: int) -> None:
     asked = sum(r.amount for r in ledger.requests if (r.kind, r.validator) == (RequestKind.REDUCE, validator))
     if not 0 < wei <= v.stake - asked - ledger.bond():
         raise _bad(f"validator {validator} can take out {max(v.stake - asked - ledger.bond(), 0)} wei at most: the bond has to stay")
-    ask(ledger, RequestKind.REDUCE, validator, wei)
+    queue_owner_request(ledger, RequestKind.REDUCE, validator, wei)
 
 
 def leave(ledger: Ledger, validator: int) -> None:

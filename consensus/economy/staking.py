@@ -15,7 +15,7 @@ SHARES_PER_WEI = 10**9
 """That the first wei of a pool buys. So rounding happens far below a wei."""
 
 
-def ask(ledger: Ledger, kind: RequestKind, validator: int, amount: int) -> None:
+def queue_owner_request(ledger: Ledger, kind: RequestKind, validator: int, amount: int) -> None:
     """An owner adds or takes out wei. All of an epoch is one entry, or a single owner could fill the state."""
     home = ledger.validators[validator].home
     for place, request in enumerate(ledger.requests):
@@ -25,7 +25,7 @@ def ask(ledger: Ledger, kind: RequestKind, validator: int, amount: int) -> None:
     ledger.requests.append(Request(kind, validator, home, 0, amount))
 
 
-def take_effect(ledger: Ledger) -> None:
+def apply_requests(ledger: Ledger) -> None:
     """Carries out the requests of the epoch, at the share prices after its rewards."""
     requests, ledger.requests = ledger.requests, []
     for request in requests:

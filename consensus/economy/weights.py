@@ -12,7 +12,7 @@ UNTRUSTED = 1
 """Wei that a validator votes with until it has cast half of its votes in an epoch, and once it has been idle."""
 
 
-def judge(ledger: Ledger) -> None:
+def update_trust(ledger: Ledger) -> None:
     """Counts the epochs in which validators hardly voted."""
     for i, v in enumerate(ledger.validators):
         due, seen = ledger.votes_due[i], ledger.votes_seen[i]
@@ -24,7 +24,7 @@ def judge(ledger: Ledger) -> None:
             ledger.change(i, trust=trust)
 
 
-def seat(ledger: Ledger, seed: bytes) -> None:
+def update_seating(ledger: Ledger, seed: bytes) -> None:
     """Lets further validators take part in the draw of the shards' committees, a few at a time."""
     for i, v in enumerate(ledger.validators):
         if v.seated and not (v.works and v.trust):
@@ -37,7 +37,7 @@ def seat(ledger: Ledger, seed: bytes) -> None:
         ledger.change(waiting[compute_shuffled_index(place, len(waiting), seed)], seated=1)
 
 
-def weigh(ledger: Ledger) -> dict[int, int]:
+def next_weights(ledger: Ledger) -> dict[int, int]:
     """Votes on the beacon chain by validator, for the next epoch that is frozen."""
     old = ledger.weights
     able = {i: v.total if v.trust else UNTRUSTED for i, v in enumerate(ledger.validators) if v.works}

@@ -7,7 +7,7 @@ from dataclasses import dataclass, replace
 from itertools import pairwise
 
 from consensus.economy.epoch import end_epoch
-from consensus.economy.flows import PLACES, Term
+from consensus.economy.flows import FLOW_INDEX, Term
 from consensus.economy.ledger import Ledger
 from consensus.economy.messages import new_validator
 from consensus.economy.records import Request, RequestKind
@@ -18,7 +18,7 @@ VALIDATORS = 4
 OWN_PERCENT = 10
 """Of all stake belongs to the validators' owners."""
 ROWS_PER_YEAR = 12
-HASTE = 30
+ADJUSTMENT_EPOCHS = 30
 """Delegators who follow the yield make up one part in so many of the difference per epoch."""
 
 Curve = tuple[tuple[float, float], ...]
@@ -67,10 +67,10 @@ def simulate(scenario: Scenario, years: int) -> Iterator[Row]:
             _follow(ledger, _staked_at(scenario.follows, yield_percent) if epoch > 1 else scenario.staked)
         ledger.votes_due = ledger.votes_seen = ledger.points = [VALIDATORS] * VALIDATORS
         end_epoch(ledger, ZERO_ROOT)
-        earned = ledger.flows[PLACES["feesToDelegators"]] + ledger.flows[PLACES["issuedToDelegators"]]
+        earned = ledger.flows[FLOW_INDEX["feesToDelegators"]] + ledger.flows[FLOW_INDEX["issuedToDelegators"]]
         yield_percent = 100 * year * earned / pool if pool else 0.0
         ledger.move("received", ledger.terms[Term.IN_FLIGHT])
-        ledger.sent, ledger.flows = [], [0] * len(PLACES)
+        ledger.sent, ledger.flows = [], [0] * len(FLOW_INDEX)
         ledger.epoch = epoch
         if epoch == 1:
             yield replace(start, yield_percent=yield_percent)
@@ -96,7 +96,7 @@ def _ledger(scenario: Scenario) -> Ledger:
         ledger.change(i, pool=stake - own, shares=stake - own, held=(stake - own,))
     ledger.move("sent", stake * VALIDATORS - own * VALIDATORS)
     ledger.move("arrived", stake * VALIDATORS - own * VALIDATORS)
-    ledger.flows = [0] * len(PLACES)
+    ledger.flows = [0] * len(FLOW_INDEX)
     return ledger
 
 
@@ -111,7 +111,7 @@ def _staked_at(curve: Curve, yield_percent: float) -> float:
 def _follow(ledger: Ledger, percent: float) -> None:
     """Delegators stake more or less, until so many percent of all coins are staked."""
     staked = ledger.terms[Term.STAKES] + ledger.terms[Term.DELEGATED]
-    wei = (int(ledger.coins * percent / 100) - staked) // HASTE // VALIDATORS
+    wei = (int(ledger.coins * percent / 100) - staked) // ADJUSTMENT_EPOCHS // VALIDATORS
     for i, v in enumerate(ledger.validators):
         if wei > 0:
             more = min(wei, ledger.terms[Term.SHARDS])

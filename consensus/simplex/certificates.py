@@ -23,13 +23,13 @@ class CertificateBook:
         """Newest notarized or finalized view."""
         self.final = 0
         """View of the newest finalization held, whether its blocks are here or not; 0 is the base."""
-        self._first_held_ms: dict[Root, int] = {}
+        self._first_seen_ms: dict[Root, int] = {}
 
-    def begin(self, now_ms: int) -> None:
+    def start(self, now_ms: int) -> None:
         """The base counts as first held now."""
-        self._first_held_ms[Root(self.base.root)] = now_ms
+        self._first_seen_ms[Root(self.base.root)] = now_ms
 
-    def holds(self, view: int, kind: int) -> bool:
+    def has(self, view: int, kind: int) -> bool:
         """Whether a certificate of this kind, or one that says more, is held; nothing is lacking below the newest finalization."""
         if kind == VoteKind.NULLIFY:
             return view in self.nullified
@@ -44,7 +44,7 @@ class CertificateBook:
             return
         self.notarized[view] = certificate
         self.newest = max(self.newest, view)
-        self._first_held_ms.setdefault(Root(certificate.root), now_ms)
+        self._first_seen_ms.setdefault(Root(certificate.root), now_ms)
         if certificate.kind == VoteKind.FINALIZE:
             self.final = max(self.final, view)
 
@@ -53,9 +53,9 @@ class CertificateBook:
         """None while only the base is final."""
         return self.notarized[self.final] if self.final else None
 
-    def first_held_ms(self, root: bytes, default: int) -> int:
+    def first_seen_ms(self, root: bytes, default: int) -> int:
         """When a notarization of this block was first held here."""
-        return self._first_held_ms.get(Root(root), default)
+        return self._first_seen_ms.get(Root(root), default)
 
     def missing_nullification(self, above: int, below: int) -> int | None:
         """The highest view strictly between the two that is not known to be nullified."""
@@ -80,7 +80,7 @@ class CertificateBook:
             for view in sorted(view for view in book if view < below):
                 yield book.pop(view)
         roots = {certificate.root for certificate in self.notarized.values()}
-        self._first_held_ms = {root: held for root, held in self._first_held_ms.items() if root in roots}
+        self._first_seen_ms = {root: held for root, held in self._first_seen_ms.items() if root in roots}
 
     def overflow(self) -> Iterator[Certificate]:
         """Forgets the oldest views above `CERTIFIED_VIEWS_MAX` that are neither final nor the newest, and says which."""

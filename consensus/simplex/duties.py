@@ -24,9 +24,9 @@ def act(state: State, turn: Turn) -> None:
     known = parent or state.certificates.newest_below(state.view)
     block = state.block(known.root)
     if parent is None:
-        state.want_certificates(turn, known.view + 1, state.view - 1)
+        state.fetch_certificates(turn, known.view + 1, state.view - 1)
     if block is None:
-        state.want_block(turn, known.root)
+        state.fetch_block(turn, known.root)
     leader = state.leader(state.view)
     leads = leader.index in state.local
     schedule, sees_work = _plan(state, turn, known, block, leads)
@@ -37,7 +37,7 @@ def act(state: State, turn: Turn) -> None:
         _watch_leader(state, turn, leader.index)
     for entry in tuple(state.proposals.of(state.view)):
         if entry.stage is Stage.WAITING:
-            _judge(state, turn, entry)
+            _try_check(state, turn, entry)
     moments = _timers(state, turn, schedule, leads, sees_work) if state.local else [_follow(state, turn, schedule)]
     state.deadline_ms = min([moment for moment in moments if moment > turn.now_ms], default=None)
 
@@ -49,10 +49,10 @@ def _plan(state: State, turn: Turn, known: Certificate, block: BlockInfo | None,
     elif state.work_seen_ms is None:
         state.work_seen_ms = turn.now_ms
     if block is None or not state.chain.wants_now(block.root):
-        state.urged_ms = None
-    elif state.urged_ms is None:
-        state.urged_ms = turn.now_ms
-    held = state.certificates.first_held_ms(known.root, state.entered_ms)
+        state.requested_ms = None
+    elif state.requested_ms is None:
+        state.requested_ms = turn.now_ms
+    held = state.certificates.first_seen_ms(known.root, state.entered_ms)
     above_boundary = block is not None and state.is_boundary(block)
     schedule = compute_schedule(
         state.parameters,
@@ -61,7 +61,7 @@ def _plan(state: State, turn: Turn, known: Certificate, block: BlockInfo | None,
         held,
         state.work_seen_ms,
         above_boundary,
-        state.urged_ms,
+        state.requested_ms,
         None if block is None else state.chain.interval_ms(block.root),
     )
     return schedule, sees_work
@@ -138,15 +138,15 @@ def _watch_leader(state: State, turn: Turn, leader: int) -> None:
     assert position is not None
     outcome = Outcome()
     span = state.activity.span(state.view)
-    if state.votes.holds_verified(state.view, position, VoteKind.NULLIFY, outcome):
+    if state.votes.has_verified(state.view, position, VoteKind.NULLIFY, outcome):
         voting.nullify(state, turn, "leader")
-    elif span and not state.activity.heard_since(span.start, position):
-        if not state.votes.heard(range(span.start, state.view + 1), position, outcome):
+    elif span and not state.activity.seen_since(span.start, position):
+        if not state.votes.has_verified_in(range(span.start, state.view + 1), position, outcome):
             voting.nullify(state, turn, "silent")
     intake.apply(turn, outcome)
 
 
-def _refuse(state: State, turn: Turn, entry: Entry, reason: ConsensusReason) -> None:
+def _reject(state: State, turn: Turn, entry: Entry, reason: ConsensusReason) -> None:
     """Gives up on a proposal its leader signed: whoever relayed it is not to blame."""
     entry.stage = Stage.SETTLED
     state.proposals.release(entry)
@@ -154,7 +154,7 @@ def _refuse(state: State, turn: Turn, entry: Entry, reason: ConsensusReason) -> 
     voting.nullify(state, turn, reason.code)
 
 
-def _judge(state: State, turn: Turn, entry: Entry) -> None:
+def _try_check(state: State, turn: Turn, entry: Entry) -> None:
     """Rule 1: hands a proposal on for checking once its parent and every nullification in between are here."""
     info = state.block(entry.vote.root)
     if info is not None and not _fits(state, turn, entry, info):
@@ -166,14 +166,14 @@ def _judge(state: State, turn: Turn, entry: Entry) -> None:
         missing = state.certificates.missing_nullification(parent.view, state.view)
         block = state.block(parent.root)
         if missing is not None:
-            state.want_certificates(turn, parent.view + 1, missing)
+            state.fetch_certificates(turn, parent.view + 1, missing)
         if block is None:
-            state.want_block(turn, parent.root)
+            state.fetch_block(turn, parent.root)
         if missing is None and block is not None:
-            intake.hand_on(state, turn, entry, parent)
+            intake.request_check(state, turn, entry, parent)
             return
     if not entry.parents and info is None:
-        _refuse(state, turn, entry, ConsensusReason.PARENT_MISMATCH)
+        _reject(state, turn, entry, ConsensusReason.PARENT_MISMATCH)
 
 
 def _fits(state: State, turn: Turn, entry: Entry, info: BlockInfo) -> bool:
@@ -183,16 +183,16 @@ def _fits(state: State, turn: Turn, entry: Entry, info: BlockInfo) -> bool:
     """
     again = info.view != state.view
     if again and not state.is_boundary(info):
-        _refuse(state, turn, entry, ConsensusReason.VIEW_MISMATCH)
+        _reject(state, turn, entry, ConsensusReason.VIEW_MISMATCH)
         return False
-    wanted = info.root if again else info.parent
+    expected = info.root if again else info.parent
     for parent, peer in tuple(entry.parents):
-        if parent.root != wanted:
+        if parent.root != expected:
             entry.parents.remove((parent, peer))
             turn.reject(peer, ConsensusReason.PARENT_MISMATCH)
     below = None if again else state.block(info.parent)
     if below is not None and state.is_boundary(below):
-        _refuse(state, turn, entry, ConsensusReason.NOT_A_REPROPOSAL)
+        _reject(state, turn, entry, ConsensusReason.NOT_A_REPROPOSAL)
         return False
     return True
 
@@ -225,10 +225,10 @@ def _timers(state: State, turn: Turn, schedule: Schedule, leads: bool, sees_work
     proposals = state.proposals.of(state.view)
     if leads and _may_propose(state):
         moments.append(schedule.due)
-    if sees_work and not leads and not state.told and not proposals:
+    if sees_work and not leads and not state.sent_wake and not proposals:
         moments.append(schedule.wake)
         if now >= schedule.wake:
-            state.told = True
+            state.sent_wake = True
             turn.add(Broadcast(Wake(state.instance, state.view)))
     # an own block that is being sealed is on its way: others give up the view without this vote, and alone nobody waits
     is_awaited = state.building_on is not None or any([entry.stage is Stage.CHECKING for entry in proposals])
@@ -249,19 +249,19 @@ def _timers(state: State, turn: Turn, schedule: Schedule, leads: bool, sees_work
 
 def _resend_ms(state: State, schedule: Schedule) -> int:
     """Next moment of rule 6: nothing came past `due`, or the newest notarized block is not final."""
-    patience = RESEND_DELTAS * schedule.delta
-    moment = max(schedule.due, state.resent_ms) + patience
+    interval = RESEND_DELTAS * schedule.delta
+    moment = max(schedule.due, state.resent_ms) + interval
     newest = state.certificates.notarized[state.certificates.newest]
     if newest.kind == VoteKind.NOTARIZE:
-        held = state.certificates.first_held_ms(newest.root, state.entered_ms)
-        moment = min(moment, max(held, state.resent_ms) + patience)
+        held = state.certificates.first_seen_ms(newest.root, state.entered_ms)
+        moment = min(moment, max(held, state.resent_ms) + interval)
     return moment
 
 
 def _follow(state: State, turn: Turn, schedule: Schedule) -> int:
     """Who has no vote here asks for what it may have missed."""
-    patience = RESEND_DELTAS * schedule.delta
-    if turn.now_ms >= max(schedule.due, state.resent_ms) + patience:
+    interval = RESEND_DELTAS * schedule.delta
+    if turn.now_ms >= max(schedule.due, state.resent_ms) + interval:
         state.resent_ms = turn.now_ms
-        state.want_certificates(turn, state.view, state.view + VIEWS_AHEAD_MAX)
-    return max(schedule.due, state.resent_ms) + patience
+        state.fetch_certificates(turn, state.view, state.view + VIEWS_AHEAD_MAX)
+    return max(schedule.due, state.resent_ms) + interval

@@ -7,7 +7,7 @@ from collections.abc import Mapping
 from itertools import islice
 
 from consensus.committee import Committee
-from consensus.signatures import SignatureScheme, Verified, note_formed
+from consensus.signatures import SignatureScheme, VerifiedCache, mark_verified
 from consensus.simplex import duties, intake, journal, voting
 from consensus.simplex.events import (
     BlockBuilt,
@@ -25,7 +25,7 @@ from consensus.simplex.events import (
     VoteReceived,
     WakeReceived,
 )
-from consensus.simplex.limits import CERTIFICATES_PER_ANSWER_MAX
+from consensus.simplex.limits import CERTIFICATES_PER_RESPONSE_MAX
 from consensus.simplex.proposals import Stage
 from consensus.simplex.state import State
 from consensus.simplex.turn import Turn
@@ -51,7 +51,7 @@ class Simplex:
         parameters: Parameters,
         chain: ChainView,
         records: Mapping[bytes, bytes],
-        verified: Verified | None = None,
+        verified: VerifiedCache | None = None,
         first_view: int = 1,
         careful_below: int = 0,
     ) -> None:
@@ -65,7 +65,7 @@ class Simplex:
         Raises:
             InvalidEncoding: the records are damaged or not of this instance.
         """
-        verified = Verified() if verified is None else verified
+        verified = VerifiedCache() if verified is None else verified
         self._state = State(
             instance, committee, seed, base, local, scheme, genesis_root, parameters, chain, verified, first_view, careful_below
         )
@@ -113,8 +113,8 @@ class Simplex:
         views = range(max(1, state.view - state.parameters.skip_views), state.view + 1)
         return tuple(
             member.index for position, member in enumerate(state.committee.members)
-            if views and not state.activity.heard_since(views.start, position)
-            and not any(state.votes.has_word_of(view, position) for view in views)
+            if views and not state.activity.seen_since(views.start, position)
+            and not any(state.votes.has_vote(view, position) for view in views)
         )  # fmt: skip
 
     @property
@@ -122,7 +122,7 @@ class Simplex:
         """The newest finalization held, whether its blocks are here or not; None while only the base is final."""
         return self._state.certificates.newest_finalization
 
-    def fullest(self, certificate: Certificate) -> Certificate:
+    def with_all_votes(self, certificate: Certificate) -> Certificate:
         """The same certificate with all good votes that are here: those that came after the quorum are paid too."""
         state = self._state
         if certificate.instance != state.instance or certificate.kind == VoteKind.BASE:
@@ -130,7 +130,7 @@ class Simplex:
         formed = state.votes.form_certificate(certificate.view, certificate.kind, certificate.root, Outcome())
         if formed is None or sum(formed.participation) <= sum(certificate.participation):
             return certificate
-        note_formed(formed, state.committee, state.votes.message(formed.view, formed.kind, formed.root), state.verified)
+        mark_verified(formed, state.committee, state.votes.message(formed.view, formed.kind, formed.root), state.verified)
         return formed
 
     @property
@@ -139,8 +139,8 @@ class Simplex:
         return self._state.certificates.notarized[self._state.certificates.newest]
 
     def certificates(self, first: int, last: int) -> tuple[Certificate, ...]:
-        """Certificates held of these views, for a peer that asks; at most `CERTIFICATES_PER_ANSWER_MAX`, the lowest views first."""
-        return tuple(islice(self._state.certificates.between(first, last), CERTIFICATES_PER_ANSWER_MAX))
+        """Certificates held of these views, for a peer that asks; at most `CERTIFICATES_PER_RESPONSE_MAX`, the lowest views first."""
+        return tuple(islice(self._state.certificates.between(first, last), CERTIFICATES_PER_RESPONSE_MAX))
 
     # Events --------------------------------------------------------------------------------------
 
@@ -148,7 +148,7 @@ class Simplex:
         """Enters the first view, or takes up where the records end (PROTOCOL 2, Durability)."""
         assert self._state.view == 0, "an engine starts once"
         turn = Turn(now_ms)
-        self._state.certificates.begin(now_ms)
+        self._state.certificates.start(now_ms)
         self._restore(turn)
         self._settle(turn)
         return turn.effects()
@@ -167,7 +167,7 @@ class Simplex:
             state.own_votes[vote.view, vote.kind, vote.validator] = vote
         # Finalizations first: below them the votes that were cast are no longer on record, so none may be cast again.
         for certificate in sorted(restored.certificates, key=lambda c: (c.kind != VoteKind.FINALIZE, c.view)):
-            if certificate.view >= state.certificates.final and not state.certificates.holds(certificate.view, certificate.kind):
+            if certificate.view >= state.certificates.final and not state.certificates.has(certificate.view, certificate.kind):
                 intake.accept(state, turn, certificate, stored=True)
         view = max(restored.view, state.first_view)
         if view > state.view:
@@ -177,7 +177,7 @@ class Simplex:
             position = state.committee.position(vote.validator)
             if position is not None and vote.view >= state.vote_floor:
                 state.votes.add(vote, position, None, verified=True)
-                state.ripe.append((vote.view, vote.kind, Root(vote.root)))
+                state.uncounted.append((vote.view, vote.kind, Root(vote.root)))
         proposal = restored.proposal
         if proposal is not None and proposal.vote.view == state.view:
             state.own_proposal = proposal
@@ -226,10 +226,10 @@ class Simplex:
     def _settle(self, turn: Turn) -> None:
         """Counts votes and acts until neither leads to the other; each round more than the first is owed to a vote cast in it."""
         state = self._state
-        intake.count_ripe(state, turn)
+        intake.form_certificates(state, turn)
         duties.act(state, turn)
-        while state.ripe:
-            intake.count_ripe(state, turn)
+        while state.uncounted:
+            intake.form_certificates(state, turn)
             duties.act(state, turn)
 
     def _on_finalized(self, turn: Turn, certificate: Certificate) -> None:
@@ -237,9 +237,9 @@ class Simplex:
         state = self._state
         assert certificate.instance == state.instance
         view = certificate.view
-        if view >= state.certificates.final and not state.certificates.holds(view, VoteKind.FINALIZE):
+        if view >= state.certificates.final and not state.certificates.has(view, VoteKind.FINALIZE):
             intake.accept(state, turn, certificate)
-        intake.forget(turn, state.certificates.prune(min(view, state.certificates.final)))
+        intake.delete_certificates(turn, state.certificates.prune(min(view, state.certificates.final)))
         for key in sorted(key for key in state.own_votes if key[0] <= view):
             del state.own_votes[key]
             turn.add(Persist(journal.vote_key(*key), None))
@@ -250,4 +250,4 @@ class Simplex:
         block = state.block(certificate.root)
         if block is not None and state.is_boundary(block):
             state.ended = True
-            state.ripe.clear()
+            state.uncounted.clear()

@@ -209,21 +209,21 @@ class Check:
 
 
 @dataclass(frozen=True, slots=True)
-class CertificateHeld:
+class CertificateAdded:
     """A notarization or finalization is held for the first time: execute or finalize on it."""
 
     certificate: Certificate
 
 
 @dataclass(frozen=True, slots=True)
-class WantBlock:
+class FetchBlock:
     """Pull a block's body, trying several peers."""
 
     root: Root
 
 
 @dataclass(frozen=True, slots=True)
-class WantCertificates:
+class FetchCertificates:
     """Pull the certificates of these views, both ends included, trying several peers."""
 
     from_view: View
@@ -262,9 +262,9 @@ Effect = (
     | Prepare
     | Build
     | Check
-    | CertificateHeld
-    | WantBlock
-    | WantCertificates
+    | CertificateAdded
+    | FetchBlock
+    | FetchCertificates
     | Penalize
     | EvidenceFound
     | Observe

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from consensus.committee import positions_of
-from consensus.signatures import note_formed, verify_certificate
+from consensus.signatures import mark_verified, verify_certificate
 from consensus.simplex import journal, voting
-from consensus.simplex.events import Broadcast, CertificateHeld, Check, EvidenceFound, Peer, Persist
+from consensus.simplex.events import Broadcast, CertificateAdded, Check, EvidenceFound, Peer, Persist
 from consensus.simplex.limits import VIEWS_AHEAD_MAX
 from consensus.simplex.proposals import Entry, Stage, check_form
 from consensus.simplex.state import State
@@ -27,7 +27,7 @@ def _is_ours(state: State, turn: Turn, peer: Peer, instance: Instance) -> bool:
         turn.reject(peer, ConsensusReason.FUTURE_INSTANCE if later else ConsensusReason.OTHER_INSTANCE)
         return False
     if state.ended:
-        state.answer(turn, peer)
+        state.send_finalization(turn, peer)
         return False
     return True
 
@@ -64,34 +64,34 @@ def on_vote(state: State, turn: Turn, peer: Peer, vote: Vote) -> None:
         turn.reject(peer, ConsensusReason.NOT_IN_COMMITTEE)
     elif _is_near(state, turn, peer, vote.view):
         if vote.view < state.certificates.final:
-            state.answer(turn, peer)
+            state.send_finalization(turn, peer)
         if vote.view < state.vote_floor:
             turn.reject(peer, ConsensusReason.STALE_VIEW)
         else:
-            keep(state, turn, vote, position, peer, verified=False)
+            add_vote(state, turn, vote, position, peer, verified=False)
 
 
-def keep(state: State, turn: Turn, vote: Vote, position: int, peer: Peer, verified: bool) -> None:
+def add_vote(state: State, turn: Turn, vote: Vote, position: int, peer: Peer, verified: bool) -> None:
     """Puts a vote where it is counted."""
     outcome = state.votes.add(vote, position, peer, verified)
     apply(turn, outcome)
     if outcome.kept:
-        state.ripe.append((vote.view, vote.kind, Root(vote.root)))
+        state.uncounted.append((vote.view, vote.kind, Root(vote.root)))
     if verified:
         state.activity.vote(vote.view, position)
 
 
-def count_ripe(state: State, turn: Turn) -> None:
+def form_certificates(state: State, turn: Turn) -> None:
     """Makes certificates of the words that got votes and now have a quorum."""
-    while state.ripe:
-        view, kind, root = state.ripe.popleft()
-        if state.ended or view <= state.certificates.final or state.certificates.holds(view, kind):
+    while state.uncounted:
+        view, kind, root = state.uncounted.popleft()
+        if state.ended or view <= state.certificates.final or state.certificates.has(view, kind):
             continue
         outcome = Outcome()
         certificate = state.votes.form_certificate(view, kind, root, outcome)
         apply(turn, outcome)
         if certificate is not None:
-            note_formed(certificate, state.committee, state.votes.message(view, kind, root), state.verified)
+            mark_verified(certificate, state.committee, state.votes.message(view, kind, root), state.verified)
             accept(state, turn, certificate)
 
 
@@ -100,9 +100,9 @@ def on_certificate(state: State, turn: Turn, peer: Peer, certificate: Certificat
     if not _is_ours(state, turn, peer, certificate.instance):
         return False
     if certificate.kind in _OUTCOMES and certificate.view < state.certificates.final:
-        state.answer(turn, peer)
+        state.send_finalization(turn, peer)
         return False
-    if certificate.kind in _OUTCOMES and certificate.view >= 1 and state.certificates.holds(certificate.view, certificate.kind):
+    if certificate.kind in _OUTCOMES and certificate.view >= 1 and state.certificates.has(certificate.view, certificate.kind):
         return True
     if certificate.kind in _OUTCOMES and certificate.view < state.first_view:
         # of a past that was taken back here: whoever followed it still has it, and it was true
@@ -127,36 +127,36 @@ def accept(state: State, turn: Turn, certificate: Certificate, stored: bool = Fa
         turn.add(journal.persist_certificate(certificate), Broadcast(certificate))
         turn.count("simplex_views_total", outcome=_OUTCOMES[kind])
     if kind != VoteKind.NULLIFY:
-        turn.add(CertificateHeld(certificate))
+        turn.add(CertificateAdded(certificate))
         if state.block(certificate.root) is None:
-            _pull(state, turn, certificate)
+            _obtain_body(state, turn, certificate)
     if kind == VoteKind.NOTARIZE and not state.ended:
         voting.finalize(state, turn, certificate)
     dropped = list(state.certificates.overflow())
     if dropped:
         turn.limit("certified_views_max")
-        forget(turn, dropped)
+        delete_certificates(turn, dropped)
     if view >= state.view:
         voting.enter(state, turn, view + 1, certificate)
     if kind == VoteKind.FINALIZE:
-        state.patience.finalize(view)
+        state.backoff.finalize(view)
 
 
-def forget(turn: Turn, certificates: Iterable[Certificate]) -> None:
+def delete_certificates(turn: Turn, certificates: Iterable[Certificate]) -> None:
     """Deletes the records of certificates."""
     turn.add(*(Persist(journal.certificate_key(certificate), None) for certificate in certificates))
 
 
-def _pull(state: State, turn: Turn, certificate: Certificate) -> None:
+def _obtain_body(state: State, turn: Turn, certificate: Certificate) -> None:
     """Gets the body of a certified block, out of a proposal that waits here if there is one."""
     entry = state.proposals.find(certificate.view, certificate.root)
     if entry is None or not entry.block:
-        state.want_block(turn, certificate.root)
+        state.fetch_block(turn, certificate.root)
     elif entry.stage == Stage.WAITING:
-        hand_on(state, turn, entry, entry.parents[0][0])
+        request_check(state, turn, entry, entry.parents[0][0])
 
 
-def hand_on(state: State, turn: Turn, entry: Entry, parent: Certificate) -> None:
+def request_check(state: State, turn: Turn, entry: Entry, parent: Certificate) -> None:
     """Has a proposed block checked on `parent`."""
     vote = entry.vote
     entry.stage, entry.checked = Stage.CHECKING, parent
@@ -175,7 +175,7 @@ def on_proposal(state: State, turn: Turn, peer: Peer, proposal: Proposal) -> Non
         turn.reject(peer, error.reason)
         return
     if vote.view < state.certificates.final:
-        state.answer(turn, peer)
+        state.send_finalization(turn, peer)
     if vote.view < state.vote_floor:
         turn.reject(peer, ConsensusReason.STALE_VIEW)
         return
@@ -188,10 +188,10 @@ def on_proposal(state: State, turn: Turn, peer: Peer, proposal: Proposal) -> Non
     if (known is None or known.vote != vote) and not state.votes.verify(vote, position):
         turn.reject(peer, ConsensusReason.BAD_VOTE_SIGNATURE)
         return
-    keep(state, turn, vote, position, peer, verified=True)
+    add_vote(state, turn, vote, position, peer, verified=True)
     held = state.certificates.notarized.get(vote.view)
     if vote.view >= state.view:
-        _keep_proposal(state, turn, peer, proposal)
+        _add_proposal(state, turn, peer, proposal)
     elif held is not None and held.root == vote.root and proposal.block and state.block(vote.root) is None:
         turn.add(Check(Root(vote.root), proposal.block, View(vote.view), proposal.parent, ValidatorIndex(vote.validator), False, peer))
 
@@ -211,7 +211,7 @@ def _check_proposal(state: State, proposal: Proposal) -> int:
     return position
 
 
-def _keep_proposal(state: State, turn: Turn, peer: Peer, proposal: Proposal) -> None:
+def _add_proposal(state: State, turn: Turn, peer: Peer, proposal: Proposal) -> None:
     view = proposal.vote.view
     if state.proposals.find(view, proposal.vote.root) is None and state.proposals.full(view):
         turn.limit("proposals_per_view_max")

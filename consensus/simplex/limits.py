@@ -18,11 +18,11 @@ CERTIFIED_VIEWS_MAX = 65_536
 """Views above the newest finalization whose certificates are kept; the oldest go first."""
 RESEND_VIEWS_MAX = 64
 """Newest views whose own votes are sent again."""
-ANSWERED_PEERS_MAX = 1024
+RESPONDED_PEERS_MAX = 1024
 """Peers remembered as answered lately."""
 REPORTED_MAX = 4096
 """Validators and views remembered as reported for evidence."""
-CERTIFICATES_PER_ANSWER_MAX = 256
+CERTIFICATES_PER_RESPONSE_MAX = 256
 """Certificates handed out for one request."""
-WANTED_MAX = 1024
+RECENT_REQUESTS_MAX = 1024
 """Requests remembered as made lately."""

@@ -28,7 +28,7 @@ def delta_ms(parameters: Parameters, setbacks: int) -> int:
     return min(base << doublings, max(base, DELTA_MAX_MS))
 
 
-class Left(NamedTuple):
+class EndedView(NamedTuple):
     """A view that is over."""
 
     view: int
@@ -37,7 +37,7 @@ class Left(NamedTuple):
     """From the moment its block was due."""
 
 
-class Patience:
+class Backoff:
     """How long views must be, learned from how the last ones ended.
 
     A nullified view is a setback. One that was notarized and never finalized counts as two: some validators gave it up before its votes
@@ -48,31 +48,31 @@ class Patience:
         self._parameters = parameters
         self._settled = 0
         """Setbacks up to the newest finalization."""
-        self._left: list[Left] = []
+        self._ended: list[EndedView] = []
         """Views left since then."""
         self._max = SETBACKS_PER_DOUBLING * ((DELTA_MAX_MS - 1) // parameters.delta_ms).bit_length()
         """Setbacks that bring delta to its maximum; more would only delay its way back."""
 
-    def leave(self, left: Left) -> None:
+    def leave(self, ended: EndedView) -> None:
         """A view is over."""
-        self._left.append(left)
-        del self._left[: -self._max - 1]
+        self._ended.append(ended)
+        del self._ended[: -self._max - 1]
 
     def finalize(self, view: int) -> None:
         """A finalization of a view is held."""
-        lasted_ms = next((left.lasted_ms for left in self._left if left.view == view), 0)
-        setbacks = self._sum(left for left in self._left if left.view < view)
-        self._left = [left for left in self._left if left.view > view]
+        lasted_ms = next((ended.lasted_ms for ended in self._ended if ended.view == view), 0)
+        setbacks = self._sum(ended for ended in self._ended if ended.view < view)
+        self._ended = [ended for ended in self._ended if ended.view > view]
         self._settled = max(0, setbacks - (lasted_ms <= delta_ms(self._parameters, setbacks)))
 
-    def _sum(self, views: Iterable[Left]) -> int:
-        return min(self._max, self._settled + sum(1 if left.nullified else LATE_SETBACKS for left in views))
+    def _sum(self, views: Iterable[EndedView]) -> int:
+        return min(self._max, self._settled + sum(1 if ended.nullified else LATE_SETBACKS for ended in views))
 
     @property
     def delta_ms(self) -> int:
         """Delta for the view that runs now. The finalization of the view before may be on its way still."""
-        pending = bool(self._left) and not self._left[-1].nullified
-        return delta_ms(self._parameters, self._sum(self._left[:-1] if pending else self._left))
+        pending = bool(self._ended) and not self._ended[-1].nullified
+        return delta_ms(self._parameters, self._sum(self._ended[:-1] if pending else self._ended))
 
 
 @dataclass(frozen=True, slots=True)
@@ -89,27 +89,27 @@ class Schedule:
 
 
 def compute_schedule(
-    parameters: Parameters, delta: int, entered_ms: int, parent_held_ms: int, work_seen_ms: int | None, above_boundary: bool,
-    urged_ms: int | None = None, interval_ms: int | None = None,
+    parameters: Parameters, delta: int, entered_ms: int, parent_seen_ms: int, work_seen_ms: int | None, above_boundary: bool,
+    requested_ms: int | None = None, interval_ms: int | None = None,
 ) -> Schedule:  # fmt: skip
     """Moments of a view.
 
-    `delta` is after back-off; `parent_held_ms` is when a notarization of the parent was first held, `work_seen_ms` the moment
-    this node first saw work (None: it sees none), so `due` never lies in the past when it is set. `urged_ms` is the moment since
+    `delta` is after back-off; `parent_seen_ms` is when a notarization of the parent was first held, `work_seen_ms` the moment
+    this node first saw work (None: it sees none), so `due` never lies in the past when it is set. `requested_ms` is the moment since
     which a block is wanted without waiting for `block_time_ms` (None: it is not). `interval_ms` stands in for both times between blocks.
     """
     if above_boundary:
         wait = min(parameters.block_time_ms, BOUNDARY_WAIT_DELTAS * delta)
-        due = max(entered_ms, parent_held_ms + wait)
+        due = max(entered_ms, parent_seen_ms + wait)
     else:
-        ready = max(entered_ms, parent_held_ms + parameters.block_time_ms)
-        due = max(entered_ms, parent_held_ms + parameters.idle_block_time_ms)
+        ready = max(entered_ms, parent_seen_ms + parameters.block_time_ms)
+        due = max(entered_ms, parent_seen_ms + parameters.idle_block_time_ms)
         if work_seen_ms is not None:
             due = min(due, max(ready, work_seen_ms))
         if interval_ms is not None:
-            due = max(entered_ms, parent_held_ms + interval_ms)
-        if urged_ms is not None:
-            due = min(due, max(entered_ms, urged_ms))
+            due = max(entered_ms, parent_seen_ms + interval_ms)
+        if requested_ms is not None:
+            due = min(due, max(entered_ms, requested_ms))
     return Schedule(
         due=due,
         wake=due + delta // 2,
@@ -125,7 +125,7 @@ class Activity:
     def __init__(self, skip_views: int) -> None:
         self._skip_views = skip_views
         self._certified: set[int] = set()
-        self._heard: dict[int, int] = {}
+        self._last_seen: dict[int, int] = {}
 
     def certificate(self, view: int, positions: Iterable[int]) -> None:
         """A certificate of `view` by these members is held."""
@@ -135,16 +135,16 @@ class Activity:
 
     def vote(self, view: int, position: int) -> None:
         """A good vote of this member in `view` is held."""
-        self._heard[position] = max(self._heard.get(position, 0), view)
+        self._last_seen[position] = max(self._last_seen.get(position, 0), view)
 
     def span(self, view: int) -> range:
         """The views a leader must have been silent in for `view` to be skipped; empty when not all are certified here."""
         views = range(view - self._skip_views, view)
         return views if self._certified.issuperset(views) else range(0)
 
-    def heard_since(self, view: int, position: int) -> bool:
+    def seen_since(self, view: int, position: int) -> bool:
         """Whether the member was heard in `view` or later."""
-        return self._heard.get(position, 0) >= view
+        return self._last_seen.get(position, 0) >= view
 
     def enter(self, view: int) -> None:
         """Forgets what no later view can ask for."""

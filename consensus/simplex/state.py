@@ -6,11 +6,11 @@ from collections import OrderedDict, deque
 from typing import TypeVar
 
 from consensus.committee import Committee, Member
-from consensus.signatures import SignatureScheme, Verified
+from consensus.signatures import SignatureScheme, VerifiedCache
 from consensus.simplex import pacing
 from consensus.simplex.certificates import CertificateBook
-from consensus.simplex.events import BlockInfo, ChainView, Peer, SendTo, WantBlock, WantCertificates
-from consensus.simplex.limits import ANSWERED_PEERS_MAX, VOTE_VIEWS_BEHIND_MAX, WANTED_MAX
+from consensus.simplex.events import BlockInfo, ChainView, FetchBlock, FetchCertificates, Peer, SendTo
+from consensus.simplex.limits import RECENT_REQUESTS_MAX, RESPONDED_PEERS_MAX, VOTE_VIEWS_BEHIND_MAX
 from consensus.simplex.proposals import ProposalBook
 from consensus.simplex.turn import Turn
 from consensus.simplex.votebook import VoteBook
@@ -35,7 +35,7 @@ class State:
         genesis_root: Root,
         parameters: Parameters,
         chain: ChainView,
-        verified: Verified,
+        verified: VerifiedCache,
         first_view: int = 1,
         careful_below: int = 0,
     ) -> None:
@@ -54,7 +54,7 @@ class State:
         self.entered_by: Certificate | None = None
         self.due_ms = 0
         """When the block of this view was due, as far as that was known when it was last looked at."""
-        self.patience = pacing.Patience(parameters)
+        self.backoff = pacing.Backoff(parameters)
         self.ended = False
         """The boundary of this instance is final."""
         self.decided: dict[tuple[int, int], Root] = {}
@@ -63,21 +63,21 @@ class State:
         """By (view, kind, validator), above the newest finalization."""
         self.own_proposal: Proposal | None = None
         self.work_seen_ms: int | None = None
-        self.urged_ms: int | None = None
+        self.requested_ms: int | None = None
         """Since when a block is wanted without waiting."""
         self.woken: set[int] = set()
-        self.told = False
+        self.sent_wake = False
         """A wake was sent in this view."""
         self.building_on: Certificate | None = None
         """Parent of the block asked for in this view."""
         self.prepared: Root | None = None
         """Root of the parent on which a block was announced in this view."""
         self.resent_ms = 0
-        self.ripe: deque[tuple[int, int, Root]] = deque()
+        self.uncounted: deque[tuple[int, int, Root]] = deque()
         """Words (view, kind, root) that got a vote since they were last counted."""
         self.deadline_ms: int | None = None
-        self._answered: OrderedDict[Peer, int] = OrderedDict()
-        self._wanted: OrderedDict[object, int] = OrderedDict()
+        self._responded: OrderedDict[Peer, int] = OrderedDict()
+        self._requested: OrderedDict[object, int] = OrderedDict()
         self._leader: tuple[int, Member] | None = None
 
     # Questions -----------------------------------------------------------------------------------
@@ -85,7 +85,7 @@ class State:
     @property
     def delta_ms(self) -> int:
         """Delta after back-off."""
-        return self.patience.delta_ms
+        return self.backoff.delta_ms
 
     @property
     def vote_floor(self) -> int:
@@ -113,27 +113,27 @@ class State:
 
     # Traffic that is limited in time -------------------------------------------------------------
 
-    def answer(self, turn: Turn, peer: Peer) -> None:
+    def send_finalization(self, turn: Turn, peer: Peer) -> None:
         """Sends a peer that is behind the newest finalization, at most once a delta (PROTOCOL 2, rule 7)."""
         finalization = self.certificates.newest_finalization
-        if finalization is not None and _may(self._answered, peer, turn.now_ms, self.parameters.delta_ms, ANSWERED_PEERS_MAX):
+        if finalization is not None and _rate_limit(self._responded, peer, turn.now_ms, self.parameters.delta_ms, RESPONDED_PEERS_MAX):
             turn.add(SendTo(peer, finalization))
 
-    def want_block(self, turn: Turn, root: bytes) -> None:
+    def fetch_block(self, turn: Turn, root: bytes) -> None:
         """Asks for a block's body."""
-        if self._may_ask(turn, root):
-            turn.add(WantBlock(Root(root)))
+        if self._may_request(turn, root):
+            turn.add(FetchBlock(Root(root)))
 
-    def want_certificates(self, turn: Turn, first: int, last: int) -> None:
+    def fetch_certificates(self, turn: Turn, first: int, last: int) -> None:
         """Asks for the certificates of these views."""
-        if first <= last and self._may_ask(turn, (first, last)):
-            turn.add(WantCertificates(View(first), View(last)))
+        if first <= last and self._may_request(turn, (first, last)):
+            turn.add(FetchCertificates(View(first), View(last)))
 
-    def _may_ask(self, turn: Turn, key: object) -> bool:
-        return _may(self._wanted, key, turn.now_ms, pacing.RESEND_DELTAS * self.parameters.delta_ms, WANTED_MAX)
+    def _may_request(self, turn: Turn, key: object) -> bool:
+        return _rate_limit(self._requested, key, turn.now_ms, pacing.RESEND_DELTAS * self.parameters.delta_ms, RECENT_REQUESTS_MAX)
 
 
-def _may(done: OrderedDict[_Key, int], key: _Key, now_ms: int, every_ms: int, remembered_max: int) -> bool:
+def _rate_limit(done: OrderedDict[_Key, int], key: _Key, now_ms: int, every_ms: int, remembered_max: int) -> bool:
     if key in done and now_ms < done[key] + every_ms:
         return False
     done[key] = now_ms

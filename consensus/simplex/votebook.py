@@ -14,7 +14,7 @@ from primitives.errors import InvalidSignature
 from primitives.types import Root
 from primitives.votes import Certificate, Instance, Vote, vote_signing_root
 
-Word = tuple[int, bytes]
+Ballot = tuple[int, bytes]
 """Kind and root of a vote: what it says about its view."""
 
 
@@ -47,15 +47,15 @@ class VoteBook:
         self._instance, self._committee, self._scheme = instance, committee, scheme
         self._fork_version, self._genesis_root = fork_version, genesis_root
         self._votes: dict[int, dict[int, list[Entry]]] = {}
-        self._words: dict[int, dict[Word, bytes]] = {}
+        self._signing_roots: dict[int, dict[Ballot, bytes]] = {}
         self._reported: dict[tuple[int, int], None] = {}
 
     def message(self, view: int, kind: int, root: bytes) -> bytes:
         """What is signed for this word."""
-        words = self._words.setdefault(view, {})
-        if (kind, root) not in words:
-            words[kind, root] = vote_signing_root(self._fork_version, self._genesis_root, self._instance, view, kind, root)
-        return words[kind, root]
+        ballots = self._signing_roots.setdefault(view, {})
+        if (kind, root) not in ballots:
+            ballots[kind, root] = vote_signing_root(self._fork_version, self._genesis_root, self._instance, view, kind, root)
+        return ballots[kind, root]
 
     def verify(self, vote: Vote, position: int) -> bool:
         """Whether a vote's signature is its member's, checked now."""
@@ -81,7 +81,7 @@ class VoteBook:
         outcome = Outcome()
         entry = Entry(vote, position, peer, verified)
         mine = self._votes.setdefault(vote.view, {}).setdefault(position, [])
-        twin = _same_word(mine, vote)
+        twin = _same_ballot(mine, vote)
         if twin is not None and twin.vote.signature == vote.signature:
             twin.verified = twin.verified or verified
             return outcome
@@ -108,8 +108,8 @@ class VoteBook:
         if len(self._reported) > REPORTED_MAX:
             del self._reported[next(iter(self._reported))]
 
-    def _entries(self, view: int, word: Word) -> list[Entry]:
-        by_member, (kind, root) = self._votes.get(view, {}), word
+    def _entries(self, view: int, ballot: Ballot) -> list[Entry]:
+        by_member, (kind, root) = self._votes.get(view, {}), ballot
         return [e for position in sorted(by_member) for e in by_member[position] if e.vote.kind == kind and e.vote.root == root]
 
     def form_certificate(self, view: int, kind: int, root: bytes, outcome: Outcome) -> Certificate | None:
@@ -149,14 +149,14 @@ class VoteBook:
             if self._aggregate(half, message) is None:
                 self._search(half, message, outcome)
 
-    def holds_verified(self, view: int, position: int, kind: int, outcome: Outcome) -> bool:
+    def has_verified(self, view: int, position: int, kind: int, outcome: Outcome) -> bool:
         """Whether a vote of this kind by this member is here and good; verified now if it was not."""
         for entry in self._of(view, position):
             if entry.vote.kind == kind and self._check(entry, outcome):
                 return True
         return False
 
-    def heard(self, views: range, position: int, outcome: Outcome) -> bool:
+    def has_verified_in(self, views: range, position: int, outcome: Outcome) -> bool:
         """Whether any good vote of this member in these views is here; verified now if none was."""
         return any(self._check(entry, outcome) for view in views for entry in self._of(view, position))
 
@@ -164,13 +164,13 @@ class VoteBook:
         by_member = self._votes.get(view)
         return () if by_member is None else tuple(by_member.get(position, ()))
 
-    def has_word_of(self, view: int, position: int) -> bool:
+    def has_vote(self, view: int, position: int) -> bool:
         """Whether any vote in the name of this member is here, verified or not."""
         return bool(self._of(view, position))
 
     def prune(self, below: int) -> None:
         """Forgets all views below `below`."""
-        for book in (self._votes, self._words):
+        for book in (self._votes, self._signing_roots):
             for view in [view for view in book if view < below]:
                 del book[view]
 
@@ -178,7 +178,7 @@ class VoteBook:
         return sum([sum(map(len, members.values())) for members in self._votes.values()])
 
 
-def _same_word(entries: list[Entry], vote: Vote) -> Entry | None:
+def _same_ballot(entries: list[Entry], vote: Vote) -> Entry | None:
     """The entry, if any, that says what this vote says."""
     for entry in entries:
         if entry.vote.kind == vote.kind and entry.vote.root == vote.root:

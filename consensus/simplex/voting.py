@@ -5,7 +5,7 @@ from __future__ import annotations
 from consensus.simplex import journal
 from consensus.simplex.events import Broadcast, PersistBlock
 from consensus.simplex.limits import RESEND_VIEWS_MAX
-from consensus.simplex.pacing import Left
+from consensus.simplex.pacing import EndedView
 from consensus.simplex.state import State
 from consensus.simplex.turn import Turn
 from primitives.types import ZERO_ROOT, Root, View
@@ -32,7 +32,7 @@ def sign(state: State, turn: Turn, kind: VoteKind, view: int, root: Root) -> tup
         votes.append(vote)
     if kind == VoteKind.NOTARIZE:
         turn.add(PersistBlock(root))
-    state.ripe.append((view, kind, root))
+    state.uncounted.append((view, kind, root))
     return tuple(votes)
 
 
@@ -68,9 +68,9 @@ def enter(state: State, turn: Turn, view: int, certificate: Certificate | None) 
     """Enters a view because of a certificate; None at the start of an instance."""
     assert view > state.view, "views never go back"
     if certificate is not None and state.view:
-        state.patience.leave(Left(state.view, certificate.kind == VoteKind.NULLIFY, turn.now_ms - state.due_ms))
+        state.backoff.leave(EndedView(state.view, certificate.kind == VoteKind.NULLIFY, turn.now_ms - state.due_ms))
     state.view, state.entered_ms, state.entered_by = View(view), turn.now_ms, certificate
-    state.told, state.building_on, state.prepared = False, None, None
+    state.sent_wake, state.building_on, state.prepared = False, None, None
     state.woken = {woken for woken in state.woken if woken >= view}
     state.proposals.prune(view)
     state.votes.prune(state.vote_floor)

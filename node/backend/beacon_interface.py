@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Protocol
 
-from consensus.beacon.staked import Accounts, Answer, StakedState
+from consensus.beacon.staked import Accounts, CallResult, StakedState
 from primitives.blocks import BeaconBlock
 from primitives.receipts import CrossShardReceipt
 from shard.views import BlockSelector
@@ -78,7 +78,7 @@ class BeaconBackend(Protocol):
         """Accounts of the current epoch or one that is over; None if this node does not have them."""
         ...
 
-    def answer(self, operation: bytes) -> Answer | None:
+    def answer(self, operation: bytes) -> CallResult | None:
         """What became of a call of an owner or an instruction of a validator, by its id."""
         ...
 

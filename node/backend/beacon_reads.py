@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 
 from consensus.beacon.committees import committee, current_set, epoch_set
-from consensus.beacon.staked import Accounts, Answer, StakedState
+from consensus.beacon.staked import Accounts, CallResult, StakedState
 from consensus.beacon.state import BeaconState
 from node.backend.beacon_interface import BeaconBlockView, CommitteesView, CommitteeView, ValidatorView
 from node.core.chains.beacon_chain import BeaconChain
@@ -82,10 +82,10 @@ class BeaconReads:
         stored = self._read(accounts_key(epoch))
         return None if stored is None else Accounts.decode(stored)
 
-    def answer(self, operation: bytes) -> Answer | None:
+    def answer(self, operation: bytes) -> CallResult | None:
         """See `BeaconBackend`."""
         stored = self._read(answer_key(operation))
-        return None if stored is None else Answer.decode(stored)
+        return None if stored is None else CallResult.decode(stored)
 
     def epochs_known(self) -> tuple[int, ...]:
         """See `BeaconBackend`."""

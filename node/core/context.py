@@ -9,7 +9,7 @@ from typing import Protocol
 from consensus.beacon.state import BeaconState
 from consensus.beacon.transition import process_block
 from consensus.beacon.verifier import Verifier
-from consensus.signatures import SignatureScheme, Verified
+from consensus.signatures import SignatureScheme, VerifiedCache
 from node.core.effects import Effect, Now, Observe, Peer, Penalize, Persist
 from node.core.message_timing import Passages
 from node.core.records import INCARNATION_VIEW_BITS
@@ -36,7 +36,7 @@ class Transition(Protocol):
         genesis_root: Root,
         parameters: Parameters,
         scheme: SignatureScheme,
-        verified: Verified | None = None,
+        verified: VerifiedCache | None = None,
     ) -> BeaconState:
         """The state after a block; raises InvalidBlock."""
         ...
@@ -68,7 +68,7 @@ class Context:
     """How often a developer has taken the past back here; 0 on every network that more than one node decides."""
     replay_blocks_max: int | None = None
     """Longest shard chain that is executed from genesis when it is new here; None: any."""
-    verified: Verified = field(default_factory=Verified)
+    verified: VerifiedCache = field(default_factory=VerifiedCache)
     fetcher: Fetcher = field(default_factory=Fetcher)
     passages: Passages = field(default_factory=Passages)
     effects: list[Effect] = field(default_factory=list)

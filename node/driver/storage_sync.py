@@ -22,7 +22,7 @@ from node.executors.requests import work
 from p2p.messages import STATE_BYTES_MAX
 from primitives.errors import Reason, Unavailable
 from primitives.log_events import LogEvent
-from shard.moving.records import Lacking
+from shard.moving.records import RequiredStorage
 from shard.results import CopyState, CopyStep, Leaving
 
 COPIES_MAX = 8
@@ -59,11 +59,11 @@ class Carrier:
         self._core, self._links, self._peers, self._observe, self._penalize = core, links, peers, observe, penalize
         self._ask_leaving = ask_leaving
         self._turned = trio.Event()
-        self._under_way: dict[tuple[int, Lacking], trio.Event] = {}
+        self._under_way: dict[tuple[int, RequiredStorage], trio.Event] = {}
         """By target shard and contract: set when the copy has ended."""
         self._copied: dict[tuple[int, bytes], int] = {}
         """By target shard and contract, the height of its own shard at which it was copied last."""
-        self._refused: dict[tuple[int, Lacking], None] = {}
+        self._refused: dict[tuple[int, RequiredStorage], None] = {}
         self._nursery: trio.Nursery | None = None
         self._refilled_at = -math.inf
         """Time at which the budget of unproven copies is full again."""
@@ -144,7 +144,7 @@ class Carrier:
         """Whether a shard has blocks here. One that is about to join must have nothing yet but what comes with its state."""
         return any(chain.number == shard and chain.tree.head.info.height for chain in self._core.chains)
 
-    def _begin(self, shard: int, wanted: Lacking, copies_max: int = COPIES_MAX, *, is_proven: bool = True) -> trio.Event | None:
+    def _begin(self, shard: int, wanted: RequiredStorage, copies_max: int = COPIES_MAX, *, is_proven: bool = True) -> trio.Event | None:
         """The end of a copy, which begins unless it is under way; None where it cannot, or `copies_max` are under way."""
         name = shard, wanted
         if name in self._under_way:
@@ -158,7 +158,7 @@ class Carrier:
         self._nursery.start_soon(self._copy, shard, wanted, ended, is_proven)
         return ended
 
-    async def _copy(self, shard: int, wanted: Lacking, ended: trio.Event, is_proven: bool) -> None:
+    async def _copy(self, shard: int, wanted: RequiredStorage, ended: trio.Event, is_proven: bool) -> None:
         contract = "0x" + wanted.contract.hex()
         try:
             last = await self._fetch(shard, wanted, is_proven)
@@ -177,7 +177,7 @@ class Carrier:
             del self._under_way[shard, wanted]
             ended.set()
 
-    async def _fetch(self, shard: int, wanted: Lacking, is_proven: bool) -> CopyStep | None:
+    async def _fetch(self, shard: int, wanted: RequiredStorage, is_proven: bool) -> CopyStep | None:
         link, begins, had = self._links[shard], True, 0
         turns = cycle((wanted.source, wanted.source, wanted.source, shard))
 

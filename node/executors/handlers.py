@@ -23,8 +23,8 @@ from shard.executor.simulating import Simulations
 from shard.executor.simulation import Simulator
 from shard.executor.tracing import Tracing
 from shard.results import BlockResult
-from shard.sync.joining import Joining
-from shard.sync.moving import Copies, leaving
+from shard.sync.joining import ShardJoin
+from shard.sync.moving import StorageCopies, leaving
 from shard.sync.nodes import join
 from shard.sync.serving import read_parts
 from shard.views import AccountView, BalancePage, BlockSelector, small
@@ -74,7 +74,7 @@ def add_block_work(handlers: Handlers, executor: ShardExecutor, gate: Gate) -> N
     def state_parts(wanted: tuple[tuple[int, bytes], ...], bytes_max: int) -> bytes:
         return join(read_parts(StateReader(executor.store.database).get, wanted, bytes_max, gate.pause))
 
-    joining, copies = Joining(executor), Copies(executor)
+    joining, copies = ShardJoin(executor), StorageCopies(executor)
 
     def settle() -> None:
         """The answer is all that is asked for."""

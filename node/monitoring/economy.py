@@ -8,14 +8,14 @@ from prometheus_client.core import GaugeMetricFamily
 
 from consensus.beacon.staked import StakedState
 from consensus.beacon.state import BeaconState
-from consensus.economy.flows import PLACES
+from consensus.economy.flows import FLOW_INDEX
 from consensus.economy.records import Validator
 
 
 def economy_families(state: BeaconState) -> Iterator[GaugeMetricFamily]:
     """What a scrape says of stakes and of the last epoch. On networks without an economy nothing is delegated, and nothing flows."""
     flows = GaugeMetricFamily("shardnet_epoch_flow_wei", "Wei moved in the last epoch, by flow.", labels=("flow",))
-    for name, place in PLACES.items():
+    for name, place in FLOW_INDEX.items():
         flows.add_metric((name,), state.economy.last_accounts.flows[place] if isinstance(state, StakedState) else 0)
     stakes = GaugeMetricFamily("shardnet_stake_wei", "Stake of a validator, own or delegated.", labels=("validator", "kind"))
     by_shard = [0] * state.beacon

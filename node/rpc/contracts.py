@@ -15,7 +15,7 @@ from node.rpc.params.forms import data
 from node.rpc.shard_reads import read
 from primitives.errors import Interrupted, InvalidQuery, Unavailable
 from shard.contracts import MOVER, MOVER_CONTRACT
-from shard.moving.signs import read_sign
+from shard.moving.stubs import decode_stub
 from shard.transactions.rlp import creation_address
 from shard.views import LogFilter
 
@@ -55,7 +55,7 @@ async def find_home(context: Context, shard: int, address: bytes) -> Home | None
     code = await read_code(context, shard, address)
     if not code:
         return None
-    sign, since = read_sign(code), await _since(context, shard, address)
+    sign, since = decode_stub(code), await _since(context, shard, address)
     if sign is None:
         opened = await _moved(context, shard, address, "Arrived", "Opened")
         return Home(shard, code, since if opened is None else opened)

@@ -15,10 +15,10 @@ from node.rpc.history import has_pruned_history
 from node.rpc.params.forms import data
 from node.rpc.remote_shards import request_remote
 from primitives.errors import Interrupted, InvalidQuery, InvalidTransaction, Unavailable
-from shard.moving.signs import read_sign
+from shard.moving.stubs import decode_stub
 from shard.placement.advice import Move
-from shard.placement.measure import ShardLoad, is_sound
-from shard.placement.names import address_of, is_people, shard_of
+from shard.placement.measure import ShardLoad, is_well_formed
+from shard.placement.names import address_of, is_users_name, shard_of
 from shard.placement.warnings import OWNER, has_owner, warnings_of
 from shard.views import CallRequest
 
@@ -54,7 +54,7 @@ async def read_loads(context: Context) -> dict[int, ShardLoad]:
             if context.remote is not None:
                 with trio.move_on_after(PEER_TIMEOUT_SECONDS):
                     response = await request_remote(context.remote, number, Load())
-                    if is_sound(response, number, context.backend.genesis.parameters.shard_count):
+                    if is_well_formed(response, number, context.backend.genesis.parameters.shard_count):
                         found[number] = response
         except (RpcError, InvalidQuery, Unavailable):
             # the shard is missing in the answer, which says so
@@ -72,7 +72,7 @@ async def shared_contracts(context: Context, loads: Mapping[int, ShardLoad]) -> 
     for load in loads.values():
         for edge in load.edges:
             for name in (edge.a, edge.b):
-                if not is_people(name):
+                if not is_users_name(name):
                     called[address_of(name)] = called.get(address_of(name), 0) + edge.gas
     wanted = sorted(called, key=lambda address: (-called[address], address))[:SHARED_MAX]
     hashes: dict[bytes, set[bytes]] = {address: set() for address in wanted}
@@ -86,7 +86,7 @@ async def shared_contracts(context: Context, loads: Mapping[int, ShardLoad]) -> 
 async def has_left(context: Context, move: Move) -> bool:
     """Whether a contract of a move is on its way already, or on another shard."""
     for name in move.contracts:
-        if read_sign(await read_code(context, shard_of(name), address_of(name)) or b"") is not None:
+        if decode_stub(await read_code(context, shard_of(name), address_of(name)) or b"") is not None:
             return True
     return False
 

@@ -24,7 +24,7 @@ REPLAY_OPCODE = 0x0D
 """The code of that account. The instruction exists nowhere else."""
 MOVER = Address(0x5A06.to_bytes(20, "big"))
 ACCOUNTS = Address(0x5A07.to_bytes(20, "big"))
-"""Changes accounts for Mover (shard/moving/signs.py)."""
+"""Changes accounts for Mover (shard/moving/stubs.py)."""
 CLOSED = 1 << 255
 """Bit of a channel's terms in Outbox: the channel refuses `transfer`, `send` and `sendWithCallback`."""
 RETURN_CLOSED = 1 << 254

@@ -29,7 +29,7 @@ from shard.executor.senders import Senders
 from shard.executor.store import BlockStore, finalized_of, genesis_body
 from shard.executor.terms import Terms, next_base_fee, terms_of
 from shard.inbound import check_inbound, choose_inbound, choose_more
-from shard.moving.openings import Openings
+from shard.moving.openings import OpeningThrottle
 from shard.results import BlockResult, BuildContext, Built, Filled, FinalizedBlock, HeadInfo
 from shard.sync.storage import is_whole
 from shard.transactions import Transaction, check_stateless, decode_transaction
@@ -95,7 +95,7 @@ class ShardExecutor:
         self.store, self.senders = BlockStore(database), Senders()
         self.is_whole = partial(is_whole, database)
         """Whether a contract from another shard can run here, by its storage root and code hash."""
-        self._openings = Openings(self.is_whole)
+        self._openings = OpeningThrottle(self.is_whole)
         self._monotonic, self._worked = monotonic, worked or monotonic
         parameters = self.parameters
         self._check_stateless = partial(
@@ -364,7 +364,7 @@ class ShardExecutor:
         if undone:
             self.latest = newest
             self.store.undo_canonical(undone, block_hash)
-            self.load, self._openings = LoadCount(self.store, self.shard, self.parameters), Openings(self.is_whole)
+            self.load, self._openings = LoadCount(self.store, self.shard, self.parameters), OpeningThrottle(self.is_whole)
         return tuple(finalized_of(gone) for gone in undone)
 
     def set_finalized(self, height: int) -> None:

@@ -7,7 +7,7 @@ import msgspec
 from primitives.parameters import Parameters
 from shard.executor.schema import LOAD_TABLE, StoredBlock
 from shard.executor.store import LOADS_KEPT_HEIGHTS, BlockStore, finalized_of
-from shard.placement.measure import Measure, ShardLoad
+from shard.placement.measure import LoadMeter, ShardLoad
 from shard.placement.prices import Limits
 from shard.placement.record import RecordedPage
 from shard.results import FinalizedBlock
@@ -23,7 +23,7 @@ class LoadCount:
 
     def __init__(self, store: BlockStore, shard: int, parameters: Parameters) -> None:
         self._store = store
-        self._measure = Measure(shard, Limits.of(parameters), parameters.epoch_length)
+        self._measure = LoadMeter(shard, Limits.of(parameters), parameters.epoch_length)
         latest = store.latest().result.number
         for height in range(max(1, latest - COUNTED_AGAIN + 1), latest + 1):
             block_hash = store.canonical(height)

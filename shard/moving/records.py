@@ -14,7 +14,7 @@ from shard.contracts import MOVER, MOVER_CONTRACT
 
 ReadWord = Callable[[bytes, int], int]
 """(account, slot) -> word."""
-UNDER_WAY_MAX = 256
+PENDING_MOVES_MAX = 256
 """Moves that are looked at, the newest first: others wait until some of these have ended."""
 GROUP_MAX, ASSETS_MAX = 8, 8
 
@@ -35,7 +35,7 @@ class Stage(IntEnum):
     CANCELLED = 7
 
 
-class Carried(msgspec.Struct, frozen=True):
+class MovedContract(msgspec.Struct, frozen=True):
     """A contract as it left its shard. The coins travel with it."""
 
     address: bytes
@@ -58,11 +58,11 @@ class Move(msgspec.Struct, frozen=True):
     group: tuple[bytes, ...]
     assets: tuple[bytes, ...]
     """Tokens that were listed here; empty on the target."""
-    contracts: tuple[Carried, ...]
+    contracts: tuple[MovedContract, ...]
     """What has arrived."""
 
 
-class Lacking(msgspec.Struct, frozen=True):
+class RequiredStorage(msgspec.Struct, frozen=True):
     """Storage and code that a shard has to have before a contract can open there. Peers send it, too, so its form is checked."""
 
     contract: Annotated[bytes, msgspec.Meta(min_length=20, max_length=20)]
@@ -72,19 +72,19 @@ class Lacking(msgspec.Struct, frozen=True):
     """The shard whose nodes have both."""
 
 
-def moves_under_way(read: ReadWord) -> tuple[Move, ...]:
+def pending_moves(read: ReadWord) -> tuple[Move, ...]:
     """The newest moves that have not ended here. `read` is the storage after a block."""
-    return tuple(_read_move(read, move_id) for move_id in islice(_ids(read), UNDER_WAY_MAX))
+    return tuple(_read_move(read, move_id) for move_id in islice(_ids(read), PENDING_MOVES_MAX))
 
 
-def lacking(read: ReadWord, *, is_complete: bool = False) -> tuple[Lacking, ...]:
+def required_storage(read: ReadWord, *, is_complete: bool = False) -> tuple[RequiredStorage, ...]:
     """What has arrived here and is not open yet, whether its storage is here already or not.
 
     With `is_complete`, all moves are looked at and not only the newest: a block may open any of them.
     """
-    ids = islice(_ids(read), None if is_complete else UNDER_WAY_MAX)
+    ids = islice(_ids(read), None if is_complete else PENDING_MOVES_MAX)
     arrived = (_read_move(read, move_id) for move_id in ids if stage_of(read, move_id) == Stage.ARRIVED)
-    return tuple(Lacking(one.address, one.code_hash, one.storage_root, move.shard) for move in arrived for one in move.contracts)
+    return tuple(RequiredStorage(one.address, one.code_hash, one.storage_root, move.shard) for move in arrived for one in move.contracts)
 
 
 def _ids(read: ReadWord) -> Iterator[bytes]:
@@ -127,7 +127,7 @@ def _read_move(read: ReadWord, move_id: bytes) -> Move:
     found = []
     for at in range(contracts + 1, contracts + 1 + 5 * word(contracts), 5):
         address, nonce, code_hash, storage_root, coins = (word(at + field) for field in range(5))
-        found.append(Carried(_address(address), nonce, _hash(code_hash), _hash(storage_root), _hash(coins)))
+        found.append(MovedContract(_address(address), nonce, _hash(code_hash), _hash(storage_root), _hash(coins)))
     return Move(
         move_id, Stage(stage), shard, due, tuple(one.address for one in found) or _addresses(word, group), _addresses(word, assets),
         tuple(found),

@@ -12,8 +12,8 @@ from typing import NamedTuple
 
 from shard.placement.figures import gas_of
 from shard.placement.measure import ShardLoad
-from shard.placement.names import address_of, is_people, name_of, people_of, shard_of
-from shard.placement.prices import CHANGE, Limits
+from shard.placement.names import address_of, is_users_name, name_of, shard_of, users_of
+from shard.placement.prices import SWITCH_GAS, Limits
 
 HORIZON = 8
 """Epochs in which a move has to save twice its cost."""
@@ -23,13 +23,13 @@ ROOM = 0.5
 """Part of the gas limit up to which blocks have room, so that no load is too much."""
 SLOT_GAS = 24_200
 """To read a storage slot and write it elsewhere."""
-SLOTS_LEAST, USES_PER_SLOT = 40, 3
+SLOTS_MIN, USES_PER_SLOT = 40, 3
 """How many slots a contract is thought to have: some, and more the more it is used."""
 MOVES_MAX, GROUP_MAX = 8, 8
 """Moves of one answer, and contracts of one move."""
 GROUPS_MAX = 256
 """Groups that are looked at, those with the most expensive edges to other shards first."""
-OFTEN = 5
+EDGE_COUNT_MIN = 5
 """Calls and changes per epoch. Contracts that meet less often do so by chance."""
 EDGES_MAX, ALONE_MAX = 2_048, 64
 """Most expensive edges that are looked at, and busiest contracts that may move alone."""
@@ -105,21 +105,21 @@ def graph_of(loads: Mapping[int, ShardLoad], shards: int, limits: Limits, everyw
                 continue
             name = name_of(shard, contract.address)
             graph.gas[name] = contract.gas
-            graph.slots[name] = SLOTS_LEAST + contract.uses // USES_PER_SLOT
+            graph.slots[name] = SLOTS_MIN + contract.uses // USES_PER_SLOT
             if contract.people:
-                people.append((contract.people * CHANGE, people_of(shard), name, contract.people))
+                people.append((contract.people * SWITCH_GAS, users_of(shard), name, contract.people))
     edges = [
-        (limits.price_of_calls(edge.calls, edge.gas) + edge.changes * CHANGE, edge.a, edge.b, edge.calls + edge.changes)
+        (limits.price_of_calls(edge.calls, edge.gas) + edge.changes * SWITCH_GAS, edge.a, edge.b, edge.calls + edge.changes)
         for load in loads.values() for edge in load.edges
-        if edge.calls + edge.changes >= OFTEN
+        if edge.calls + edge.changes >= EDGE_COUNT_MIN
         and address_of(edge.a) not in everywhere and address_of(edge.b) not in everywhere
     ]  # fmt: skip
     for price, a, b, count in sorted(edges, reverse=True)[:EDGES_MAX] + sorted(people, reverse=True)[:EDGES_MAX]:
         graph.join(a, b, price, count)
         for name in (a, b):
-            if not is_people(name):
+            if not is_users_name(name):
                 graph.gas.setdefault(name, 0)
-                graph.slots.setdefault(name, SLOTS_LEAST)
+                graph.slots.setdefault(name, SLOTS_MIN)
     return graph
 
 
@@ -157,11 +157,11 @@ class _Search:
         self._mean = sum(graph.loads) / graph.shards
         self._now: Places = {name: shard_of(name) for name in (*graph.gas, *graph.near)}
         alone = sorted(graph.gas, key=lambda name: (-graph.gas[name], name))[:ALONE_MAX]
-        groups = sorted(bundles(graph, max(self._mean, graph.room) / 2), key=self._torn, reverse=True)[:GROUPS_MAX]
+        groups = sorted(bundles(graph, max(self._mean, graph.room) / 2), key=self._cut_cost, reverse=True)[:GROUPS_MAX]
         self._groups = groups + [[name] for name in alone]
         self._crossing = graph.crossing
 
-    def _torn(self, group: list[bytes]) -> float:
+    def _cut_cost(self, group: list[bytes]) -> float:
         """What its edges to other shards cost."""
         near, now = self._graph.near, self._now
         return sum(price for name in group for other, price in near.get(name, {}).items() if now[other] != now[name])
@@ -231,7 +231,7 @@ class _Search:
     def _apply(self, leaving: list[bytes], target: int, cost: int, gain: float) -> Move:
         before, cut = self._state(), self._cut(leaving)
         # first the one because of which the others move
-        leaving = sorted(leaving, key=lambda name: -self._torn([name]))
+        leaving = sorted(leaving, key=lambda name: -self._cut_cost([name]))
         for name in leaving:
             self._loads[self._now[name]] -= self._graph.gas[name]
             self._loads[target] += self._graph.gas[name]

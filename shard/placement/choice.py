@@ -14,7 +14,7 @@ NEARLY_FULL = 0.9
 NAMES = {"gas": "gas", "inbound": "receipts from other shards", "calls": "calls from other shards"}
 
 
-class Known(NamedTuple):
+class Dependency(NamedTuple):
     """A contract that the new one uses, and the shards where it is."""
 
     address: bytes
@@ -30,7 +30,7 @@ class Choice(NamedTuple):
     reasons: tuple[str, ...]
 
 
-def choose(own: Mapping[int, int], uses: Sequence[Known], loads: Mapping[int, ShardLoad], shards: int, limits: Limits) -> Choice:
+def choose(own: Mapping[int, int], uses: Sequence[Dependency], loads: Mapping[int, ShardLoad], shards: int, limits: Limits) -> Choice:
     """The shard for a new contract.
 
     Args:

@@ -10,7 +10,7 @@ from shard.placement.measure import ShardLoad, Totals
 from shard.placement.prices import Limits
 
 
-class Fullest(NamedTuple):
+class Bottleneck(NamedTuple):
     """The limit of a block that a shard comes closest to, on average."""
 
     limit: str
@@ -31,7 +31,7 @@ def gas_of(totals: Totals) -> float:
     return totals.users_gas + totals.credits_gas + totals.calls_gas
 
 
-def fullest(totals: Totals, limits: Limits) -> Fullest:
+def fullest(totals: Totals, limits: Limits) -> Bottleneck:
     """The fullest limit of a shard."""
     blocks = max(1.0, totals.blocks)
     used = {
@@ -39,7 +39,7 @@ def fullest(totals: Totals, limits: Limits) -> Fullest:
         "inbound": ((totals.credits_gas + totals.counted) / blocks, limits.inbound),
         "calls": (totals.counted / blocks, limits.calls),
     }
-    return max((Fullest(name, *pair) for name, pair in used.items()), key=lambda one: one.share)
+    return max((Bottleneck(name, *pair) for name, pair in used.items()), key=lambda one: one.share)
 
 
 def latencies(loads: Mapping[int, ShardLoad]) -> dict[tuple[int, int], float]:

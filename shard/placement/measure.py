@@ -11,20 +11,20 @@ from heapq import nlargest
 import msgspec
 
 from primitives.receipts import CALL_KINDS
-from shard.placement.names import NAME_BYTES, address_of, is_everywhere, name_of, people_of, shard_of
-from shard.placement.prices import CHANGE, Limits
+from shard.placement.names import NAME_BYTES, address_of, is_system_address, name_of, shard_of, users_of
+from shard.placement.prices import SWITCH_GAS, Limits
 from shard.placement.record import BlockLoad, Run
 
 KEEP_TENTHS = 7
 """What is left of a count after an epoch."""
-EDGES_MAX, CONTRACTS_MAX, PEOPLE_MAX = 49_152, 16_384, 32_768
+EDGES_MAX, CONTRACTS_MAX, USERS_MAX = 49_152, 16_384, 32_768
 """Together at most 16 MB."""
 SHARE_LEFT = 0.75
 """Of a full table, what stays when there is no more room; the entries with the least gas go."""
 MESSAGES_REMEMBERED = 64
 """Newest messages in each direction whose times are known."""
 COUNT_END = 2**63
-CONTRACTS_TOLD, EDGES_TOLD = 512, 512
+CONTRACTS_REPORTED, EDGES_REPORTED = 512, 512
 """Entries of one answer."""
 
 _FIELD = 40
@@ -104,7 +104,7 @@ class ShardLoad(msgspec.Struct, frozen=True, array_like=True):
     """Height of the first block that was counted. 0: none was."""
 
 
-def is_sound(load: ShardLoad, shard: int, shards: int) -> bool:
+def is_well_formed(load: ShardLoad, shard: int, shards: int) -> bool:
     """Whether figures that a peer sent for a shard can be worked with. They may still be false."""
     names = [name for edge in load.edges for name in (edge.a, edge.b)]
     counts = [load.height, load.first, load.epochs, *msgspec.structs.astuple(load.totals)]
@@ -112,14 +112,14 @@ def is_sound(load: ShardLoad, shard: int, shards: int) -> bool:
     counts += [count for one in load.edges for count in (one.calls, one.gas, one.changes)]
     return (
         load.shard == shard
-        and len(load.contracts) <= CONTRACTS_TOLD and len(load.edges) <= EDGES_TOLD
+        and len(load.contracts) <= CONTRACTS_REPORTED and len(load.edges) <= EDGES_REPORTED
         and all(len(name) == NAME_BYTES and shard_of(name) < shards for name in names)
         and all(len(one.address) == NAME_BYTES - 1 for one in load.contracts)
         and all(0 <= count < COUNT_END for count in counts)
     )  # fmt: skip
 
 
-class Measure:
+class LoadMeter:
     """The counts of one shard. One thread adds blocks; others may ask for `load` meanwhile."""
 
     def __init__(self, shard: int, limits: Limits, epoch_length: int) -> None:
@@ -145,7 +145,7 @@ class Measure:
         if self._epoch is None:
             self._epoch = epoch
         elif epoch > self._epoch:
-            self._age(epoch - self._epoch)
+            self._decay(epoch - self._epoch)
             self._epoch = epoch
         self._epoch_part = (place + 1) / self._epoch_length
         self.height, totals, gas = height, self.totals, block.gas
@@ -159,10 +159,10 @@ class Measure:
         totals.crossing += block.crossing
         totals.split += block.split
         if block.runs:
-            self._see_runs(block)
-        self._shorten()
+            self._add_runs(block)
+        self._evict()
 
-    def _see_runs(self, block: BlockLoad) -> None:
+    def _add_runs(self, block: BlockLoad) -> None:
         """Adds up a block first, because its transactions mostly use the same contracts."""
         prefix = name_of(self.shard, b"")
         names = [prefix + address for address in block.addresses]
@@ -176,25 +176,25 @@ class Measure:
             if run.came is not None:
                 self._came.append((*run.came, block.timestamp))
             if run.sent:
-                self._see_messages(run, names, block.timestamp)
+                self._add_messages(run, names, block.timestamp)
             if is_users and last.get(_person(names[run.sender])) != names[contract]:
                 self._change(names[run.sender], names[contract])
         for (_, called), value in pairs.items():
             uses[called] = uses.get(called, 0) + value
         for place, value in uses.items():
             address = block.addresses[place]
-            if not is_everywhere(address):
+            if not is_system_address(address):
                 self._contracts[address] = self._contracts.get(address, 0) + value
         for (a, b), value in pairs.items():
             self._join(names[a], names[b], value)
 
-    def _see_messages(self, run: Run, names: list[bytes], timestamp: int) -> None:
+    def _add_messages(self, run: Run, names: list[bytes], timestamp: int) -> None:
         for destination, nonce, kind, sender, to, gas_limit in run.sent:
             self._sent.append((destination, nonce, timestamp))
             if kind not in CALL_KINDS or destination == self.shard:
                 continue
             there, is_persons = name_of(destination, address_of(names[to])), run.came is None and sender == run.sender
-            self._join(people_of(self.shard) if is_persons else names[sender], there, _packed(gas_limit, 1, 0))
+            self._join(users_of(self.shard) if is_persons else names[sender], there, _packed(gas_limit, 1, 0))
             if is_persons:
                 self._change(names[sender], there)
 
@@ -204,14 +204,14 @@ class Measure:
             self._edges[pair] = self._edges.get(pair, 0) + value
 
     def _change(self, person: bytes, contract: bytes) -> None:
-        if is_everywhere(address_of(contract)):
+        if is_system_address(address_of(contract)):
             return
         before = self._last.pop(_person(person), None)
         if before is not None:
             self._join(before, contract, 1)
         self._last[_person(person)] = contract
 
-    def _age(self, epochs: int) -> None:
+    def _decay(self, epochs: int) -> None:
         share = (KEEP_TENTHS / 10) ** min(epochs, 64)
         self._epochs_before = (self._epochs_before + 1) * share
         for field in Totals.__struct_fields__:
@@ -224,7 +224,7 @@ class Measure:
                 else:
                     del table[key]
 
-    def _shorten(self) -> None:
+    def _evict(self) -> None:
         for table, most in ((self._contracts, CONTRACTS_MAX), (self._edges, EDGES_MAX)):
             if len(table) > most:
                 kept = nlargest(int(most * SHARE_LEFT), table, key=table.__getitem__)
@@ -232,7 +232,7 @@ class Measure:
                 left = {key: table[key] for key in kept}
                 table.clear()
                 table.update(left)
-        while len(self._last) > PEOPLE_MAX:
+        while len(self._last) > USERS_MAX:
             del self._last[next(iter(self._last))]
             self.dropped += 1
 
@@ -241,18 +241,18 @@ class Measure:
         # copied at once, because another thread adds to them
         contracts, edges = dict(self._contracts), dict(self._edges)
         epochs = max(1.0, self._epochs_before + self._epoch_part)
-        busiest = nlargest(CONTRACTS_TOLD, contracts, key=contracts.__getitem__)
-        dearest = nlargest(EDGES_TOLD, edges, key=lambda pair: self._price(edges[pair]))
+        busiest = nlargest(CONTRACTS_REPORTED, contracts, key=contracts.__getitem__)
+        costliest = nlargest(EDGES_REPORTED, edges, key=lambda pair: self._price(edges[pair]))
         return ShardLoad(
             self.shard, self.height, epochs, Totals(*[getattr(self.totals, field) / epochs for field in Totals.__struct_fields__]),
             tuple([ContractLoad(address, *_mean(contracts[address], epochs)) for address in busiest]),
-            tuple([_edge(pair, _mean(edges[pair], epochs)) for pair in dearest]),
+            tuple([_edge(pair, _mean(edges[pair], epochs)) for pair in costliest]),
             tuple(self._sent), tuple(self._came), self.first,
         )  # fmt: skip
 
     def _price(self, value: int) -> float:
         gas, calls, changes = _unpacked(value)
-        return self._limits.price_of_calls(calls, gas) + changes * CHANGE
+        return self._limits.price_of_calls(calls, gas) + changes * SWITCH_GAS
 
 
 def _mean(value: int, epochs: float) -> tuple[int, int, int]:

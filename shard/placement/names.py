@@ -12,7 +12,7 @@ def name_of(shard: int, address: bytes) -> bytes:
     return bytes((shard,)) + address
 
 
-def people_of(shard: int) -> bytes:
+def users_of(shard: int) -> bytes:
     """Stands for the people who send their transactions on a shard."""
     return bytes((shard,)) + bytes(20)
 
@@ -27,11 +27,11 @@ def address_of(name: bytes) -> bytes:
     return name[1:]
 
 
-def is_people(name: bytes) -> bool:
+def is_users_name(name: bytes) -> bool:
     """Whether a name stands for people."""
     return not any(name[1:])
 
 
-def is_everywhere(address: bytes) -> bool:
+def is_system_address(address: bytes) -> bool:
     """Whether a contract belongs to the protocol, so that every shard has it."""
     return address.startswith(_EVERYWHERE)

@@ -8,7 +8,7 @@ from primitives.parameters import Parameters
 
 CREDIT_SENT, CREDIT_TAKEN = 50_000, 21_000
 CALL_SENT, CALL_TAKEN, RESULT_TAKEN = 100_000, 21_000, 50_000
-CHANGE = CREDIT_SENT + CREDIT_TAKEN
+SWITCH_GAS = CREDIT_SENT + CREDIT_TAKEN
 """Of a user who changes to a contract on another shard and sends coins ahead."""
 
 

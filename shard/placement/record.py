@@ -9,7 +9,7 @@ import msgspec
 from primitives.receipts import CALL_KINDS, CrossShardReceipt
 from shard.engine.interface import TransactionOutcome
 from shard.inbound import counted_gas, is_call
-from shard.placement.names import is_everywhere
+from shard.placement.names import is_system_address
 
 STEPS_MAX = 4_096
 """Transactions that ran a contract, calls between contracts and messages that one block keeps. Totals include the others."""
@@ -18,7 +18,7 @@ CallStep = tuple[int, int, int, int]
 """Caller, called contract, number of calls, gas."""
 Sent = tuple[int, int, int, int, int, int]
 """Destination, nonce, kind, sender, receiver, gas limit of a message."""
-Came = tuple[int, int]
+Delivered = tuple[int, int]
 """Source and nonce of the message that a transaction delivers."""
 
 
@@ -31,7 +31,7 @@ class Run(msgspec.Struct, frozen=True, array_like=True, gc=False):
     """Without the gas of `calls`."""
     calls: tuple[CallStep, ...] = ()
     sent: tuple[Sent, ...] = ()
-    came: Came | None = None
+    came: Delivered | None = None
 
 
 class Gas(msgspec.Struct, frozen=True, array_like=True, gc=False):
@@ -122,7 +122,7 @@ def load_of(
     )  # fmt: skip
 
 
-def _run(outcome: TransactionOutcome, sent: Sequence[CrossShardReceipt], came: Came | None, places: dict[bytes, int]) -> Run:
+def _run(outcome: TransactionOutcome, sent: Sequence[CrossShardReceipt], came: Delivered | None, places: dict[bytes, int]) -> Run:
     number, contract, gas = places.setdefault, outcome.to or outcome.contract_address, outcome.gas_used
     assert contract is not None
     sender, entry = number(outcome.sender, len(places)), number(contract, len(places))
@@ -131,7 +131,7 @@ def _run(outcome: TransactionOutcome, sent: Sequence[CrossShardReceipt], came: C
     calls: list[CallStep] = []
     for caller, called, count, used in outcome.calls or ():
         # what every shard has is work of its caller
-        if called[0] or not is_everywhere(called):
+        if called[0] or not is_system_address(called):
             gas -= used
             calls.append((number(caller, len(places)), number(called, len(places)), count, used))
     if not sent:

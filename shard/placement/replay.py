@@ -12,14 +12,14 @@ from collections.abc import Iterable, Mapping
 from typing import NamedTuple
 
 from primitives.receipts import CALL_KINDS
-from shard.placement.figures import Fullest
-from shard.placement.names import address_of, is_everywhere, name_of, shard_of
+from shard.placement.figures import Bottleneck
+from shard.placement.names import address_of, is_system_address, name_of, shard_of
 from shard.placement.prices import CALL_SENT, CALL_TAKEN, CREDIT_SENT, CREDIT_TAKEN, RESULT_TAKEN, Limits
 from shard.placement.record import BlockLoad, Run
 
-PERSON = b""
+USER = b""
 """Caller of the first contract of a transaction."""
-PURSES_MAX = 65_536
+USERS_MAX = 65_536
 """People whose shard is remembered. The oldest are thought to be new when they come again."""
 
 Call = tuple[bytes, bytes, int, int]
@@ -37,7 +37,7 @@ class Transaction(NamedTuple):
     calls: tuple[Call, ...]
 
 
-class Recorded(NamedTuple):
+class RecordedLoad(NamedTuple):
     """The load of some time."""
 
     blocks: tuple[int, ...]
@@ -59,7 +59,7 @@ class Outcome(NamedTuple):
 
     gas: tuple[int, ...]
     """By shard."""
-    fullest: tuple[Fullest, ...]
+    fullest: tuple[Bottleneck, ...]
     transactions: int
     crossing: int
     split: int
@@ -67,7 +67,7 @@ class Outcome(NamedTuple):
     """That the load needs at least, until the fullest shard is done."""
 
 
-def join_blocks(blocks: Mapping[int, Iterable[BlockLoad]], shards: int) -> Recorded:
+def join_blocks(blocks: Mapping[int, Iterable[BlockLoad]], shards: int) -> RecordedLoad:
     """Puts the records of all shards together: transactions in the order of their blocks' times."""
     delivered: dict[tuple[int, int, int], tuple[Run, list[bytes], int]] = {}
     sent: list[tuple[int, int, int, Run, list[bytes]]] = []
@@ -87,12 +87,12 @@ def join_blocks(blocks: Mapping[int, Iterable[BlockLoad]], shards: int) -> Recor
                     sent.append((load.timestamp, shard, place, run, names))
     made, crossing = [], 0
     for _, shard, _, run, names in sorted(sent, key=lambda one: one[:3]):
-        calls = list(_calls_of(run, names, PERSON))
+        calls = list(_calls_of(run, names, USER))
         person = address_of(names[run.sender])
         for destination, nonce, kind, sender, to, _ in run.sent:
             found = delivered.get((shard, destination, nonce))
             if kind in CALL_KINDS and found is not None:
-                calls += _calls_of(found[0], found[1], PERSON if sender == run.sender else names[sender])
+                calls += _calls_of(found[0], found[1], USER if sender == run.sender else names[sender])
                 # charged again by the replay
                 gas[shard] -= CALL_SENT
             elif kind not in CALL_KINDS and to == run.sender:
@@ -103,11 +103,11 @@ def join_blocks(blocks: Mapping[int, Iterable[BlockLoad]], shards: int) -> Recor
             made.append(Transaction(person, shard, tuple(calls)))
             for _, called, _, used in calls:
                 gas[shard_of(called)] -= used
-    return Recorded(tuple(counts), tuple(made), tuple([max(0, one) for one in gas]), transactions, crossing, left_out)
+    return RecordedLoad(tuple(counts), tuple(made), tuple([max(0, one) for one in gas]), transactions, crossing, left_out)
 
 
 def _calls_of(run: Run, names: list[bytes], caller: bytes) -> Iterable[Call]:
-    if not is_everywhere(address_of(names[run.contract])):
+    if not is_system_address(address_of(names[run.contract])):
         yield caller, names[run.contract], 1, run.gas
     for inner, called, count, gas in run.calls:
         yield names[inner], names[called], count, gas
@@ -116,19 +116,19 @@ def _calls_of(run: Run, names: list[bytes], caller: bytes) -> Iterable[Call]:
 class _Ledger:
     """Gas by shard, each kind for its own limit."""
 
-    def __init__(self, recorded: Recorded) -> None:
+    def __init__(self, recorded: RecordedLoad) -> None:
         self.gas, self.credits, self.calls = list(recorded.others), Counter[int](), Counter[int]()
 
-    def fullest(self, shard: int, blocks: int, limits: Limits) -> Fullest:
+    def fullest(self, shard: int, blocks: int, limits: Limits) -> Bottleneck:
         credits, calls, count = self.credits[shard], self.calls[shard], max(1, blocks)
         kinds = {"gas": (self.total(shard), limits.gas), "inbound": (credits + calls, limits.inbound), "calls": (calls, limits.calls)}
-        return max((Fullest(name, used / count, most) for name, (used, most) in kinds.items()), key=lambda one: one.share)
+        return max((Bottleneck(name, used / count, most) for name, (used, most) in kinds.items()), key=lambda one: one.share)
 
     def total(self, shard: int) -> int:
         return self.gas[shard] + self.credits[shard] + self.calls[shard]
 
 
-def replay(recorded: Recorded, places: Places, limits: Limits, everywhere: frozenset[bytes] = frozenset()) -> Outcome:
+def replay(recorded: RecordedLoad, places: Places, limits: Limits, everywhere: frozenset[bytes] = frozenset()) -> Outcome:
     """Charges every transaction for given places.
 
     Args:
@@ -137,7 +137,7 @@ def replay(recorded: Recorded, places: Places, limits: Limits, everywhere: froze
         limits: of a block.
         everywhere: addresses of contracts that are the same on all shards, so that a call of one is always local.
     """
-    ledger, purses = _Ledger(recorded), dict[bytes, int]()
+    ledger, user_shards = _Ledger(recorded), dict[bytes, int]()
     crossing = recorded.crossing
     split = 0
     for person, shard, calls in recorded.transactions:
@@ -145,20 +145,20 @@ def replay(recorded: Recorded, places: Places, limits: Limits, everywhere: froze
         entry = _place(first, places)
         # who called by message goes on to do so; others send coins ahead
         home = shard if shard_of(first) != shard else entry
-        source = purses.pop(person, shard)
-        purses[person] = home
-        if len(purses) > PURSES_MAX:
-            del purses[next(iter(purses))]
+        source = user_shards.pop(person, shard)
+        user_shards[person] = home
+        if len(user_shards) > USERS_MAX:
+            del user_shards[next(iter(user_shards))]
         if source != home:
             ledger.gas[source] += CREDIT_SENT
             ledger.credits[home] += CREDIT_TAKEN
         for caller, called, count, gas in calls:
-            here = home if caller == PERSON else _place(caller, places)
+            here = home if caller == USER else _place(caller, places)
             there = here if address_of(called) in everywhere else _place(called, places)
             if here == there:
                 ledger.gas[there] += gas
                 continue
-            is_split |= caller != PERSON
+            is_split |= caller != USER
             ledger.gas[here] += count * CALL_SENT
             ledger.calls[there] += count * CALL_TAKEN + gas
             ledger.calls[here] += count * RESULT_TAKEN

@@ -14,7 +14,7 @@ from shard.executor.rules import decode_header
 from shard.executor.schema import StoredBlock
 from shard.executor.terms import ELASTICITY, next_base_fee
 from shard.results import BlockResult, HeadInfo, JoinStep
-from shard.sync.nodes import Part, divide
+from shard.sync.nodes import Part, split
 from shard.sync.state import StateSync
 from shard.views import big
 
@@ -23,7 +23,7 @@ ACCOUNTS_PER_STEP = 5000
 GAS_AND_TIME_LIMIT = 1 << 63
 
 
-class Joining:
+class ShardJoin:
     """Brings an executor that stands at genesis to a later block."""
 
     def __init__(self, executor: ShardExecutor) -> None:
@@ -64,7 +64,7 @@ class Joining:
             self._state = StateSync(self._executor.store.database, decoded[1].state_root, has_older)
             self._counted, self._supply = b"", 0
         assert self._state is not None
-        self._state.forget_requests()
+        self._state.reset_requests()
 
     def _check_form(self, headers: Sequence[ShardHeader], summary: Summary) -> None:
         """The beacon chain has checked the recorded block alone. A corrupted committee may have written anything before it."""
@@ -94,12 +94,12 @@ class Joining:
         assert state is not None, "begin comes first"
         if asked:
             try:
-                found = divide(nodes)
+                found = split(nodes)
             except InvalidEncoding:
-                state.take(asked, ())
+                state.receive(asked, ())
                 raise
-            state.take(asked, found)
-        return JoinStep(tuple(state.ask(requests)), state.nodes, state.share, state.is_whole)
+            state.receive(asked, found)
+        return JoinStep(tuple(state.next_requests(requests)), state.nodes, state.share, state.is_whole)
 
     def _count(self) -> bool:
         """Adds up some balances. Returns whether it was the last of them."""

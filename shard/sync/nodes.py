@@ -94,7 +94,7 @@ def join(nodes: Sequence[bytes]) -> bytes:
     return b"".join([len(node).to_bytes(_LENGTH_BYTES, "big") + node for node in nodes])
 
 
-def divide(joined: bytes) -> list[bytes]:
+def split(joined: bytes) -> list[bytes]:
     """The nodes of `join`.
 
     Raises:

@@ -21,10 +21,10 @@ ALONE_PER_REQUEST_MAX = 256
 
 
 @dataclass(slots=True)
-class _Wanted:
+class _Missing:
     share: float
     """Part of all accounts that is below it."""
-    is_asked: bool = False
+    is_requested: bool = False
 
 
 @dataclass(slots=True)
@@ -41,7 +41,7 @@ class StateSync:
     def __init__(self, database: Database, root: bytes, has_older: bool = False) -> None:
         """`root` is the state root. `has_older`: a state of this shard is whole here, so most of this one is, too."""
         self._database, self._has_older = database, has_older
-        self._wanted: dict[Part, _Wanted] = {}
+        self._missing: dict[Part, _Missing] = {}
         """The newest are asked for first, so that few nodes are open at a time."""
         self._open: dict[Part, _Open] = {}
         self._above: dict[Part, list[Part]] = {}
@@ -56,35 +56,35 @@ class StateSync:
         if self._is_stored(top):
             self.share = 1.0
         else:
-            self._wanted[top] = _Wanted(1.0)
+            self._missing[top] = _Missing(1.0)
 
     @property
     def is_whole(self) -> bool:
         """Whether all is stored."""
-        return not self._wanted and not self._open
+        return not self._missing and not self._open
 
-    def forget_requests(self) -> None:
+    def reset_requests(self) -> None:
         """No answer comes any more to what was asked for."""
-        for wanted in self._wanted.values():
-            wanted.is_asked = False
+        for wanted in self._missing.values():
+            wanted.is_requested = False
 
-    def ask(self, requests: int) -> list[tuple[Part, ...]]:
+    def next_requests(self, requests: int) -> list[tuple[Part, ...]]:
         """What to ask for next, in at most so many requests."""
-        free = [part for part, wanted in reversed(self._wanted.items()) if not wanted.is_asked]
+        free = [part for part, wanted in reversed(self._missing.items()) if not wanted.is_requested]
         most = ALONE_PER_REQUEST_MAX if self._has_older else PARTS_PER_REQUEST_MAX
         size = min(most, max(1, -(-len(free) // max(1, requests))))
         chosen = free[: requests * size]
         for part in chosen:
-            self._wanted[part].is_asked = True
-        return [tuple(map(self._asked_as, chosen[at : at + size])) for at in range(0, len(chosen), size)]
+            self._missing[part].is_requested = True
+        return [tuple(map(self._requested_as, chosen[at : at + size])) for at in range(0, len(chosen), size)]
 
-    def _asked_as(self, part: Part) -> Part:
+    def _requested_as(self, part: Part) -> Part:
         """With all below it, or as if it were code: then it comes alone. What is below a changed node is mostly here."""
         kind, key = part
         return (int(Kind.CODE), key) if self._has_older and kind == Kind.ACCOUNTS else part
 
-    def take(self, asked: Sequence[Part], nodes: Sequence[bytes]) -> None:
-        """What came for a request. Of what did not come, the next `ask` tells again.
+    def receive(self, requested: Sequence[Part], nodes: Sequence[bytes]) -> None:
+        """What came for a request. Of what did not come, the next `next_requests` tells again.
 
         Raises:
             InvalidEncoding: a node that nobody named: all before it is kept.
@@ -92,15 +92,15 @@ class StateSync:
         """
         writes: dict[Part, bytes] = {}
         try:
-            if nodes and keccak256(nodes[0]) not in {key for _, key in asked}:
+            if nodes and keccak256(nodes[0]) not in {key for _, key in requested}:
                 raise InvalidEncoding(EncodingReason.MALFORMED, "the answer does not begin with what was asked for")
             for data in nodes:
-                self._take_one(data, writes)
+                self._receive_one(data, writes)
         finally:
-            for _, key in asked:
+            for _, key in requested:
                 for kind in Kind:
-                    if (int(kind), key) in self._wanted:
-                        self._wanted[int(kind), key].is_asked = False
+                    if (int(kind), key) in self._missing:
+                        self._missing[int(kind), key].is_requested = False
             self._database.write_batch(self._items(writes), sync=False)
 
     def _items(self, writes: dict[Part, bytes]) -> list[Item]:
@@ -116,24 +116,24 @@ class StateSync:
                 items.append((CODE_TABLE + key, b""))
         return items
 
-    def _take_one(self, data: bytes, writes: dict[Part, bytes]) -> None:
+    def _receive_one(self, data: bytes, writes: dict[Part, bytes]) -> None:
         key = keccak256(data)
         parts = [(int(kind), key) for kind in Kind]
-        wanted = [part for part in parts if part in self._wanted]
+        wanted = [part for part in parts if part in self._missing]
         if wanted:
             self.nodes += 1
             for part in wanted:
-                self._take_part(part, data, writes)
+                self._receive_part(part, data, writes)
         elif not any(part in self._open or part in writes or self._is_stored(part) for part in parts):
             raise InvalidEncoding(EncodingReason.MALFORMED, f"nobody asked for node 0x{key.hex()}")
         # else it came for another request, too
 
-    def _take_part(self, part: Part, data: bytes, writes: dict[Part, bytes]) -> None:
+    def _receive_part(self, part: Part, data: bytes, writes: dict[Part, bytes]) -> None:
         try:
             below = list(dict.fromkeys(parts_below(part[0], data)))
         except InvalidEncoding as error:
             raise InvalidBlock(BlockReason.BAD_STATE_ROOT, error.message) from error
-        wanted = self._wanted.pop(part)
+        wanted = self._missing.pop(part)
         accounts = sum(kind == Kind.ACCOUNTS for kind, _ in below)
         missing = 0
         for child in reversed(below):
@@ -143,8 +143,8 @@ class StateSync:
                 continue
             missing += 1
             self._above.setdefault(child, []).append(part)
-            if child not in self._open and child not in self._wanted:
-                self._wanted[child] = _Wanted(share)
+            if child not in self._open and child not in self._missing:
+                self._missing[child] = _Missing(share)
         if not accounts:
             self.share += wanted.share
         if missing:

@@ -15,8 +15,8 @@ from primitives.headers import EMPTY_TRIE_ROOT
 from shard.database import Database, Item
 from shard.executor.schema import STATE_TABLE, WHOLE_TABLE
 from shard.results import CopyState, CopyStep
+from shard.sync.canonical import ROOT, nodes_below
 from shard.sync.nodes import EMPTY_CODE_HASH, Kind, Part
-from shard.sync.words import ROOT, nodes_below
 
 CODE_BYTES_MAX = 24_576
 """EIP-170."""
@@ -40,11 +40,11 @@ class StorageCopy:
         """`before` is a finished copy of the same contract as it was earlier."""
         self._database, self._root = database, storage_root
         self._known: dict[bytes, int] = {} if before is None else before._whole()
-        """Nodes that are here with all below them, as `_name` calls them, and the place of each (`shard.sync.words`)."""
+        """Nodes that are here with all below them, as `_name` calls them, and the place of each (`shard.sync.canonical`)."""
         self._seen: dict[bytes, int] = {}
         self._unread: dict[Part, None] = {}
         """Parts that may be here. The newest are read first."""
-        self._wanted: dict[Part, bool] = {}
+        self._missing: dict[Part, bool] = {}
         """Parts that are not, and whether they were asked for. The newest are asked for first, so that few are open at a time."""
         self._is_refused = self.is_done = False
         self.nodes = 0
@@ -59,19 +59,19 @@ class StorageCopy:
         found = self._known | self._seen
         return found if self.is_done and len(found) <= STORAGE_NODES_MAX // 2 else {}
 
-    def forget_requests(self) -> None:
+    def reset_requests(self) -> None:
         """No answer comes any more to what was asked for."""
-        self._wanted = dict.fromkeys(self._wanted, False)
+        self._missing = dict.fromkeys(self._missing, False)
 
-    def take_back(self, asked: Sequence[Part]) -> None:
+    def end_request(self, requested: Sequence[Part]) -> None:
         """A request has ended. The next `step` asks again for what did not come."""
-        self._wanted |= {part: False for part in asked if part in self._wanted}
+        self._missing |= {part: False for part in requested if part in self._missing}
 
-    def step(self, asked: Sequence[Part], nodes: Sequence[bytes], requests: int) -> CopyStep:
+    def step(self, requested: Sequence[Part], nodes: Sequence[bytes], requests: int) -> CopyStep:
         """Takes in an answer, and says what to ask for next.
 
         Args:
-            asked: what the answer is for; empty: there is none.
+            requested: what the answer is for; empty: there is none.
             nodes: the answer; empty: whoever was asked does not have it.
             requests: how many more may be sent.
 
@@ -79,39 +79,39 @@ class StorageCopy:
             InvalidEncoding: the answer has something that nobody asked for. All before it is kept.
         """
         try:
-            if nodes and keccak256(nodes[0]) not in {key for _, key in asked}:
+            if nodes and keccak256(nodes[0]) not in {key for _, key in requested}:
                 raise InvalidEncoding(EncodingReason.MALFORMED, "the answer does not begin with what was asked for")
-            self._take(nodes)
+            self._receive(nodes)
         finally:
-            self.take_back(asked)
-        self._look()
+            self.end_request(requested)
+        self._read_local()
         if self._is_refused:
             return CopyStep((), self.nodes, CopyState.REFUSED)
-        if self._wanted or self._unread:
-            return CopyStep(tuple(self._ask(requests)), self.nodes, CopyState.UNDER_WAY)
+        if self._missing or self._unread:
+            return CopyStep(tuple(self._next_requests(requests)), self.nodes, CopyState.UNDER_WAY)
         if not self.is_done and self._root != EMPTY_TRIE_ROOT:
             self._database.write_batch([(WHOLE_TABLE + self._root, b"")], sync=False)
         self.is_done = True
         return CopyStep((), self.nodes, CopyState.DONE)
 
-    def _ask(self, requests: int) -> list[tuple[Part, ...]]:
-        free = [part for part, is_asked in reversed(self._wanted.items()) if not is_asked]
+    def _next_requests(self, requests: int) -> list[tuple[Part, ...]]:
+        free = [part for part, is_requested in reversed(self._missing.items()) if not is_requested]
         size = min(PARTS_PER_REQUEST_MAX, max(1, -(-len(free) // max(1, requests))))
         chosen = free[: requests * size]
-        self._wanted |= dict.fromkeys(chosen, True)
+        self._missing |= dict.fromkeys(chosen, True)
         return [tuple(chosen[at : at + size]) for at in range(0, len(chosen), size)]
 
-    def _take(self, nodes: Sequence[bytes]) -> None:
+    def _receive(self, nodes: Sequence[bytes]) -> None:
         writes: list[Item] = []
         try:
             for data in nodes:
                 key = keccak256(data)
                 parts = [(int(kind), key) for kind in (Kind.STORAGE, Kind.CODE)]
-                missing = [part for part in parts if part in self._wanted or part in self._unread]
+                missing = [part for part in parts if part in self._missing or part in self._unread]
                 if not missing and not any(_name(part) in self._seen or _name(part) in self._known for part in parts):
                     raise InvalidEncoding(EncodingReason.MALFORMED, f"nobody asked for node 0x{key.hex()}")
                 for part in missing:
-                    self._wanted.pop(part, None)
+                    self._missing.pop(part, None)
                     self._unread.pop(part, None)
                     self._open(part, data)
                 if self._is_refused:
@@ -121,7 +121,7 @@ class StorageCopy:
         finally:
             self._database.write_batch(writes, sync=False)
 
-    def _look(self) -> None:
+    def _read_local(self) -> None:
         """Reads some of the nodes that may be here."""
         for _ in range(NODES_PER_STEP_MAX):
             if not self._unread or self._is_refused:
@@ -129,7 +129,7 @@ class StorageCopy:
             part, _ = self._unread.popitem()
             data = self._database.get(STATE_TABLE + part[1])
             if data is None:
-                self._wanted[part] = False
+                self._missing[part] = False
             else:
                 self._open(part, data)
 
@@ -156,7 +156,7 @@ class StorageCopy:
             # The same node below another number of nibbles has keys of another length. At the same one it may have to be a branch now.
             self._is_refused |= known | 1 != place
         self._seen[name] = place
-        if part not in self._wanted:
+        if part not in self._missing:
             self._unread[part] = None
         self._is_refused |= len(self._seen) + len(self._known) > STORAGE_NODES_MAX
 

@@ -11,7 +11,7 @@ from primitives.errors import UserError
 from shard.placement.names import address_of, name_of
 from shard.placement.prices import Limits
 from shard.placement.record import BlockLoad
-from shard.placement.replay import Outcome, Recorded, join_blocks, replay
+from shard.placement.replay import Outcome, RecordedLoad, join_blocks, replay
 from shardnet.client.rpc import Client
 
 SHARED_MAX = 64
@@ -23,7 +23,7 @@ _decode = msgspec.msgpack.Decoder(BlockLoad).decode
 class ReplayResult:
     """The same load for the present places and for others."""
 
-    recorded: Recorded
+    recorded: RecordedLoad
     now: Outcome
     moved: Outcome
 
@@ -92,7 +92,7 @@ def _read(client: Client, shard: int) -> Iterator[BlockLoad]:
         following = page["next"]
 
 
-def _shared(client: Client, recorded: Recorded, shards: int) -> frozenset[bytes]:
+def _shared(client: Client, recorded: RecordedLoad, shards: int) -> frozenset[bytes]:
     """Addresses where all shards have the same code."""
     called: dict[bytes, int] = {}
     for _, _, calls in recorded.transactions:

@@ -20,7 +20,7 @@ SAMPLED_SHARE = 0.8
 
 
 @dataclass(frozen=True, slots=True)
-class Drawn:
+class DrawnNetwork:
     """What a seed draws."""
 
     personas: dict[int, str]
@@ -42,7 +42,7 @@ def draw_personas(rng: random.Random, nodes: int) -> dict[int, str]:
     return {index: rng.choice(PERSONA_NAMES) for index in sorted(rng.sample(range(nodes), count))}
 
 
-def draw(seed: int, nodes: int) -> Drawn:
+def draw(seed: int, nodes: int) -> DrawnNetwork:
     """What a seed draws for so many validators."""
     rng = random.Random(f"drawn {seed}")
     personas = draw_personas(rng, nodes)
@@ -53,7 +53,7 @@ def draw(seed: int, nodes: int) -> Drawn:
             second = frozenset(range(nodes)) - {leaving}
     # four seats bear one that breaks the rules
     is_sampled = epoch_length < max(EPOCHS) and second is None and len(personas) <= 1 and rng.random() < SAMPLED_SHARE
-    return Drawn(personas, epoch_length, second, seed % REAL_EVERY_SEEDS == 0, is_sampled)
+    return DrawnNetwork(personas, epoch_length, second, seed % REAL_EVERY_SEEDS == 0, is_sampled)
 
 
 def run_drawn(seed: int, nodes: int = 7, shards: int = 2, views: int = 60, faults: str = "standard") -> SimulationReport:

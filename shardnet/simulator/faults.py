@@ -45,7 +45,7 @@ FAULTS = {
 }
 
 
-class Weather:
+class NetworkModel:
     """The fate of each message, drawn from the world's one source of chance."""
 
     def __init__(self, faults: Faults, rng: Random) -> None:

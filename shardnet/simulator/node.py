@@ -7,7 +7,7 @@ from collections import deque
 from collections.abc import Callable, Collection, Coroutine
 from dataclasses import dataclass
 from random import Random
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from msgspec.structs import astuple
 
@@ -29,11 +29,9 @@ from primitives.instructions import Instruction
 from primitives.types import Address, ValidatorIndex
 from shard.pool import Pool, PoolLimits
 from shard.views import AccountView, big
+from shardnet.simulator.environment import Environment
 from shardnet.simulator.executors import Disk, Executor
 from shardnet.simulator.storage import CrashingDatabase, SimulatedStore
-
-if TYPE_CHECKING:
-    from shardnet.simulator.world import World
 
 SYNC_MS = 3
 """Simulated time of a synced write."""
@@ -107,7 +105,7 @@ def _finish(coroutine: Coroutine[Any, Any, Result]) -> Result:
 class SimulatedNode:
     """Number `index` of a world."""
 
-    def __init__(self, world: World, index: int, shards: Collection[int], *, is_validator: bool) -> None:
+    def __init__(self, world: Environment[SimulatedNode], index: int, shards: Collection[int], *, is_validator: bool) -> None:
         """`shards` are those it hosts; a node that is no validator follows and does not vote."""
         self.world, self.index, self.name = world, index, f"node-{index}"
         self.validator = index if is_validator else None
@@ -123,7 +121,7 @@ class SimulatedNode:
         self.boot = 0
         self.skew_ms = 0
         """How far ahead its wall clock is."""
-        self._doom: tuple[int | None, int] | None = None
+        self._armed_crash: tuple[int | None, int] | None = None
         self._inbox: list[fx.Event] = []
         """What has come from the network since the node last looked."""
         self._turns: deque[Callable[[], list[fx.Effect]]] = deque()
@@ -134,7 +132,7 @@ class SimulatedNode:
         """Whether it runs only the shards that its validator has a seat on."""
         self.join_ms = 0
         """Simulated time that it takes to get the state of a shard from others."""
-        self._moved_at: BeaconState | None = None
+        self._rotated_at: BeaconState | None = None
         """The final beacon state that it looked at last."""
         self._jobs: dict[int, deque[_Job]] = {}
         """By shard, what its executor, which does one thing after another, was given and has not done."""
@@ -149,7 +147,7 @@ class SimulatedNode:
         self._turns.clear()
         self._inbox.clear()
         self._jobs.clear()
-        self._doom = self._moved_at = None
+        self._armed_crash = self._rotated_at = None
         self.executors = {shard: disk.open() for shard, disk in self.disks.items()}
         heads = {shard: executor.head() for shard, executor in self.executors.items()}
         block, state = world.beacon_genesis
@@ -181,18 +179,18 @@ class SimulatedNode:
         for database in databases:
             database.crash(self.world.rng.randint(0, database.unsynced))
 
-    def doom(self, effects_kept: int | None, down_ms: int) -> None:
+    def arm_crash(self, effects_kept: int | None, down_ms: int) -> None:
         """Has it crash in the next turn that writes what must be synced.
 
         Args:
             effects_kept: effects of that turn that are carried out; None: it crashes before all is synced.
             down_ms: how long it is away.
         """
-        self._doom = (effects_kept, down_ms)
+        self._armed_crash = (effects_kept, down_ms)
 
-    def pardon(self) -> None:
-        """Takes back its `doom`."""
-        self._doom = None
+    def disarm_crash(self) -> None:
+        """Takes back its `arm_crash`."""
+        self._armed_crash = None
 
     def _clocks(self) -> fx.Now:
         return fx.Now(self.world.now_ms, self.world.genesis.timestamp * 1000 + self.world.now_ms + self.skew_ms)
@@ -209,14 +207,14 @@ class SimulatedNode:
         if self.is_alive:
             self._take_turn(lambda: self.core.handle(event, self._clocks()))
 
-    def hear(self, event: fx.Event) -> None:
+    def enqueue(self, event: fx.Event) -> None:
         """A message from the network, looked at when the loop comes round."""
         if self.is_alive:
             if not self._inbox:
-                self.later(LOOP_MS - self.world.now_ms % LOOP_MS, self._look)
+                self.later(LOOP_MS - self.world.now_ms % LOOP_MS, self._drain_inbox)
             self._inbox.append(event)
 
-    def _look(self) -> None:
+    def _drain_inbox(self) -> None:
         events, self._inbox = self._inbox, []
         self._take_turn(lambda: self._handle_all(events))
 
@@ -232,7 +230,7 @@ class SimulatedNode:
                 case _:
                     others.append(event)
         effects = self.core.handle_all(others, self._clocks())
-        self.world.checks.heard(self, events)
+        self.world.checks.after_events(self, events)
         return effects + admitted
 
     def submit(self, shard: int, raw: bytes, *, is_local: bool) -> None:
@@ -259,9 +257,9 @@ class SimulatedNode:
         """Turns follow one another; the next begins when what the last one wrote is synced and its effects are carried out."""
         self._turns.append(turn)
         if not self._is_busy:
-            self._go_on()
+            self._run_turns()
 
-    def _go_on(self) -> None:
+    def _run_turns(self) -> None:
         self._is_busy = True
         while self._turns:
             records: list[tuple[bytes, bytes | None]] = []
@@ -275,27 +273,27 @@ class SimulatedNode:
                     others.append(effect)
             self.store.database.write_batch(records, sync=False)
             if is_durable:
-                if self._doom is not None and self._doom[0] is None:
-                    self.world.crash(self, self._doom[1])
+                if self._armed_crash is not None and self._armed_crash[0] is None:
+                    self.world.crash(self, self._armed_crash[1])
                 else:
                     self.later(SYNC_MS, self._synced, others)
                 return
-            self._carry_out(others)
+            self._apply_effects(others)
         self._is_busy = False
 
     def _synced(self, effects: list[fx.Effect]) -> None:
         self.store.database.sync()
-        if self._doom is not None and self._doom[0] is not None:
-            for effect in effects[: self._doom[0]]:
-                self._carry_out_one(effect)
-            self.world.crash(self, self._doom[1])
+        if self._armed_crash is not None and self._armed_crash[0] is not None:
+            for effect in effects[: self._armed_crash[0]]:
+                self._apply_effect(effect)
+            self.world.crash(self, self._armed_crash[1])
         else:
-            self._carry_out(effects)
-            self._go_on()
+            self._apply_effects(effects)
+            self._run_turns()
 
-    def _carry_out(self, effects: list[fx.Effect]) -> None:
+    def _apply_effects(self, effects: list[fx.Effect]) -> None:
         for effect in effects:
-            self._carry_out_one(effect)
+            self._apply_effect(effect)
         now_ms = self.world.now_ms
         self.world.checks.after_turn(self, now_ms)
         for shard, chain in self.core.shards.items():
@@ -303,18 +301,18 @@ class SimulatedNode:
                 self._take_turn(functools.partial(self._release, shard))
                 self._take_turn(functools.partial(self._host, shard))
         if self.follows_seats:
-            self._move()
+            self._rotate_shards()
         due = max(self.core.deadline_ms, now_ms + 1)
         if self._tick_ms is None or due < self._tick_ms or self._tick_ms <= now_ms:
             self._tick_ms = due
             self.later(due - now_ms, self._tick, due)
 
-    def _move(self) -> None:
+    def _rotate_shards(self) -> None:
         """Takes up the shards that its validator is to serve, and gives up those that others have taken over."""
         state = self.core.beacon.tree.head.outcome
-        if state is None or state is self._moved_at:
+        if state is None or state is self._rotated_at:
             return
-        self._moved_at = state
+        self._rotated_at = state
         wanted = seated_shards(state, self.core.context.local)
         for shard in sorted(self.executors.keys() - wanted):
             if has_successors(state, shard):
@@ -338,7 +336,7 @@ class SimulatedNode:
             return []
         del self.executors[shard], self.disks[shard], self._links[shard]
         self._jobs.pop(shard, None)
-        self.world.checks.released(self, shard)
+        self.world.checks.on_release(self, shard)
         return self.core.release(shard, self._clocks())
 
     def _tick(self, due_ms: int) -> None:
@@ -346,7 +344,7 @@ class SimulatedNode:
             self._tick_ms = None
             self.receive(fx.Tick())
 
-    def _carry_out_one(self, effect: fx.Effect) -> None:
+    def _apply_effect(self, effect: fx.Effect) -> None:
         for action in (effect,) if self.persona is None else self.persona.alter(effect):
             self._act(action)
 
@@ -365,7 +363,7 @@ class SimulatedNode:
                 topic = Topic(TopicKind.CONSENSUS, message.certificate.instance.chain)
                 self.world.gossip(self.index, fx.GossipReceived(self.name, topic, batch), {int(peer.removeprefix("node-"))})
             case fx.Ask(request_id, peer, request):
-                self.world.ask(self.index, int(peer.removeprefix("node-")), request_id, request)
+                self.world.send_request(self.index, int(peer.removeprefix("node-")), request_id, request)
             case fx.Admit(shard, peer, transactions):
                 for raw in transactions:
                     self.submit(shard, raw, is_local=peer is None)
@@ -382,7 +380,7 @@ class SimulatedNode:
 
     def _gossip(self, send: Send) -> None:
         topic, message = send.publish.topic, send.publish.message
-        if not self.world.is_light:
+        if not self.world.uses_stand_in:
             message = decode_gossip(topic.kind, message.encode())
         targets = [node.index for node in self.world.nodes if node.index not in send.withheld] if send.withheld else None
         self.world.gossip(self.index, fx.GossipReceived(self.name, topic, message), targets, send.delay_ms)
@@ -425,7 +423,7 @@ class SimulatedNode:
     def _work(self, effect: Work) -> None:
         self.receive(_finish(self._block_work.event_of(effect)))
 
-    def answer(self, peer: str, request: Any) -> Any:
+    def respond(self, peer: str, request: Any) -> Any:
         """What this node's server says to a peer's request, by the wire."""
         payload = encode_request(request)
         honest = _finish(self.server.answer(peer, payload))

@@ -21,8 +21,8 @@ from shardnet.simulator.faults import FAULTS
 
 def commit() -> str:
     """What the source tree is at, with a mark where it has changes."""
-    told = subprocess.run(["git", "describe", "--always", "--dirty"], capture_output=True, text=True, check=False)
-    return told.stdout.strip() or "unknown"
+    described = subprocess.run(["git", "describe", "--always", "--dirty"], capture_output=True, text=True, check=False)
+    return described.stdout.strip() or "unknown"
 
 
 def one(seed: int, nodes: int, shards: int, views: int, faults: str) -> tuple[int, str, list[str], float]:
@@ -33,8 +33,8 @@ def one(seed: int, nodes: int, shards: int, views: int, faults: str) -> tuple[in
     except Exception as error:
         notes = [str(note) for note in getattr(error, "__notes__", ())]
         return seed, "", [f"{type(error).__name__}: {error}", *notes], time.process_time() - started
-    broken = [*report.violations, f"replay with: {report.replay}"] if report.violations else []
-    return seed, report.digest, broken, time.process_time() - started
+    violations = [*report.violations, f"replay with: {report.replay}"] if report.violations else []
+    return seed, report.digest, violations, time.process_time() - started
 
 
 class Record:
@@ -90,22 +90,24 @@ def _results(seeds: list[int], jobs: int, work: partial[tuple[int, str, list[str
 def main(seeds: int, nodes: int, shards: int, views: int, faults: str, jobs: int | None, record: Path) -> None:
     """Simulate networks drawn from seeds 1 to SEEDS, and print one digest over all of them."""
     try:
-        kept = Record(record, f"{nodes} validators, {shards} shards, {views} views, faults {faults}, commit {commit()}")
+        passed = Record(record, f"{nodes} validators, {shards} shards, {views} views, faults {faults}, commit {commit()}")
     except InvalidConfig as error:
         raise click.ClickException(str(error)) from error
-    left = [seed for seed in range(1, seeds + 1) if seed not in kept.digests]
+    left = [seed for seed in range(1, seeds + 1) if seed not in passed.digests]
     click.echo(f"{len(left)} of {seeds} seeds to go", err=True)
     failed = 0
     work = partial(one, nodes=nodes, shards=shards, views=views, faults=faults)
-    for seed, digest, broken, seconds in _results(left, jobs or os.cpu_count() or 1, work):
-        if broken:
+    for seed, digest, violations, seconds in _results(left, jobs or os.cpu_count() or 1, work):
+        if violations:
             failed += 1
-            click.echo(f"seed {seed} failed: " + "\n  ".join(broken), err=True)
+            click.echo(f"seed {seed} failed: " + "\n  ".join(violations), err=True)
             continue
-        kept.add(seed, digest, seconds)
-        if len(kept.digests) % 100 == 0:
-            click.echo(f"{len(kept.digests)} of {seeds} seeds passed, {kept.seconds / 3600:.2f} processor hours", err=True)
-    click.echo(f"{len(kept.digests)} seeds passed, {failed} failed, {kept.seconds / 3600:.2f} processor hours, digest {kept.digest()}")
+        passed.add(seed, digest, seconds)
+        if len(passed.digests) % 100 == 0:
+            click.echo(f"{len(passed.digests)} of {seeds} seeds passed, {passed.seconds / 3600:.2f} processor hours", err=True)
+    click.echo(
+        f"{len(passed.digests)} seeds passed, {failed} failed, {passed.seconds / 3600:.2f} processor hours, digest {passed.digest()}"
+    )
     sys.exit(1 if failed else 0)
 
 

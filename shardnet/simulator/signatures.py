@@ -16,11 +16,11 @@ from primitives.errors import InvalidSignature, SignatureReason
 from primitives.hashing import sha256
 from primitives.operations import deposit_message
 
-TAGS_REMEMBERED_MAX = 4096
+TAG_CACHE_SIZE = 4096
 """Signatures kept, by secret and message: each is checked by every node, alone and in certificates."""
 
 
-@functools.lru_cache(TAGS_REMEMBERED_MAX)
+@functools.lru_cache(TAG_CACHE_SIZE)
 def _tag(secret: bytes, message: bytes) -> bytes:
     return sha256(secret + message) * 3
 

@@ -11,11 +11,11 @@ from primitives.blocks import BeaconBlock
 from primitives.errors import InvalidBlock
 from primitives.types import Root
 
-TRANSITIONS_MAX = 256
+TRANSITION_CACHE_SIZE = 256
 """Blocks remembered; the oldest goes first and is worked out again if need be."""
 
 
-class Transitions:
+class TransitionCache:
     """The transition as it is, by the roots of the state and of the block, whose signatures all nodes check alike."""
 
     def __init__(self) -> None:
@@ -35,7 +35,7 @@ class Transitions:
             except InvalidBlock as error:
                 known = error
             self._known[key] = known
-            if len(self._known) > TRANSITIONS_MAX:
+            if len(self._known) > TRANSITION_CACHE_SIZE:
                 self._known.popitem(last=False)
         if isinstance(known, InvalidBlock):
             raise InvalidBlock(known.reason, known.message)

@@ -8,12 +8,12 @@ from random import Random
 import coincurve
 import rlp
 
-from primitives.economy import STAKING
+from primitives.economy import COIN, STAKING
 from primitives.genesis import GenesisAccount
 from primitives.hashing import keccak256, sha256
 from primitives.parameters import Parameters
-from shard.contracts import OUTBOX, OUTBOX_CONTRACT
-from shardnet.simulator.stakers import draw_stake
+from shard.contracts import OUTBOX, OUTBOX_CONTRACT, STAKING_CONTRACT
+from shardnet.simulator.contracts import CONTRACT_CODE, FORWARDER, REFUSER
 
 _FUNDS = 10**20
 _GAS, _MAX_FEE, _TIP = 200_000, 20 * 10**9, 10**9
@@ -21,9 +21,6 @@ _CALL_GAS, STAKING_GAS = 100_000, 300_000
 _CALLBACK_GAS = 30_000
 _FEE_MULTIPLE = 4
 """Of the gas limit at the first base fee: what a call offers; Outbox asks for 2."""
-FORWARDER, REFUSER = b"\xf0" * 20, b"\xf1" * 20
-_CONTRACTS = {FORWARDER: bytes.fromhex("5f5f5f5f345f355af100"), REFUSER: bytes.fromhex("5f5ffd")}
-"""One sends its value to the account it is called with, the other reverts."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -47,7 +44,7 @@ def make_users(seed: int, count: int) -> list[User]:
 def genesis_accounts(users: list[User]) -> tuple[GenesisAccount, ...]:
     """The users' accounts and two contracts, on every shard."""
     accounts = tuple(GenesisAccount(address=user.address, balance=_FUNDS) for user in users)
-    return accounts + tuple(GenesisAccount(address=address, nonce=1, code=code) for address, code in _CONTRACTS.items())
+    return accounts + tuple(GenesisAccount(address=address, nonce=1, code=code) for address, code in CONTRACT_CODE.items())
 
 
 @dataclass(frozen=True, slots=True)
@@ -59,6 +56,14 @@ class Arrival:
     least: int
     """Wei."""
     most: int
+
+
+def draw_stake(drawn: bytes, validators: int) -> tuple[int, bytes]:
+    """Wei and call data for Staking: a delegation, or now and then shares that are taken back."""
+    validator = drawn[2] % validators
+    if drawn[3] % 4 == 0:
+        return 0, STAKING_CONTRACT.encode_call("undelegate", validator, 10**27)
+    return COIN * (1 + drawn[4] % 5), STAKING_CONTRACT.encode_call("delegate", validator)
 
 
 def draw(rng: Random, user: User, parameters: Parameters, validators: int) -> tuple[int, bytes, Arrival]:

@@ -27,12 +27,12 @@ from primitives.rules import DRAFT, NEWEST
 from shard.transactions import Transaction, decode_transaction, recover_sender
 from shardnet.simulator.checks import Checks
 from shardnet.simulator.checks.agreement import digest
-from shardnet.simulator.executors import Disk, ReferenceDisk, StandInDisk, Work
-from shardnet.simulator.faults import FAULTS, Weather
+from shardnet.simulator.executors import BlockCache, Disk, ReferenceDisk, StandInDisk
+from shardnet.simulator.faults import FAULTS, NetworkModel
 from shardnet.simulator.node import SimulatedNode
 from shardnet.simulator.signatures import SIGNATURES, Keys
-from shardnet.simulator.stakers import INSTRUCTIONS, OWN_STAKE, enter, instruct
-from shardnet.simulator.transitions import Transitions
+from shardnet.simulator.stakers import INSTRUCTIONS, OWN_STAKE, deposit_validator, send_instruction
+from shardnet.simulator.transitions import TransitionCache
 from shardnet.simulator.workload import STAKING_GAS, Arrival, User, draw, genesis_accounts, make_users, sign
 
 USERS = 24
@@ -41,16 +41,16 @@ VIEW_MS = 1500
 """That a view takes about, for spreading over a run what happens in it."""
 FAULTS_FROM_MS = 4000
 """From when on nodes end and links fail; a run of few views has them then."""
-SEND_AGAIN_MS = 20_000
+WALLET_RESEND_MS = 20_000
 """Time after which a simulated wallet sends what is not final yet once more."""
-TIME_PER_VIEW_MAX_MS = 60_000
+VIEW_TIMEOUT_MS = 60_000
 """Simulated time a beacon view may take on average before the run counts as stuck."""
 EPOCH_LENGTH = 12
 """Beacon blocks of an epoch under the newest rules: some epochs pass in every run."""
 QUICK_ECONOMY = EconomyRules(reweigh=1, growth=4, unbonding=3, voting=2, bond_min=10 * COIN)
 """So that validators enter, leave and are paid, and decisions take effect, in a run of few epochs."""
 NODES_PER_NEWCOMER = 4
-SETTLE_MAX_MS = 240_000
+SETTLE_TIMEOUT_MS = 240_000
 """Simulated time after the faults have ended in which everything must have arrived."""
 
 
@@ -124,7 +124,7 @@ class World:
         check_personas(self.personas, nodes)
         self.seed, self._second_epoch = seed, second_epoch
         self.rng = random.Random(seed)
-        self.weather = Weather(FAULTS[faults], self.rng)
+        self.network = NetworkModel(FAULTS[faults], self.rng)
         self.now_ms = 0
         self._heap: list[tuple[int, int, Callable[[], Any]]] = []
         self._count = 0
@@ -142,10 +142,10 @@ class World:
             validators=tuple(self._validator(index, seeds[index][:20]) for index in range(nodes)),
             accounts=genesis_accounts([*self.users, *self.owners.values()]),
         )
-        self.is_light, self._executors = executors == "stand-in", executors
+        self.uses_stand_in, self._executors = executors == "stand-in", executors
         """Stand-ins run: messages are handed over as they are, not by the wire."""
-        self.transition: Transition = Transitions() if self.is_light else process_block
-        self._work = Work(self.genesis) if self.is_light else None
+        self.transition: Transition = TransitionCache() if self.uses_stand_in else process_block
+        self._block_cache = BlockCache(self.genesis) if self.uses_stand_in else None
         self._transactions: dict[bytes, tuple[Transaction, bytes]] = {}
         everything = range(self.genesis.parameters.shard_count)
         self.nodes = [SimulatedNode(self, index, everything, is_validator=index < nodes) for index in known]
@@ -160,13 +160,13 @@ class World:
 
     def _plan_starts(self, known: int, observers_join_ms: int) -> None:
         for node in self.nodes:
-            begin_ms = observers_join_ms if node.index >= known else 0
-            self.at(begin_ms + self.rng.randint(0, 300), functools.partial(self.start, node))
+            start_ms = observers_join_ms if node.index >= known else 0
+            self.at(start_ms + self.rng.randint(0, 300), functools.partial(self.start, node))
 
     def new_disk(self, shard: int, node: int = 0) -> Disk:
         """An empty disk for a shard of a node."""
-        if self._work is not None:
-            return StandInDisk(self._work, shard)
+        if self._block_cache is not None:
+            return StandInDisk(self._block_cache, shard)
         return ReferenceDisk(self.genesis, shard, ("reference", "fast")[node % 2] if self._executors == "both" else self._executors)
 
     def transaction(self, raw: bytes) -> tuple[Transaction, bytes]:
@@ -228,7 +228,7 @@ class World:
 
         return self.run_until(all_done, limit_ms)
 
-    def run_until_finalized(self, height: int, limit_ms: int = SETTLE_MAX_MS) -> bool:
+    def run_until_finalized(self, height: int, limit_ms: int = SETTLE_TIMEOUT_MS) -> bool:
         """Runs until every chain of every node has a final block of `height`; False if it does not come to that in time."""
 
         def reached(node: SimulatedNode) -> bool:
@@ -243,21 +243,21 @@ class World:
         for node in self.nodes:
             if node.index != source and (targets is None or node.index in targets):
                 lag_ms = extra_ms if node.persona is None else extra_ms + node.persona.lag_ms()
-                for delay in self.weather.delays(source, node.index):
-                    self.at(self.now_ms + delay + lag_ms, functools.partial(node.hear, event))
+                for delay in self.network.delays(source, node.index):
+                    self.at(self.now_ms + delay + lag_ms, functools.partial(node.enqueue, event))
 
-    def ask(self, source: int, target: int, request_id: int, request: Request) -> None:
+    def send_request(self, source: int, target: int, request_id: int, request: Request) -> None:
         """A request and its answer, or a time-out."""
-        asker, server = self.nodes[source], self.nodes[target]
-        there, back = self.weather.delay(source, target), self.weather.delay(target, source)
+        client, server = self.nodes[source], self.nodes[target]
+        there, back = self.network.delay(source, target), self.network.delay(target, source)
         if there is None or back is None or there + back >= REQUEST_TIMEOUT_MS or not server.is_alive:
-            asker.later(REQUEST_TIMEOUT_MS, asker.receive, fx.ResponseReceived(request_id, None))
+            client.later(REQUEST_TIMEOUT_MS, client.receive, fx.ResponseReceived(request_id, None))
             return
-        asker.later(there, self._serve, asker, server, back, request_id, request)
+        client.later(there, self._serve, client, server, back, request_id, request)
 
-    def _serve(self, asker: SimulatedNode, server: SimulatedNode, back: int, request_id: int, request: Request) -> None:
-        response = server.answer(asker.name, request) if server.is_alive else None
-        asker.later(back, asker.hear, fx.ResponseReceived(request_id, response))
+    def _serve(self, client: SimulatedNode, server: SimulatedNode, back: int, request_id: int, request: Request) -> None:
+        response = server.respond(client.name, request) if server.is_alive else None
+        client.later(back, client.enqueue, fx.ResponseReceived(request_id, response))
 
     # -- faults and users
 
@@ -282,20 +282,20 @@ class World:
 
     def heal(self) -> None:
         """Ends all faults but those of the personas."""
-        self.weather.heal()
+        self.network.heal()
         for node in self.nodes:
-            node.pardon()
+            node.disarm_crash()
         self.checks.heal(self.nodes)
 
     def split(self, island: frozenset[int], duration_ms: int) -> None:
         """Cuts some nodes off from the others for a while."""
-        if not self.weather.is_healed:
-            self.weather.island = island
+        if not self.network.is_healed:
+            self.network.island = island
             self.at(self.now_ms + duration_ms, functools.partial(self._join, island))
 
     def _join(self, island: frozenset[int]) -> None:
-        if self.weather.island == island:
-            self.weather.island = frozenset()
+        if self.network.island == island:
+            self.network.island = frozenset()
 
     def plan(self, views: int) -> None:
         """Spreads users' transfers and calls, crashes and partitions over the time the views will take."""
@@ -307,34 +307,34 @@ class World:
         if self.genesis.parameters.rules.has_staking:
             for _ in range(INSTRUCTIONS):
                 node = self.nodes[self.rng.randrange(len(self.nodes))]
-                self.at(self.rng.randint(3000, span_ms), functools.partial(instruct, self, node))
+                self.at(self.rng.randint(3000, span_ms), functools.partial(send_instruction, self, node))
         for index in list(self.owners)[:1]:
-            self.at(3000, functools.partial(enter, self, self.nodes[index]))
+            self.at(3000, functools.partial(deposit_validator, self, self.nodes[index]))
         self._plan_faults(span_ms)
 
     def _plan_faults(self, span_ms: int) -> None:
-        rng, faults, weather, count = self.rng, self.weather.faults, self.weather, len(self.nodes)
+        rng, faults, network, count = self.rng, self.network.faults, self.network, len(self.nodes)
         for node in self.nodes:
             node.skew_ms = rng.randint(-faults.skew_ms, faults.skew_ms)
         for number in range(faults.crashes):
             node, down_ms = self.nodes[rng.randrange(count)], rng.randint(*faults.down_ms)
             if number % 2:
-                ends = functools.partial(node.doom, rng.choice((None, *range(6))), down_ms)
+                ends = functools.partial(node.arm_crash, rng.choice((None, *range(6))), down_ms)
             else:
                 ends = functools.partial(self.crash, node, down_ms)
-            self.at(rng.randint(FAULTS_FROM_MS, span_ms), functools.partial(self._while_stormy, ends))
+            self.at(rng.randint(FAULTS_FROM_MS, span_ms), functools.partial(self._unless_healed, ends))
         for _ in range(faults.partitions):
             island = frozenset(rng.sample(range(count), count // 2))
             self.at(rng.randint(FAULTS_FROM_MS, span_ms), functools.partial(self.split, island, rng.randint(2000, 15_000)))
-        for links, wanted in ((weather.cut, faults.cuts), (weather.slowed, faults.slow_links)):
-            for _ in range(wanted):
+        for links, planned in ((network.cut, faults.cuts), (network.slowed, faults.slow_links)):
+            for _ in range(planned):
                 source, target = rng.sample(range(count), 2) if count > 1 else (0, 0)
                 start_ms = rng.randint(FAULTS_FROM_MS, span_ms)
-                self.at(start_ms, functools.partial(self._while_stormy, functools.partial(links.add, (source, target))))
+                self.at(start_ms, functools.partial(self._unless_healed, functools.partial(links.add, (source, target))))
                 self.at(start_ms + rng.randint(2000, 20_000), functools.partial(links.discard, (source, target)))
 
-    def _while_stormy(self, action: Callable[[], Any]) -> None:
-        if not self.weather.is_healed:
+    def _unless_healed(self, action: Callable[[], Any]) -> None:
+        if not self.network.is_healed:
             action()
 
     def submit_staking(self, shard: int, owner: User, wei: int, data: bytes) -> None:
@@ -352,7 +352,7 @@ class World:
                 if self._is_spent(node, shard, sender):
                     return
                 node.submit(shard, raw, is_local=True)
-            self.at(self.now_ms + SEND_AGAIN_MS, attempt)
+            self.at(self.now_ms + WALLET_RESEND_MS, attempt)
 
         self.at(when_ms, attempt)
 
@@ -372,13 +372,13 @@ class World:
             if arrival.shard in node.disks
         )
 
-    def has_punished_all(self) -> bool:
+    def has_slashed_all(self) -> bool:
         """Whether every validator that contradicted itself before an honest node is slashed at every honest node."""
-        return all(map(self.has_punished_at, self.honest))
+        return all(map(self.has_slashed_at, self.honest))
 
-    def has_punished_at(self, node: SimulatedNode) -> bool:
+    def has_slashed_at(self, node: SimulatedNode) -> bool:
         """Whether a node lives and has slashed every validator that contradicted itself before an honest node."""
-        return node.is_alive and not self.checks.conduct.unpunished(node)
+        return node.is_alive and not self.checks.conduct.unslashed(node)
 
 
 def run(
@@ -455,9 +455,9 @@ def _play(world: World, views: int) -> str:
     def past(view: int) -> Callable[[SimulatedNode], bool]:
         return lambda node: node.is_alive and node.core.beacon.engine.view >= view
 
-    limit_ms, stormy = views * TIME_PER_VIEW_MAX_MS, max(1, views * 2 // 3)
-    if not world.run_until_each(past(stormy), limit_ms):
-        return f"the beacon chain did not pass {stormy} views in {limit_ms / 1000:.0f} s"
+    limit_ms, faulty_views = views * VIEW_TIMEOUT_MS, max(1, views * 2 // 3)
+    if not world.run_until_each(past(faulty_views), limit_ms):
+        return f"the beacon chain did not pass {faulty_views} views in {limit_ms / 1000:.0f} s"
     world.heal()
     if not world.run_until_each(past(views), limit_ms):
         return f"the beacon chain did not pass {views} views after the faults had ended"
@@ -468,13 +468,13 @@ def _play(world: World, views: int) -> str:
 
     def settled(node: SimulatedNode) -> bool:
         grown = node.is_alive and all(c.tree.head.info.height > heads[c.number] for c in node.core.chains)
-        return grown and world.has_delivered_at(node) and world.has_punished_at(node)
+        return grown and world.has_delivered_at(node) and world.has_slashed_at(node)
 
-    if not world.run_until_each(settled, SETTLE_MAX_MS):
-        when = f"{SETTLE_MAX_MS / 1000:.0f} s after the faults had ended"
+    if not world.run_until_each(settled, SETTLE_TIMEOUT_MS):
+        when = f"{SETTLE_TIMEOUT_MS / 1000:.0f} s after the faults had ended"
         if not world.has_delivered_all():
             return f"not everything sent had arrived {when}"
-        if not world.has_punished_all():
+        if not world.has_slashed_all():
             return f"validators that contradicted themselves were not slashed {when}"
         return f"some chain had not grown {when}"
     return ""

@@ -6,7 +6,7 @@ from dataclasses import replace
 import pytest
 
 from consensus.committee import Committee, Member, positions_of
-from consensus.signatures import BlsScheme, Verified, verify_certificate
+from consensus.signatures import BlsScheme, VerifiedCache, verify_certificate
 from primitives.bls import derive_secret_key
 from primitives.errors import ConsensusReason, InvalidConsensusMessage
 from primitives.types import Root
@@ -75,7 +75,7 @@ def test_a_certificate_holds_and_is_verified_once():
             Counting.calls += 1
             return super().fast_aggregate_verify(*arguments)
 
-    verified = Verified()
+    verified = VerifiedCache()
     for _ in range(3):
         verify_certificate(certificate(), COMMITTEE, Counting({}), 1, GENESIS, verified)
     assert Counting.calls == 1
@@ -109,7 +109,7 @@ def test_no_quorum_and_another_genesis():
 
 
 def test_the_cache_forgets_what_was_used_longest_ago():
-    cache = Verified(2)
+    cache = VerifiedCache(2)
     cache.add(b"a")
     cache.add(b"b")
     assert b"a" in cache

@@ -29,17 +29,17 @@ class Cluster:
 
     def partition(self, *island: int) -> Self:
         """Cuts some nodes off from the others, both ways."""
-        self.world.weather.island = frozenset(island)
+        self.world.network.island = frozenset(island)
         return self
 
     def cut(self, source: int, target: int) -> Self:
         """Nothing gets from one node to another any more; the way back stays open."""
-        self.world.weather.cut.add((source, target))
+        self.world.network.cut.add((source, target))
         return self
 
     def slow(self, source: int, target: int) -> Self:
         """What one node sends to another takes ten times as long."""
-        self.world.weather.slowed.add((source, target))
+        self.world.network.slowed.add((source, target))
         return self
 
     def skew(self, node: int, ahead_ms: int) -> Self:
@@ -54,7 +54,7 @@ class Cluster:
 
     def crash_in_a_turn(self, node: int, *, effects_kept: int | None, down_seconds: float = 2.0) -> Self:
         """Ends a node in its next turn that writes: before that is synced (None), or after so many of the turn's effects."""
-        self.world.nodes[node].doom(effects_kept, int(down_seconds * 1000))
+        self.world.nodes[node].arm_crash(effects_kept, int(down_seconds * 1000))
         return self
 
     def heal(self) -> Self:
@@ -87,7 +87,7 @@ class Cluster:
     def run_until_slashed(self, *, within_seconds: float = 60) -> Self:
         """Until somebody has contradicted itself, and is slashed at every honest node."""
         conduct = self.world.checks.conduct
-        return self._until(lambda: bool(conduct.guilty) and self.world.has_punished_all(), within_seconds, "somebody slashed")
+        return self._until(lambda: bool(conduct.guilty) and self.world.has_slashed_all(), within_seconds, "somebody slashed")
 
     # -- what came of it
 

@@ -9,7 +9,7 @@ from eth_abi import decode as abi_decode
 
 from consensus.beacon.building import build_crosslink
 from consensus.beacon.committees import committee_of
-from consensus.beacon.economy import wrong_terms
+from consensus.beacon.economy import term_mismatches
 from consensus.beacon.epochs import is_boundary_reference
 from consensus.beacon.genesis import ShardGenesis, build_genesis_state
 from consensus.beacon.inbound import choose_pages
@@ -157,4 +157,4 @@ class EconomyWorld(Network):
             wei += sum(receipt.amount for receipt in (*self._up(shard), *self.down[shard][record.summary.incoming[SHARDS].count :]))
         surplus = wei - (state.genesis_wei + state.issued - state.burned)
         assert surplus == 0, f"{surplus:+} wei at beacon block {state.height}"
-        assert wrong_terms(state) == {}
+        assert term_mismatches(state) == {}

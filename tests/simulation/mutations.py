@@ -197,7 +197,7 @@ def sign_anything(state: Any, turn: Any, kind: Any, view: int, root: Any) -> Any
         state.votes.add(vote, position, None, verified=True)
         turn.add(journal.persist_vote(vote))
         votes.append(vote)
-    state.ripe.append((view, kind, root))
+    state.uncounted.append((view, kind, root))
     return tuple(votes)
 
 
@@ -218,15 +218,15 @@ def forgotten(*_: Any) -> Observe:
 
 
 def send_first(node: SimulatedNode) -> None:
-    """As `SimulatedNode._go_on`, but what was written is synced after all else."""
+    """As `SimulatedNode._run_turns`, but what was written is synced after all else."""
     node._is_busy = True
     while node._turns:
         effects = node._turns.popleft()()
         records = [(effect.key, effect.value) for effect in effects if isinstance(effect, fx.Persist)]
         node.store.database.write_batch(records, sync=False)
-        node._carry_out([effect for effect in effects if not isinstance(effect, fx.Persist)])
-        if node._doom is not None:
-            node.world.crash(node, node._doom[1])
+        node._apply_effects([effect for effect in effects if not isinstance(effect, fx.Persist)])
+        if node._armed_crash is not None:
+            node.world.crash(node, node._armed_crash[1])
             return
         node.later(SYNC_MS, node.store.database.sync)
     node._is_busy = False
@@ -297,7 +297,7 @@ MUTATIONS: dict[str, Mutation] = {
     "votes not persisted": Mutation(
         "votes are on disk before they are sent", replaced(journal, "persist_vote", forgotten), CRASHING, seed=2
     ),
-    "votes sent before they are synced": Mutation("persisting comes first", replaced(SimulatedNode, "_go_on", send_first), CRASHING),
+    "votes sent before they are synced": Mutation("persisting comes first", replaced(SimulatedNode, "_run_turns", send_first), CRASHING),
     "certificates not persisted": Mutation(
         "certificates above the newest finalization are on disk", replaced(journal, "persist_certificate", forgotten), CRASHING
     ),

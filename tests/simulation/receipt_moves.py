@@ -8,8 +8,8 @@ from primitives.headers import ShardHeader
 from shard import system
 from shard.contracts import MOVER, MOVER_CONTRACT, OUTBOX, OUTBOX_CONTRACT
 from shard.executor.schema import StateReader
-from shard.moving.records import Stage, lacking, moves_under_way
-from shard.moving.signs import read_sign
+from shard.moving.records import Stage, pending_moves, required_storage
+from shard.moving.stubs import decode_stub
 from shard.results import CopyState
 from shard.sync.serving import read_parts
 from shard.sync.storage import StorageCopy
@@ -44,7 +44,7 @@ def copy_storage(world, shard, executor=None, state_root=None):
     """Copies what has arrived, as nodes do; how each copy ended."""
     executor = executor or world.executors[shard]
     read = partial(executor.engine.storage, state_root or world.state_root(shard))
-    return [_copy(executor, StateReader(world.executors[one.source].store.database).get, one) for one in lacking(read)]
+    return [_copy(executor, StateReader(world.executors[one.source].store.database).get, one) for one in required_storage(read)]
 
 
 def _copy(executor, read, one):
@@ -93,7 +93,7 @@ class RoamingWorld(ReceiptWorld):
         if has_storage:
             copy_storage(self, shard)
         height = self.executors[shard].latest.result.number
-        moves = [move for move in moves_under_way(partial(self._word, shard)) if move.stage in STEPS]
+        moves = [move for move in pending_moves(partial(self._word, shard)) if move.stage in STEPS]
         is_late = [move.stage == Stage.REQUESTED and height >= move.due + WINDOW for move in moves]
         names = ["cancel" if late else STEPS[move.stage] for move, late in zip(moves, is_late, strict=True)]
         calls = [MOVER_CONTRACT.encode_call(name, move.id) for move, name in zip(moves, names, strict=True)]
@@ -108,9 +108,9 @@ class RoamingWorld(ReceiptWorld):
             for shard in range(SHARDS):
                 self.go_on(shard)
                 self.crosslink_shard(shard)
-            if not any(moves_under_way(partial(self._word, shard)) for shard in range(SHARDS)):
+            if not any(pending_moves(partial(self._word, shard)) for shard in range(SHARDS)):
                 break
-        assert not any(moves_under_way(partial(self._word, shard)) for shard in range(SHARDS)), "every move ends"
+        assert not any(pending_moves(partial(self._word, shard)) for shard in range(SHARDS)), "every move ends"
         super().settle()
         for roamer in TRAVELLERS:
             assert sum(self.is_open(shard, roamer) for shard in range(SHARDS)) == 1, "a contract that moves is somewhere in the end"
@@ -131,7 +131,7 @@ class RoamingWorld(ReceiptWorld):
         for roamer in [*TRAVELLERS, TWIN]:
             if not self.is_open(shard, roamer):
                 code = engine.code(root, roamer)
-                assert not code or read_sign(code) is not None
+                assert not code or decode_stub(code) is not None
                 continue
             account = engine.account(root, roamer)
             words = [engine.storage(root, roamer, slot) for slot in range(SLOTS)]

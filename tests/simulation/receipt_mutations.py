@@ -17,7 +17,7 @@ from shard import callbacks
 from shard.engine.reference import delivery, moving, results
 from shard.engine.reference.accounts import Accounts
 from shard.executor import executor
-from shard.moving.signs import write_sign
+from shard.moving.stubs import encode_stub
 from shardnet.simulator.storage import CrashingDatabase
 from tests.simulation.mutations import choose_again, replaced
 from tests.simulation.receipt_machine import run_steps
@@ -107,7 +107,7 @@ def keep_coins(close: Any, computation: Any, accounts: Any, address: bytes, targ
 
 def sign_anywhere(_: Any, computation: Any, accounts: Any, address: bytes, error: bytes, shard: int) -> bytes:
     accounts.delete_storage(address)
-    accounts.set_code(address, write_sign(error, shard))
+    accounts.set_code(address, encode_stub(error, shard))
     return (1).to_bytes(32, "big")
 
 

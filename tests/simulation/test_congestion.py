@@ -12,7 +12,8 @@ from primitives.parameters import Parameters
 from primitives.receipts import ReceiptKind
 from shard.contracts import OUTBOX, OUTBOX_CONTRACT
 from shard.executor.rules import decode_header
-from shardnet.simulator.workload import FORWARDER, REFUSER, User, sign
+from shardnet.simulator.contracts import FORWARDER, REFUSER
+from shardnet.simulator.workload import User, sign
 from tests.simulation.cluster import Cluster
 
 FLOODING, CROWDED, QUIET = 0, 1, 2

@@ -5,12 +5,12 @@ from random import Random
 import pytest
 
 from shardnet.simulator import World
-from shardnet.simulator.faults import FAULTS, Faults, Weather
+from shardnet.simulator.faults import FAULTS, Faults, NetworkModel
 from tests.simulation.cluster import Cluster
 
 
-def weather(**faults: object) -> Weather:
-    return Weather(Faults(**faults), Random(1))  # type: ignore[arg-type]
+def weather(**faults: object) -> NetworkModel:
+    return NetworkModel(Faults(**faults), Random(1))  # type: ignore[arg-type]
 
 
 def test_a_cut_is_one_way_and_a_partition_is_not() -> None:
@@ -69,8 +69,8 @@ def test_profiles_plan_what_they_say() -> None:
 
     def look() -> bool:
         boots.update((node.index, node.boot) for node in world.nodes)
-        cut.update(world.weather.cut)
-        slowed.update(world.weather.slowed)
+        cut.update(world.network.cut)
+        slowed.update(world.network.slowed)
         return False
 
     world.run_until(look, 40_000)

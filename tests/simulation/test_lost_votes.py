@@ -20,7 +20,7 @@ def lose_all(world, node):
     node.store = SimulatedStore()
     node.disks = {shard: world.new_disk(shard, node.index) for shard in node.disks}
     for chain in range(world.genesis.parameters.shard_count + 1):
-        world.checks.released(node, chain)
+        world.checks.on_release(node, chain)
 
 
 @pytest.mark.parametrize("seed", range(4))
@@ -32,7 +32,7 @@ def test_it_votes_again_without_contradicting_itself(seed):
     before = {chain.number: chain.engine.view for chain in node.core.chains}
     world.crash(node, down_ms=50 + 200 * seed)
     lose_all(world, node)
-    world.weather.cut = {(other.index, node.index) for other in world.nodes}
+    world.network.cut = {(other.index, node.index) for other in world.nodes}
     back_ms = world.now_ms + DEAF_MS
     assert world.run_until(lambda: world.now_ms > back_ms, 2 * DEAF_MS), "it speaks before it hears"
     world.heal()
@@ -91,7 +91,7 @@ def lose_shard_in_a_later_instance(seed):
     instance = node.core.shards[0].instance
     world.crash(node, down_ms=50)
     node.disks[0] = world.new_disk(0, node.index)
-    world.checks.released(node, 0)
+    world.checks.on_release(node, 0)
     return world, node, instance
 
 

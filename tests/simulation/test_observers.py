@@ -49,14 +49,14 @@ def test_those_that_join_late_have_the_validators_roots(seed: int, faults: str) 
 
 def test_a_node_far_behind_has_a_range_on_its_way_while_one_is_executed(monkeypatch: pytest.MonkeyPatch) -> None:
     asked: list[tuple[int, int, int]] = []
-    plain = World.ask
+    plain = World.send_request
 
     def ask(world: World, source: int, target: int, request_id: int, request: object) -> None:
         if source == 4 and isinstance(request, BlocksByRange) and request.chain == 0:
             asked.append((request.first_height, request.count, world.nodes[4].core.shards[0].tree.head.info.height))
         plain(world, source, target, request_id, request)  # type: ignore[arg-type]
 
-    monkeypatch.setattr(World, "ask", ask)
+    monkeypatch.setattr(World, "send_request", ask)
     quick = Parameters(shard_count=1, idle_block_time_ms=1000)
     world = World(5, nodes=4, faults="none", parameters=quick, observers=[(0,)], observers_join_ms=240_000)
     assert world.run_until(lambda: world.nodes[4].is_alive, 250_000)

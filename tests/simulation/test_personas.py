@@ -57,14 +57,14 @@ def test_an_equivocating_proposer_has_two_blocks_in_a_view_and_is_slashed() -> N
     assert max(map(len, roots.values())) == 2
     assert {instance.chain for (instance, _), found in roots.items() if len(found) == 2} == {0, 1}  # type: ignore[misc, has-type]
     assert world.checks.conduct.guilty == {3}
-    assert world.has_punished_all()
+    assert world.has_slashed_all()
 
 
 def test_a_double_voter_is_slashed_at_every_honest_node() -> None:
     world = world_of("double-voter")
     assert world.run_until(lambda: world.checks.conduct.guilty == {3}, 20_000)
-    assert not world.has_punished_all()
-    assert world.run_until(world.has_punished_all, 20_000)
+    assert not world.has_slashed_all()
+    assert world.run_until(world.has_slashed_all, 20_000)
     for node in world.honest:
         state = node.core.beacon.tree.head.outcome
         assert state is not None

@@ -13,7 +13,7 @@ from tests.simulation.cluster import Cluster
 def test_a_node_with_a_wrong_balance_casts_no_vote_and_follows_and_votes_again_once_it_adds_up() -> None:
     cluster = Cluster(nodes=4, shards=2).with_users().run_until_finalized(3)
     node, said = cluster.node(1), []
-    cluster.world.checks.spoiled.add(1)
+    cluster.world.checks.tampered.add(1)
     executor, carry_out = node.executors[0], node._carry_out_one
     execute, build = executor.execute, executor.build
 

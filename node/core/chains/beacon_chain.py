@@ -11,7 +11,7 @@ from consensus.beacon.building import crosslink_is_work, prepare_block
 from consensus.beacon.committees import epoch_set, instance_of, is_boundary, members_in
 from consensus.beacon.crosslinks import is_from_future
 from consensus.beacon.lineage import prove_set
-from consensus.beacon.readiness import lets_close
+from consensus.beacon.readiness import enables_close
 from consensus.beacon.reference import shard_reference
 from consensus.beacon.staked import StakedState
 from consensus.beacon.state import BeaconState
@@ -206,7 +206,7 @@ class BeaconChain(Chain[BeaconState]):
             view=build.view,
             proposer=proposer,
             parent_root=build.parent_root,
-            parent_certificate=self.engine.fullest(build.parent),
+            parent_certificate=self.engine.with_all_votes(build.parent),
             timestamp=self._timestamp(state),
             reveal=self.context.scheme.sign(proposer, message),
             crosslinks=tuple(map(self._with_all_votes, self._timely_crosslinks(state))),
@@ -235,7 +235,7 @@ class BeaconChain(Chain[BeaconState]):
     def _with_all_votes(self, link: Crosslink) -> Crosslink:
         """The crosslink with the votes that came after its quorum, where this node follows the shard."""
         chain = self.chain_of(link.shard)
-        return link if chain is None else replace(link, finalization=chain.engine.fullest(link.finalization))
+        return link if chain is None else replace(link, finalization=chain.engine.with_all_votes(link.finalization))
 
     def commit(self, path: list[Held[BeaconState]], certificate: Certificate) -> None:
         """See `Chain.commit`: records of the node's own store, in this turn's batch."""
@@ -341,7 +341,7 @@ class BeaconChain(Chain[BeaconState]):
         assert state is not None
         if self.tree.head.info.height == 0 or self.evidence.pending(state) or self.pages(state) or self.instructions(state):
             return True
-        if lets_close(state, self.operations(state), self.context.parameters.epoch_length):
+        if enables_close(state, self.operations(state), self.context.parameters.epoch_length):
             return True
         return any(state.shards[link.shard].height == 0 or crosslink_is_work(state, link) for link in self._timely_crosslinks(state))
 

@@ -229,11 +229,11 @@ class Chain(PacedBlocks[Outcome]):
                     self._start_build(effect)
                 case simplex.Check():
                     self._start_check(effect)
-                case simplex.CertificateHeld(certificate):
+                case simplex.CertificateAdded(certificate):
                     self._certificate_held(certificate)
-                case simplex.WantBlock(root):
+                case simplex.FetchBlock(root):
                     self.want_block(root)
-                case simplex.WantCertificates(first, last):
+                case simplex.FetchCertificates(first, last):
                     need = ("certificates", self.number)
                     self.context.want(need, CertificatesByView(self.instance, first, last))
                 case simplex.Penalize(peer, reason):

@@ -6,7 +6,7 @@ from collections import OrderedDict, deque
 
 from consensus.committee import Committee
 from consensus.simplex import events as simplex
-from consensus.simplex.limits import ANSWERED_PEERS_MAX
+from consensus.simplex.limits import RESPONDED_PEERS_MAX
 from node.core.context import Context
 from node.core.effects import Peer, Tell
 from node.core.records import Opening, certificate_key, engine_key, instance_key, running_key, silent_key
@@ -154,7 +154,7 @@ class Instances:
         if stored is not None:
             self._answered_ms[peer] = now_ms
             self._answered_ms.move_to_end(peer)
-            if len(self._answered_ms) > ANSWERED_PEERS_MAX:
+            if len(self._answered_ms) > RESPONDED_PEERS_MAX:
                 self._answered_ms.popitem(last=False)
             self._context.emit(Tell(peer, Finality(Certificate.decode(stored))))
 

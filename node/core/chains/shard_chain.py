@@ -460,7 +460,7 @@ class ShardChain(ForkingChain[ShardOutcome]):
         outcome = self.tree.head.outcome
         if outcome is None or self.certificate is None or self.certificate.root != outcome.result.hash:
             return None
-        return ShardHead(outcome.result.header, outcome.summary, self.engine.fullest(self.certificate))
+        return ShardHead(outcome.result.header, outcome.summary, self.engine.with_all_votes(self.certificate))
 
     def _newest_reference(self) -> ShardReference:
         head = self.beacon.tree.head

@@ -6,7 +6,7 @@ numbers of this node, which a bug, a damaged store or a failing memory may have 
 
 from __future__ import annotations
 
-from consensus.beacon.economy import wrong_terms
+from consensus.beacon.economy import term_mismatches
 from consensus.beacon.state import BeaconState
 from consensus.beacon.supply import imbalance
 from primitives.receipts import Summary
@@ -16,7 +16,7 @@ WITHHELD = "this node casts no vote until it is started again and adds up"
 
 def complaint_about_state(state: BeaconState) -> str:
     """What is wrong with the supply of a final beacon state; empty while all adds up."""
-    wei, wrong = imbalance(state), wrong_terms(state)
+    wei, wrong = imbalance(state), term_mismatches(state)
     if wei:
         return f"the supply invariant is off by {wei} wei at beacon block {state.height}: {WITHHELD}"
     return f"the accounts of the epoch do not give {', '.join(wrong)} at beacon block {state.height}: {WITHHELD}" if wrong else ""

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from consensus.beacon.instructions import refusal, why_not_next
+from consensus.beacon.instructions import instruction_error, sequence_error
 from consensus.beacon.staked import StakedState
 from consensus.beacon.state import BeaconState
 from node.core.chains.beacon_chain import BeaconChain
@@ -29,7 +29,7 @@ class Instructions:
     def follow(self, state: BeaconState) -> None:
         """The final beacon head has moved. What is in a block, or can no longer be carried out, is forgotten."""
         self._state = state
-        self._held = {index: held for index, held in self._held.items() if not refusal(state, held, self._context.parameters)}
+        self._held = {index: held for index, held in self._held.items() if not instruction_error(state, held, self._context.parameters)}
 
     def submit(self, instruction: Instruction) -> None:
         """Takes an instruction of a client in and gossips it.
@@ -37,7 +37,7 @@ class Instructions:
         Raises:
             InvalidBlock: BAD_OPERATION: it could not be carried out, or is not signed by its validator.
         """
-        why = refusal(self._state, instruction, self._context.parameters)
+        why = instruction_error(self._state, instruction, self._context.parameters)
         if not why and not self._is_signed(instruction):
             why = f"validator {instruction.validator} did not sign it for this network"
         if why:
@@ -55,7 +55,7 @@ class Instructions:
                 break  # the peer pays for it elsewhere
             if not isinstance(instruction, Instruction) or self._held.get(instruction.validator) == instruction:
                 continue
-            if refusal(self._state, instruction, self._context.parameters):
+            if instruction_error(self._state, instruction, self._context.parameters):
                 continue  # the peer may be at another beacon block
             if not self._is_signed(instruction):
                 self._context.penalize(peer, BlockReason.BAD_OPERATION)
@@ -68,7 +68,7 @@ class Instructions:
         """What a block on top of `state` should carry."""
         if not self._held or not isinstance(state, StakedState):
             return ()
-        due = [held for index, held in sorted(self._held.items()) if not why_not_next(state.validators[index].operations, held)]
+        due = [held for index, held in sorted(self._held.items()) if not sequence_error(state.validators[index].operations, held)]
         return tuple(due[:OPERATIONS_PER_BLOCK_MAX])
 
     def _is_signed(self, instruction: Instruction) -> bool:

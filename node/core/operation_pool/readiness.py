@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from consensus.beacon.readiness import why_refused
+from consensus.beacon.readiness import ready_error
 from consensus.beacon.state import BeaconState, SeatedState
 from node.core.chains.shard_chain import ShardChain
 from node.core.context import Context
@@ -36,7 +36,7 @@ class Readiness:
     def follow(self, state: BeaconState) -> None:
         """The final beacon head has moved. What it has not recorded is said again."""
         self._state = state
-        self._held = {seat: ready for seat, ready in self._held.items() if not why_refused(state, ready)}
+        self._held = {seat: ready for seat, ready in self._held.items() if not ready_error(state, ready)}
         self._own = self._missing(state) if isinstance(state, SeatedState) else []
 
     def _missing(self, state: SeatedState) -> list[Ready]:
@@ -45,7 +45,7 @@ class Readiness:
             for shard in range(state.beacon):
                 for validator in self._context.local:
                     ready = Ready(validator, shard, epoch, EMPTY_SIGNATURE)
-                    if (shard, validator) not in found and not why_refused(state, ready):
+                    if (shard, validator) not in found and not ready_error(state, ready):
                         found[shard, validator] = ready
         return list(found.values())
 
@@ -88,7 +88,7 @@ class Readiness:
             if not isinstance(ready, Ready):
                 self._context.penalize(peer, BlockReason.BAD_OPERATION)
                 break
-            if (ready.shard, ready.validator) in self._held or why_refused(self._state, ready):
+            if (ready.shard, ready.validator) in self._held or ready_error(self._state, ready):
                 continue  # known, or the peer is at another beacon block
             if not self._context.verifier.ready(ready, self._state.validators[ready.validator].public_key):
                 self._context.penalize(peer, BlockReason.BAD_OPERATION)
@@ -99,5 +99,5 @@ class Readiness:
 
     def pending(self, state: BeaconState) -> tuple[Ready, ...]:
         """What a block on top of `state` should carry."""
-        news = [ready for _, ready in sorted(self._held.items()) if not why_refused(state, ready)]
+        news = [ready for _, ready in sorted(self._held.items()) if not ready_error(state, ready)]
         return tuple(news[:OPERATIONS_PER_BLOCK_MAX])

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from consensus.beacon.staked import Sent, StakedState
+from consensus.beacon.staked import OutgoingReceipt, StakedState
 from consensus.beacon.state import BeaconState
 from node.core.context import Context
 from node.core.records import sent_key
@@ -14,10 +14,10 @@ class Outgoing:
 
     def __init__(self, context: Context, state: BeaconState) -> None:
         self._context = context
-        self._held: list[dict[int, Sent]] = []
+        self._held: list[dict[int, OutgoingReceipt]] = []
         """By shard and nonce."""
         for shard in range(state.beacon):
-            stored = (Sent.decode(data) for data in context.scan(sent_key(shard)).values())
+            stored = (OutgoingReceipt.decode(data) for data in context.scan(sent_key(shard)).values())
             self._held.append({sent.receipt.nonce: sent for sent in stored})
 
     def follow(self, state: BeaconState) -> None:

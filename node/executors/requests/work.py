@@ -6,7 +6,7 @@ from collections.abc import Mapping
 
 from node.executors.requests.base import BlockWork, Control, OwnRead
 from primitives.receipts import CrossShardReceipt
-from shard.moving.records import Lacking
+from shard.moving.records import RequiredStorage
 from shard.results import BlockResult, BuildContext, Built, CopyStep, Filled, FinalizedBlock, HeadInfo, JoinStep, MovingStorage
 
 Receipts = dict[int, tuple[bytes, ...]]
@@ -165,7 +165,7 @@ class StateParts(OwnRead[bytes], frozen=True):
 
 
 class StorageUnderWay(OwnRead[MovingStorage], frozen=True):
-    """Storage of contracts that move here or away. See `shard.sync.moving.Copies`."""
+    """Storage of contracts that move here or away. See `shard.sync.moving.StorageCopies`."""
 
     block_hash: bytes | None
     """None: the newest final block."""
@@ -180,7 +180,7 @@ class CopyStorage(BlockWork[CopyStep], frozen=True):
 
     pauses_calls = False
 
-    wanted: Lacking
+    wanted: RequiredStorage
     asked: tuple[tuple[int, bytes], ...]
     nodes: bytes
     requests: int
@@ -189,7 +189,7 @@ class CopyStorage(BlockWork[CopyStep], frozen=True):
 
 
 class BeginJoining(BlockWork[None], frozen=True):
-    """Chooses the block to begin a shard with. See `shard.sync.joining.Joining`.
+    """Chooses the block to begin a shard with. See `shard.sync.joining.ShardJoin`.
 
     Raises:
         InvalidBlock, InvalidEncoding: what was answered is not of that block.

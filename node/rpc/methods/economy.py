@@ -7,7 +7,7 @@ import msgspec
 from consensus.beacon.economy import open_ledger
 from consensus.beacon.staked import Accounts, StakedState
 from consensus.economy.decisions import votes_for
-from consensus.economy.flows import FLOWS, PARTS, PLACES, Term, closing
+from consensus.economy.flows import FLOW_INDEX, FLOWS, PARTS, Term, closing_balances
 from consensus.economy.ledger import Ledger
 from consensus.economy.messages import Outcome
 from consensus.economy.records import PARAMETERS, PAYMENT, Proposal, Validator
@@ -42,7 +42,7 @@ def _state(context: Context) -> StakedState:
 
 
 def _accounts(accounts: Accounts) -> Json:
-    flows = {name: hex(accounts.flows[place]) for name, place in PLACES.items()}
+    flows = {name: hex(accounts.flows[place]) for name, place in FLOW_INDEX.items()}
     return {
         "epoch": hex(accounts.epoch),
         "opening": dict(zip(_TERMS, map(hex, accounts.opening), strict=True)),
@@ -54,7 +54,7 @@ def _accounts(accounts: Accounts) -> Json:
             for flow in FLOWS
         ],
         "parts": {name: flows[name] for name in PARTS},
-        "closing": dict(zip(_TERMS, map(hex, closing(accounts.opening, accounts.flows)), strict=True)),
+        "closing": dict(zip(_TERMS, map(hex, closing_balances(accounts.opening, accounts.flows)), strict=True)),
     }  # fmt: skip
 
 

@@ -15,7 +15,7 @@ from node.rpc.shard_reads import view
 from primitives.hashing import keccak256
 from shard.contracts import MOVER, MOVER_CONTRACT
 from shard.moving.records import ASSETS_MAX, GROUP_MAX, Stage
-from shard.moving.signs import MOVING, read_sign
+from shard.moving.stubs import MOVING, decode_stub
 from shard.placement.warnings import OWNER
 from shard.views import LogView
 
@@ -61,7 +61,7 @@ async def _home_of(context: Context, contract: bytes) -> int:
     homes = []
     for shard, _ in context.hosted():
         code = await read_code(context, shard, contract)
-        sign = read_sign(code or b"")
+        sign = decode_stub(code or b"")
         if sign is not None and sign.error == MOVING:
             raise RpcError(SERVER, f"{data(contract)} is on its way between two shards already: wait until it is open")
         if code and sign is None:

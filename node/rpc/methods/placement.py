@@ -12,11 +12,11 @@ from node.rpc.params.forms import data, parse_address, parse_quantity
 from node.rpc.placement import has_left, read_loads, shared_contracts, warnings_for
 from primitives.hashing import keccak256
 from shard.placement.advice import Move, State, advise, graph_of
-from shard.placement.choice import Known, choose
+from shard.placement.choice import Dependency, choose
 from shard.placement.figures import fullest, gas_of, latencies
 from shard.placement.measure import Edge, ShardLoad
-from shard.placement.names import address_of, is_people, shard_of
-from shard.placement.prices import CHANGE, Limits
+from shard.placement.names import address_of, is_users_name, shard_of
+from shard.placement.prices import SWITCH_GAS, Limits
 
 Json = dict[str, object]
 AFFINITY_MAX = 256
@@ -51,7 +51,7 @@ async def get_load(context: Context, arguments: list[object]) -> object:
 
 
 def _end(name: bytes) -> Json:
-    return {"shard": hex(shard_of(name)), "address": None if is_people(name) else data(address_of(name))}
+    return {"shard": hex(shard_of(name)), "address": None if is_users_name(name) else data(address_of(name))}
 
 
 async def get_affinity(context: Context, arguments: list[object]) -> object:
@@ -62,7 +62,7 @@ async def get_affinity(context: Context, arguments: list[object]) -> object:
 
     def price(edge: Edge) -> float:
         apart = shard_of(edge.a) != shard_of(edge.b)
-        return (limits.price_of_calls(edge.calls, edge.gas) if apart else edge.gas) + edge.changes * CHANGE
+        return (limits.price_of_calls(edge.calls, edge.gas) if apart else edge.gas) + edge.changes * SWITCH_GAS
 
     edges = [edge for load in loads.values() for edge in load.edges if wanted is None or wanted in (address_of(edge.a), address_of(edge.b))]
     found: list[Json] = []
@@ -138,14 +138,14 @@ async def choose_shard(context: Context, arguments: list[object]) -> object:
     deployer, uses = parse_address(arguments[0], "argument 0"), arguments[1]
     if not isinstance(uses, list | None) or len(uses or ()) > USES_MAX:
         raise invalid_params(f"invalid argument 1: want a list of at most {USES_MAX} contracts that the new one uses")
-    parameters, known = context.backend.genesis.parameters, list[Known]()
+    parameters, known = context.backend.genesis.parameters, list[Dependency]()
     for index, one in enumerate(uses or ()):
         address = parse_address(one, f"argument 1[{index}]")
         homes = [home for home in await _homes(context, address) if home.until is None]
         if not homes:
             raise invalid_params(f"invalid argument 1: {data(address)} is no contract on any shard that answers, so leave it out")
         is_shared = len(homes) == parameters.shard_count and len({home.code for home in homes}) == 1
-        known.append(Known(address, tuple(home.shard for home in homes), is_shared))
+        known.append(Dependency(address, tuple(home.shard for home in homes), is_shared))
     loads = await read_loads(context)
     if not loads:
         raise RpcError(-32000, "the load of no shard is known yet: try again, or ask another node")

@@ -23,7 +23,7 @@ from shard.engine.reference.effects import Effects, NumberedLog
 from shard.engine.reference.moving import work_for_mover
 from shard.engine.reference.precompiles import INBOUND_PRECOMPILES, METERED_INBOUND_PRECOMPILES, METERED_PRECOMPILES, PRECOMPILES
 from shard.engine.reference.replay import judge_block
-from shard.moving.signs import ACCOUNTS_OPCODE
+from shard.moving.stubs import ACCOUNTS_OPCODE
 
 _METERED = (
     opcode_values.JUMP, opcode_values.JUMPI, opcode_values.CALL, opcode_values.CALLCODE, opcode_values.DELEGATECALL,

@@ -17,7 +17,7 @@ from primitives.hashing import keccak256
 from shard.contracts import ACCOUNTS, MOVER
 from shard.engine.reference.account import EMPTY_ACCOUNT, is_delegation
 from shard.engine.reference.accounts import Accounts
-from shard.moving.signs import ACCOUNTS_OPCODE, MOVING, read_sign, write_sign
+from shard.moving.stubs import ACCOUNTS_OPCODE, MOVING, decode_stub, encode_stub
 
 CHANGE_GAS = 30_000
 """Of each change. The longest code is written in less time than this gas takes elsewhere."""
@@ -54,11 +54,11 @@ def work_for_mover(computation: ComputationAPI) -> None:
 def _close(computation: ComputationAPI, accounts: Accounts, address: bytes, target: int) -> bytes:
     """Puts a sign before a contract's code, and gives its coins to Mover. Returns the contract as `Carried` of mover.vy."""
     code, account = accounts.get_code(address), accounts.get(address) or EMPTY_ACCOUNT
-    if not code or is_delegation(code) or read_sign(code) is not None:
+    if not code or is_delegation(code) or decode_stub(code) is not None:
         raise Revert(b"")
     computation.consume_gas(SLOT_GAS * len(accounts.storage_of(address).changed), reason="storage root")
     root = accounts.storage_root(address)
-    accounts.set_code(address, write_sign(MOVING, target, code))
+    accounts.set_code(address, encode_stub(MOVING, target, code))
     accounts.set_balance(address, 0)
     accounts.set_balance(MOVER, accounts.get_balance(MOVER) + account.balance)
     return abi_encode(
@@ -69,10 +69,10 @@ def _close(computation: ComputationAPI, accounts: Accounts, address: bytes, targ
 def _sign(_: ComputationAPI, accounts: Accounts, address: bytes, error: bytes, shard: int) -> bytes:
     """Leaves nothing but a sign at an address. Returns whether it was free, or had a sign already."""
     code = accounts.get_code(address)
-    is_free = read_sign(code) is not None if code else not accounts.get_nonce(address)
+    is_free = decode_stub(code) is not None if code else not accounts.get_nonce(address)
     if is_free:
         accounts.delete_storage(address)
-        accounts.set_code(address, write_sign(error, shard))
+        accounts.set_code(address, encode_stub(error, shard))
     return is_free.to_bytes(32, "big")
 
 
@@ -82,7 +82,7 @@ def _open(computation: ComputationAPI, accounts: Accounts, address: bytes, nonce
     Raises:
         InvalidTransaction: STORAGE_MISSING: this node does not have all of it.
     """
-    sign = read_sign(accounts.get_code(address))
+    sign = decode_stub(accounts.get_code(address))
     if sign is None:
         raise Revert(b"")
     if sign.behind and keccak256(sign.behind) == code_hash:

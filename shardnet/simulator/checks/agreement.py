@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import functools
 from collections.abc import Callable, Container
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from consensus.beacon.state import BeaconState, SeatedState
 from node.core.chains.beacon_chain import decode_block
@@ -12,20 +12,17 @@ from node.core.records import beacon_block_key
 from primitives.hashing import sha256
 from primitives.headers import ShardHeader
 from shardnet.simulator.checks.value import Value
+from shardnet.simulator.node import SimulatedNode
 
-if TYPE_CHECKING:
-    from shardnet.simulator.node import SimulatedNode
-
-
-BEACON_ROOTS_REMEMBERED_MAX = 1024
+BEACON_ROOT_CACHE_SIZE = 1024
 """Beacon blocks whose root is kept: every node of a world is asked for the same ones."""
 
 
 class Agreement:
     """What is final, over all nodes."""
 
-    def __init__(self, broken: Callable[[str], None], value: Value, corrupted: Container[int] = ()) -> None:
-        self._broken, self._value, self._corrupted = broken, value, corrupted
+    def __init__(self, report: Callable[[str], None], value: Value, corrupted: Container[int] = ()) -> None:
+        self._report, self._value, self._corrupted = report, value, corrupted
         self.forks = 0
         """Blocks of corrupted shards that were final in place of others."""
         self.blocks: dict[tuple[int, int], bytes] = {}
@@ -38,7 +35,7 @@ class Agreement:
         """By node and chain: the final block that was looked at last."""
         self._mixes: list[bytes] = []
         """By beacon height."""
-        self._did: dict[bytes, object] = {}
+        self._results: dict[bytes, object] = {}
         """What executing a final block gave, by root."""
 
     def after_turn(self, node: SimulatedNode) -> bool:
@@ -47,28 +44,28 @@ class Agreement:
         heads = self._heads.setdefault(node.index, {})
         for chain in core.chains:
             if chain.halted:
-                self._broken(f"chain {chain.number} halted at node {node.index}: {chain.halted}")
+                self._report(f"chain {chain.number} halted at node {node.index}: {chain.halted}")
             if heads.get(chain.number) is chain.tree.head:
                 continue
             heads[chain.number] = chain.tree.head
-            self._look(node, chain.number, chain.tree.head.info.height)
-            self._compare(node, chain.number)
+            self._check_heights(node, chain.number, chain.tree.head.info.height)
+            self._check_result(node, chain.number)
             if chain is core.beacon:
                 beacon_moved = True
                 state = core.beacon.tree.head.outcome
                 assert state is not None
                 self._value.on_beacon_state(node, state)
                 if isinstance(state, SeatedState) and any(record.timestamp > state.timestamp + 1 for record in state.shards):
-                    self._broken(f"a shard's clock is ahead of the beacon chain's at height {state.height}")
-                self._mix_of(node, state)
+                    self._report(f"a shard's clock is ahead of the beacon chain's at height {state.height}")
+                self._check_mix(node, state)
         return beacon_moved
 
-    def released(self, node: SimulatedNode, shard: int) -> None:
+    def on_release(self, node: SimulatedNode, shard: int) -> None:
         """See `Checks.released`."""
         self.seen.pop((node.index, shard), None)
         self._heads.get(node.index, {}).pop(shard, None)
 
-    def _mix_of(self, node: SimulatedNode, state: BeaconState) -> None:
+    def _check_mix(self, node: SimulatedNode, state: BeaconState) -> None:
         """The randomness of a final state is folded from the reveals of all final blocks (PROTOCOL 3)."""
         while len(self._mixes) <= state.height:
             data = node.store.read(beacon_block_key(state.beacon, len(self._mixes)))
@@ -77,9 +74,9 @@ class Agreement:
             reveal = decode_block(data)[0].randao_reveal
             self._mixes.append(sha256(before + reveal) if self._mixes else node.world.beacon_genesis[1].mix)
         if state.mix != self._mixes[state.height]:
-            self._broken(f"the randomness of beacon block {state.height} is not folded from the reveals")
+            self._report(f"the randomness of beacon block {state.height} is not folded from the reveals")
 
-    def _look(self, node: SimulatedNode, number: int, head: int) -> None:
+    def _check_heights(self, node: SimulatedNode, number: int, head: int) -> None:
         seen = self.seen.get((node.index, number), 0)
         if head < seen:
             self._after_close(node, number, head)
@@ -99,27 +96,27 @@ class Agreement:
             elif known != root and number in self._corrupted:
                 self.forks += 1
             elif known != root:
-                self._broken(f"two blocks are final on chain {number} at height {height}")
+                self._report(f"two blocks are final on chain {number} at height {height}")
         self.seen[node.index, number] = head
 
-    def _compare(self, node: SimulatedNode, number: int) -> None:
+    def _check_result(self, node: SimulatedNode, number: int) -> None:
         """What the head's execution gave here is what it gave elsewhere."""
         head = node.core.chain(number).tree.head  # type: ignore[union-attr]
         outcome: Any = head.outcome
         if outcome is None:
             return
         result = getattr(outcome, "result", None)
-        did: object
+        observed: object
         if result is None:
-            did = outcome.hash_tree_root()
+            observed = outcome.hash_tree_root()
         else:
-            did = (result.header, result.summary, result.gas_used, result.next_base_fee, result.transaction_hashes, result.senders)
+            observed = (result.header, result.summary, result.gas_used, result.next_base_fee, result.transaction_hashes, result.senders)
             if ShardHeader.decode(result.header).hash() != head.info.root:
-                self._broken(f"node {node.index} takes a header for another on chain {number} at height {head.info.height}")
+                self._report(f"node {node.index} takes a header for another on chain {number} at height {head.info.height}")
             if not node.executors[number].holds_state(head.info.root):
-                self._broken(f"block {head.info.height} of chain {number} names another state than node {node.index} came to")
-        if self._did.setdefault(head.info.root, did) != did:
-            self._broken(f"node {node.index} executed block {head.info.height} of chain {number} to another result")
+                self._report(f"block {head.info.height} of chain {number} names another state than node {node.index} came to")
+        if self._results.setdefault(head.info.root, observed) != observed:
+            self._report(f"node {node.index} executed block {head.info.height} of chain {number} to another result")
 
     def _after_close(self, node: SimulatedNode, chain: int, head: int) -> None:
         """A node's final blocks became fewer: only a forced close of a shard's instance may do that, down to its base."""
@@ -128,7 +125,7 @@ class Agreement:
         if chain in self._corrupted:
             return
         if chain >= state.beacon or head != state.shards[chain].base_height:
-            self._broken(f"node {node.index} went back to {head} on chain {chain}")
+            self._report(f"node {node.index} went back to {head} on chain {chain}")
         for (number, height), root in list(self.blocks.items()):
             if number == chain and height > head and root not in self.voided:
                 self.voided.add(root)
@@ -141,7 +138,7 @@ class Agreement:
             # the executor may have been taken back by a forced close that the core had yet to note
             closing = any(opening.base_height == head for opening in chain.instances.next)
             if head < seen and not closing:
-                self._broken(f"node {node.index} restarted at {head} on chain {chain.number}, where {seen} had been final")
+                self._report(f"node {node.index} restarted at {head} on chain {chain.number}, where {seen} had been final")
 
 
 def final_root(node: SimulatedNode, chain: int, height: int) -> bytes:
@@ -155,7 +152,7 @@ def final_root(node: SimulatedNode, chain: int, height: int) -> bytes:
     return _beacon_root(data)
 
 
-@functools.lru_cache(BEACON_ROOTS_REMEMBERED_MAX)
+@functools.lru_cache(BEACON_ROOT_CACHE_SIZE)
 def _beacon_root(data: bytes) -> bytes:
     return decode_block(data)[1]
 

@@ -3,23 +3,20 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import TYPE_CHECKING
 
 from consensus.beacon.state import SeatedState
 from consensus.evidence import contradicts
 from p2p.messages import ConsensusBatch
 from primitives.errors import Fault, Reason
 from primitives.votes import Instance, Vote
-
-if TYPE_CHECKING:
-    from shardnet.simulator.node import SimulatedNode
+from shardnet.simulator.node import SimulatedNode
 
 
 class Conduct:
     """Who is blamed for what."""
 
-    def __init__(self, broken: Callable[[str], None], personas: frozenset[int]) -> None:
-        self._broken, self._personas = broken, personas
+    def __init__(self, report: Callable[[str], None], personas: frozenset[int]) -> None:
+        self._report, self._personas = report, personas
         self._names = {f"node-{index}" for index in personas}
         self._votes: dict[int, dict[tuple[Instance, int, int], list[Vote]]] = {}
         """By node: votes of personas heard since it started, by (instance, view, validator)."""
@@ -31,9 +28,9 @@ class Conduct:
     def on_penalty(self, node: int, peer: str, reason: Reason) -> None:
         """A node finds a peer guilty."""
         if reason.fault is Fault.PEER and peer not in self._names:
-            self._broken(f"node {node} finds {peer} guilty of {reason.code}")
+            self._report(f"node {node} finds {peer} guilty of {reason.code}")
 
-    def heard(self, node: SimulatedNode, peer: str, number: int, batch: ConsensusBatch) -> None:
+    def on_votes(self, node: SimulatedNode, peer: str, number: int, batch: ConsensusBatch) -> None:
         """Notes the votes a node took up, and which of them contradict each other."""
         if peer not in self._names:
             return
@@ -67,14 +64,14 @@ class Conduct:
         assert state is not None
         for index, record in enumerate(state.validators):
             if record.slashed_at and index not in self._personas:
-                self._broken(f"validator {index}, which keeps the rules, is slashed at beacon height {record.slashed_at}")
+                self._report(f"validator {index}, which keeps the rules, is slashed at beacon height {record.slashed_at}")
 
         if isinstance(state, SeatedState):
             for shard, known in enumerate(state.successions):
                 if shard not in node.executors and any(index in known.ready for index in node.core.context.local):
-                    self._broken(f"node {node.index} is recorded as ready for shard {shard}, whose state it does not have")
+                    self._report(f"node {node.index} is recorded as ready for shard {shard}, whose state it does not have")
 
-    def unpunished(self, node: SimulatedNode) -> set[int]:
+    def unslashed(self, node: SimulatedNode) -> set[int]:
         """Validators that should be slashed and are not at a node."""
         state = node.core.beacon.tree.head.outcome
         assert state is not None

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
-from typing import TYPE_CHECKING
 
 from node.core import effects as fx
 from p2p.messages import ConsensusBatch
@@ -12,9 +11,7 @@ from shardnet.simulator.checks.agreement import Agreement
 from shardnet.simulator.checks.conduct import Conduct
 from shardnet.simulator.checks.progress import Progress
 from shardnet.simulator.checks.value import Value
-
-if TYPE_CHECKING:
-    from shardnet.simulator.node import SimulatedNode
+from shardnet.simulator.node import SimulatedNode
 
 VIOLATIONS_MAX = 20
 """Remembered of one run; the first is what matters."""
@@ -27,16 +24,16 @@ class Checks:
         self.violations: list[str] = []
         self.personas = personas
         self.now_ms = 0
-        self.spoiled: set[int] = set()
+        self.tampered: set[int] = set()
         """Nodes whose numbers a script has made wrong: that they do not add up is no violation."""
         self.corrupted: set[int] = set()
         """Shards with a committee that a script has made too bad to agree: nothing is promised of their blocks."""
-        self.value = Value(self.broken)
-        self.agreement = Agreement(self.broken, self.value, self.corrupted)
-        self.conduct = Conduct(self.broken, personas)
-        self.progress = Progress(self.broken, self.corrupted)
+        self.value = Value(self.report)
+        self.agreement = Agreement(self.report, self.value, self.corrupted)
+        self.conduct = Conduct(self.report, personas)
+        self.progress = Progress(self.report, self.corrupted)
 
-    def broken(self, what: str) -> None:
+    def report(self, what: str) -> None:
         """Something that must hold does not."""
         if len(self.violations) < VIOLATIONS_MAX and all(not known.endswith(what) for known in self.violations):
             self.violations.append(f"{self.now_ms / 1000:.3f} s: {what}")
@@ -46,8 +43,8 @@ class Checks:
         self.now_ms = now_ms
         if node.index in self.personas:
             return
-        if node.core.context.unsound and node.index not in self.spoiled:
-            self.broken(f"node {node.index}: {node.core.context.unsound}")
+        if node.core.context.unsound and node.index not in self.tampered:
+            self.report(f"node {node.index}: {node.core.context.unsound}")
         if self.agreement.after_turn(node):
             self.conduct.after_final(node)
         self.conduct.after_turn(node)
@@ -60,17 +57,17 @@ class Checks:
             self.agreement.after_restart(node)
             self.conduct.after_restart(node)
 
-    def released(self, node: SimulatedNode, shard: int) -> None:
+    def on_release(self, node: SimulatedNode, shard: int) -> None:
         """A node has given a shard up; should it take it up again, it begins anew."""
-        self.agreement.released(node, shard)
+        self.agreement.on_release(node, shard)
 
-    def heard(self, node: SimulatedNode, events: Iterable[fx.Event]) -> None:
+    def after_events(self, node: SimulatedNode, events: Iterable[fx.Event]) -> None:
         """A node's core has handled events; what that leads to is not on disk yet."""
         if not self.personas or node.index in self.personas:
             return
         for event in events:
             if isinstance(event, fx.GossipReceived) and isinstance(event.message, ConsensusBatch):
-                self.conduct.heard(node, event.peer, event.topic.chain, event.message)
+                self.conduct.on_votes(node, event.peer, event.topic.chain, event.message)
 
     def on_penalty(self, node: int, peer: str, reason: Reason, now_ms: int) -> None:
         """A node finds a peer guilty."""

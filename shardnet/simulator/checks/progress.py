@@ -3,29 +3,26 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Container, Iterable
-from typing import TYPE_CHECKING
 
 from consensus.simplex import limits
 from node.core.chains import blocks, instances, tree
+from node.core.chains.chain import Chain
 from node.core.receipts import channels
 from node.core.sync import fetch, ranges
 from primitives.votes import Instance
-
-if TYPE_CHECKING:
-    from node.core.chains.chain import Chain
-    from shardnet.simulator.node import SimulatedNode
+from shardnet.simulator.node import SimulatedNode
 
 VIEWS_WITHOUT_FINALITY_MAX = 24
 """Views that may pass, once the network is whole, between one finalization a node holds and the next."""
-BOOKS_EVERY_TURNS = 16
+SIZE_CHECK_TURNS = 16
 """The books of a node are measured once in so many turns."""
 
 
 class Progress:
     """How far nodes get, and how much they keep."""
 
-    def __init__(self, broken: Callable[[str], None], corrupted: Container[int] = ()) -> None:
-        self._broken, self._corrupted = broken, corrupted
+    def __init__(self, report: Callable[[str], None], corrupted: Container[int] = ()) -> None:
+        self._report, self._corrupted = report, corrupted
         self._from: dict[Instance, int] | None = None
         """By instance: the view it had come to when the faults ended; None before that."""
         self._turns = 0
@@ -47,8 +44,8 @@ class Progress:
                 if view <= finalized + VIEWS_WITHOUT_FINALITY_MAX or chain.number in self._corrupted:
                     continue
                 if view > self._from.get(chain.instance, 0) + VIEWS_WITHOUT_FINALITY_MAX:
-                    self._broken(f"nothing became final on chain {chain.number} in {VIEWS_WITHOUT_FINALITY_MAX} views of a whole network")
-        if self._turns % BOOKS_EVERY_TURNS == 0:
+                    self._report(f"nothing became final on chain {chain.number} in {VIEWS_WITHOUT_FINALITY_MAX} views of a whole network")
+        if self._turns % SIZE_CHECK_TURNS == 0:
             self.measure(node)
 
     def measure(self, node: SimulatedNode) -> None:
@@ -61,7 +58,7 @@ class Progress:
             ("pieces of evidence", len(node.core.beacon.evidence._held), len(state.validators)),
         ]
         for chain in node.core.chains:
-            found += _books(chain)
+            found += _sizes(chain)
         for shard in node.core.shards.values():
             for channel in shard.inbound.channels.values():
                 found += [
@@ -70,10 +67,10 @@ class Progress:
                 ]
         for name, size, limit in found:
             if size > limit:
-                self._broken(f"node {node.index} keeps {size} {name}, at most {limit} are allowed")
+                self._report(f"node {node.index} keeps {size} {name}, at most {limit} are allowed")
 
 
-def _books(chain: Chain[object]) -> list[tuple[str, int, int]]:
+def _sizes(chain: Chain[object]) -> list[tuple[str, int, int]]:
     state = chain.engine._state
     members = len(state.committee.members)
     views = limits.VIEWS_AHEAD_MAX + limits.VOTE_VIEWS_BEHIND_MAX + 2
@@ -83,8 +80,8 @@ def _books(chain: Chain[object]) -> list[tuple[str, int, int]]:
         ("views with proposals", len(state.proposals._entries), limits.VIEWS_AHEAD_MAX + 2),
         ("bytes of proposals", state.proposals._bytes, limits.PROPOSAL_BYTES_HELD_MAX),
         ("wakes", len(state.woken), limits.VIEWS_AHEAD_MAX + 2),
-        ("answered peers", len(state._answered), limits.ANSWERED_PEERS_MAX),
-        ("requests remembered", len(state._wanted), limits.WANTED_MAX),
+        ("answered peers", len(state._responded), limits.RESPONDED_PEERS_MAX),
+        ("requests remembered", len(state._requested), limits.RECENT_REQUESTS_MAX),
         ("certificates", len(state.certificates.notarized) + len(state.certificates.nullified), limits.CERTIFIED_VIEWS_MAX),
         ("open checks", len(chain._checks), blocks.CHECKS_WAITING_MAX),
         ("wanted blocks", len(chain._wanted), blocks.WANTED_MAX),

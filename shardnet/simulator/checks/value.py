@@ -3,24 +3,21 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import TYPE_CHECKING
 
-from consensus.beacon.economy import open_ledger, wrong_terms
+from consensus.beacon.economy import open_ledger, term_mismatches
 from consensus.beacon.staked import StakedState
 from consensus.beacon.state import BeaconState
 from consensus.beacon.supply import imbalance
 from primitives.blocks import ShardBlock
 from primitives.headers import ShardHeader
-
-if TYPE_CHECKING:
-    from shardnet.simulator.node import SimulatedNode
+from shardnet.simulator.node import SimulatedNode
 
 
 class Value:
     """Supply and receipts, over all nodes."""
 
-    def __init__(self, broken: Callable[[str], None]) -> None:
-        self._broken = broken
+    def __init__(self, report: Callable[[str], None]) -> None:
+        self._report = report
         self._delivered: dict[bytes, dict[tuple[int, int], int]] = {}
         """By final shard block: receipts delivered up to it, by (source, destination)."""
         self._balanced: set[int] = set()
@@ -33,13 +30,13 @@ class Value:
         if state.height not in self._balanced:
             self._balanced.add(state.height)
             if imbalance(state):
-                self._broken(f"supply is off by {imbalance(state)} wei at beacon height {state.height}")
-            for term, wei in wrong_terms(state).items():
-                self._broken(f"{term} has {wei} wei more than the epoch's accounts give at beacon height {state.height}")
+                self._report(f"supply is off by {imbalance(state)} wei at beacon height {state.height}")
+            for term, wei in term_mismatches(state).items():
+                self._report(f"{term} has {wei} wei more than the epoch's accounts give at beacon height {state.height}")
             if isinstance(state, StakedState):
                 self._check_stakes(node, state)
             if any(wei < 0 for row in state.in_flight for wei in row):
-                self._broken(f"less than nothing is on its way at beacon height {state.height}")
+                self._report(f"less than nothing is on its way at beacon height {state.height}")
         for shard, record in enumerate(state.shards):
             if record.hash in self._audited or record.height == 0:
                 continue
@@ -48,15 +45,15 @@ class Value:
                 continue  # the shard is behind its crosslink here, or not hosted
             self._audited.add(record.hash)
             if held != record.supply:
-                self._broken(f"accounts of shard {shard} hold {held} wei at height {record.height}, by the beacon chain {record.supply}")
+                self._report(f"accounts of shard {shard} hold {held} wei at height {record.height}, by the beacon chain {record.supply}")
 
     def _check_stakes(self, node: SimulatedNode, state: StakedState) -> None:
         """What is staked, leaves and waits adds up to its terms, and each share belongs to a shard."""
         if any(open_ledger(state, node.core.context.parameters).surplus()):
-            self._broken(f"stakes, requests and results do not add up to their terms at beacon height {state.height}")
+            self._report(f"stakes, requests and results do not add up to their terms at beacon height {state.height}")
         for index, v in enumerate(state.validators):
             if sum(v.held) != v.shares or (v.pool and not v.shares):
-                self._broken(f"the shares of validator {index} do not belong to the shards at beacon height {state.height}")
+                self._report(f"the shares of validator {index} do not belong to the shards at beacon height {state.height}")
 
     def on_shard_block(self, body: bytes) -> None:
         """A newly final block takes in each receipt once, in the order of its channel."""
@@ -69,6 +66,6 @@ class Value:
             channel = (receipt.source, receipt.destination)
             expected = delivered.get(channel, 0)
             if receipt.nonce != expected:
-                self._broken(f"receipt {receipt.nonce} from {channel[0]} to {channel[1]} delivered where {expected} was next")
+                self._report(f"receipt {receipt.nonce} from {channel[0]} to {channel[1]} delivered where {expected} was next")
             delivered[channel] = expected + 1
         self._delivered[header.hash()] = delivered

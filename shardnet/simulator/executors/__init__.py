@@ -7,8 +7,8 @@
 
 from shardnet.simulator.executors.interface import Disk, Executor
 from shardnet.simulator.executors.reference import ReferenceDisk
-from shardnet.simulator.executors.standin import StandInDisk, Work
+from shardnet.simulator.executors.standin import BlockCache, StandInDisk
 
 EXECUTORS = ("reference", "fast", "both", "stand-in")
 
-__all__ = ["EXECUTORS", "Disk", "Executor", "ReferenceDisk", "StandInDisk", "Work"]
+__all__ = ["EXECUTORS", "BlockCache", "Disk", "Executor", "ReferenceDisk", "StandInDisk"]

@@ -25,7 +25,7 @@ from shard.callbacks import Awaited
 from shard.contracts import OUTBOX, OUTBOX_CONTRACT, STAKING_CONTRACT
 from shard.inbound import counted_gas
 from shard.transactions import Transaction
-from shardnet.simulator.workload import FORWARDER, REFUSER
+from shardnet.simulator.contracts import FORWARDER, REFUSER
 
 TRANSFER_GAS, OUTBOX_GAS, CALL_GAS, CREDIT_GAS = 21_000, 80_000, 50_000, 21_000
 CALL_PRICE_SHARE = 8
@@ -184,7 +184,7 @@ class Ledger:
             assert transaction.to is not None, "nobody creates contracts here"
             self.pay(sender, -transaction.value)
             self.pay(transaction.to, transaction.value)
-        elif self._leave(transaction, sender):
+        elif self._call_outbox(transaction, sender):
             self.pay(sender, -transaction.value)
 
     def _stake(self, transaction: Transaction, sender: bytes, nonce: int) -> bool:
@@ -203,7 +203,7 @@ class Ledger:
         self._send(self.parameters.beacon, ReceiptKind.CALL, STAKING, NOBODY, transaction.value, refund_to=sender, data=order)
         return True
 
-    def _leave(self, transaction: Transaction, sender: bytes) -> bool:
+    def _call_outbox(self, transaction: Transaction, sender: bytes) -> bool:
         """Outbox.transfer, Outbox.send and Outbox.sendWithCallback; False where they revert."""
         selector, arguments = transaction.data[:4], transaction.data[4:]
         name = next(name for name in ("transfer", "send", "sendWithCallback") if selector == OUTBOX_CONTRACT.methods[name][0])
@@ -218,7 +218,7 @@ class Ledger:
             self._send(destination, ReceiptKind.CREDIT, sender, to, transaction.value)
             return True
         if name == "sendWithCallback":
-            return self._promise(destination, sender, to, values[2:], transaction.value)
+            return self._send_with_callback(destination, sender, to, values[2:], transaction.value)
         amount, gas_limit, refund_to, data = values[2], values[3], bytes.fromhex(values[4][2:]), values[5]
         fee = transaction.value - amount
         if fee < gas_limit * 2 * self.reference.terms[destination].base_fee:
@@ -226,7 +226,7 @@ class Ledger:
         self._send(destination, ReceiptKind.CALL_REFUND_THERE, sender, to, amount, gas_limit, fee, refund_to, data)
         return True
 
-    def _promise(self, destination: int, sender: bytes, to: bytes, values: Sequence[Any], attached: int) -> bool:
+    def _send_with_callback(self, destination: int, sender: bytes, to: bytes, values: Sequence[Any], attached: int) -> bool:
         gas_limit, callback_gas, refund_to, data = values[0], values[1], bytes.fromhex(values[2][2:]), values[3]
         fee = gas_limit * 2 * self.reference.terms[destination].base_fee
         awaited = Awaited(sender, destination, callback_gas, 2 * self.base_fee, refund_to)

@@ -50,7 +50,7 @@ class Block:
         return {chain: (old.count, new.count) for chain, (old, new) in pairs if old.count != new.count}
 
 
-class Work:
+class BlockCache:
     """What a world's blocks do, each worked out once."""
 
     def __init__(self, genesis: Genesis) -> None:
@@ -97,7 +97,7 @@ class Work:
             requests_hash=ledger.before.summary.requests_hash() if state is ledger.before else state.summary.requests_hash(),
         )
 
-    def keep(self, header: ShardHeader, body: bytes, ledger: Ledger, state: State, received: int, transactions: Sequence[bytes]) -> Block:
+    def store(self, header: ShardHeader, body: bytes, ledger: Ledger, state: State, received: int, transactions: Sequence[bytes]) -> Block:
         """An executed block."""
         users = tuple((raw, self.transaction(raw)[1]) for raw in transactions)
         senders = {sender: state.accounts[sender] for _, sender in users}
@@ -114,36 +114,36 @@ class Work:
 class StandInDisk:
     """What one node has of one shard."""
 
-    def __init__(self, work: Work, shard: int) -> None:
-        self.work, self.shard = work, shard
-        first = work.first[shard]
+    def __init__(self, cache: BlockCache, shard: int) -> None:
+        self.cache, self.shard = cache, shard
+        first = cache.first[shard]
         self.blocks = {first.result.hash: first}
         self.chain = [first.result.hash]
         self.channels: dict[tuple[int, int], tuple[CrossShardReceipt, bytes]] = {}
         """Canonical receipts and the accumulator before each, by (destination, nonce)."""
         self.finalized = 0
-        self._fresh: list[bytes] = []
+        self._unsynced: list[bytes] = []
 
     @property
     def unsynced(self) -> int:
         """See `Disk`."""
-        return len(self._fresh)
+        return len(self._unsynced)
 
     def crash(self, kept: int) -> None:
         """See `Disk`."""
-        for block_hash in self._fresh[kept:]:
+        for block_hash in self._unsynced[kept:]:
             self.blocks.pop(block_hash, None)
-        self._fresh.clear()
+        self._unsynced.clear()
 
     def put(self, block: Block) -> None:
         """Keeps an executed block, not synced."""
         if block.result.hash not in self.blocks:
             self.blocks[block.result.hash] = block
-            self._fresh.append(block.result.hash)
+            self._unsynced.append(block.result.hash)
 
     def sync(self) -> None:
         """All that was written is on disk."""
-        self._fresh.clear()
+        self._unsynced.clear()
 
     def open(self) -> StandIn:
         """See `Disk`."""
@@ -154,8 +154,8 @@ class StandIn:
     """See `Executor`."""
 
     def __init__(self, disk: StandInDisk) -> None:
-        self._disk, self._work, self.shard = disk, disk.work, disk.shard
-        self.parameters = disk.work.genesis.parameters
+        self._disk, self._cache, self.shard = disk, disk.cache, disk.shard
+        self.parameters = disk.cache.genesis.parameters
         self._draft: tuple[bytes, BuildContext, list[tuple[bytes, bytes]]] | None = None
         """The block that is being put together: parent, context and candidates."""
 
@@ -166,7 +166,7 @@ class StandIn:
 
     def head(self) -> HeadInfo:
         """See `Executor`."""
-        first = self._work.first[self.shard]
+        first = self._cache.first[self.shard]
         supply = sum(wei for _, wei in first.state.accounts.values())
         return HeadInfo(self.latest.result, self._disk.finalized, first.result.header, big(supply))
 
@@ -205,14 +205,14 @@ class StandIn:
         for raw, sender in candidates:
             if ledger.gas_used > min(USER_GAS_PER_BLOCK_MAX, self.parameters.gas_limit - OUTBOX_GAS):
                 break
-            transaction, _ = self._work.transaction(raw)
+            transaction, _ = self._cache.transaction(raw)
             try:
                 ledger.apply(transaction, sender)
             except InvalidTransaction as error:
                 rejected.append(RejectedTransaction(transaction.hash, error.reason.code, error.message))
             else:
                 chosen.append(raw)
-        state, executed = self._work.finish(ledger, receipts, chosen)
+        state, executed = self._cache.finish(ledger, receipts, chosen)
         extra = ExtraData(BLOCK_VERSION, context.epoch, context.view, context.proposer, missing)
         timestamp = max(parent.result.timestamp, context.timestamp)
         header = child_header(
@@ -223,7 +223,7 @@ class StandIn:
             executed=executed,
         )
         body = ShardBlock(header.encode(), tuple(receipts), tuple(chosen)).encode()
-        block = self._work.keep(header, body, ledger, state, len(receipts), chosen)
+        block = self._cache.store(header, body, ledger, state, len(receipts), chosen)
         self._disk.put(block)
         return Built(body, block.result, tuple(rejected), ())
 
@@ -231,7 +231,7 @@ class StandIn:
         self, block: bytes, reference: ShardReference, coinbase: bytes, available: Mapping[int, tuple[CrossShardReceipt, ...]] | None
     ) -> BlockResult:
         """See `Executor`."""
-        known = self._work.blocks.get(block)
+        known = self._cache.blocks.get(block)
         header = known.header if known is not None else _header(block)
         parent = self._parent(header.parent_hash)
         check_header(header, parent.header, Terms.usual(self.parameters, parent.header, reference, coinbase), self.parameters)
@@ -243,12 +243,12 @@ class StandIn:
                 ledger.deliver(receipt)
             try:
                 for raw in decoded.transactions:
-                    ledger.apply(*self._work.transaction(raw))
+                    ledger.apply(*self._cache.transaction(raw))
             except InvalidTransaction as error:
                 raise InvalidBlock(BlockReason.BAD_TRANSACTION, str(error)) from error
-            state, executed = self._work.finish(ledger, decoded.inbound, decoded.transactions)
+            state, executed = self._cache.finish(ledger, decoded.inbound, decoded.transactions)
             check_results(header, executed)
-            known = self._work.keep(header, block, ledger, state, len(decoded.inbound), decoded.transactions)
+            known = self._cache.store(header, block, ledger, state, len(decoded.inbound), decoded.transactions)
         self._disk.put(known)
         return known.result
 
@@ -270,9 +270,9 @@ class StandIn:
                 accumulator = before.add(earlier, self.parameters.receipt_form).accumulator
                 disk.channels[receipt.destination, receipt.nonce] = (receipt, accumulator)
         disk.sync()
-        return tuple(self._told(made) for made in path)
+        return tuple(self._finalized_block(made) for made in path)
 
-    def _told(self, block: Block) -> FinalizedBlock:
+    def _finalized_block(self, block: Block) -> FinalizedBlock:
         result = block.result
         sent = block.ranges(self._disk.blocks[result.parent].state)
         return FinalizedBlock(
@@ -290,7 +290,7 @@ class StandIn:
             for receipt in block.sent:
                 disk.channels.pop((receipt.destination, receipt.nonce), None)
         disk.sync()
-        return tuple(self._told(block) for block in undone)
+        return tuple(self._finalized_block(block) for block in undone)
 
     def set_finalized(self, height: int) -> None:
         """See `Executor`."""

@@ -5,7 +5,7 @@ from dataclasses import replace
 
 import pytest
 
-from consensus.beacon.economy import settle_epoch, wrong_terms
+from consensus.beacon.economy import settle_epoch, term_mismatches
 from consensus.beacon.inbound import choose_pages
 from consensus.economy.messages import Message, Outcome, encode_order
 from primitives.economy import BANK_WEI, COIN, STAKING
@@ -44,7 +44,7 @@ def tell(network, data, wei, sender=STAKING):
 def grow(network, blocks=1, **contents):
     for _ in range(blocks):
         network.accept(network.next_block(**contents))
-        assert wrong_terms(network.state) == {}
+        assert term_mismatches(network.state) == {}
 
 
 def record(network):

@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 
 from consensus.beacon.crosslinks import apply_crosslink, check_crosslink
-from consensus.beacon.readiness import WAIT_EPOCHS_MAX, lets_close, may_close, why_refused
+from consensus.beacon.readiness import WAIT_EPOCHS_MAX, enables_close, may_close, ready_error
 from consensus.beacon.state import changed
 from consensus.beacon.verifier import Verifier
 from primitives.errors import BlockReason, EncodingReason, InvalidBlock, InvalidEncoding
@@ -46,7 +46,7 @@ def test_an_instance_closes_when_more_than_two_thirds_of_its_successors_are_read
     new = network.state.seats[-2][0]
     for known, validator in enumerate(new[:3]):
         ready = sign(network, validator, 0, 1)
-        assert lets_close(network.state, (ready,), EPOCH) == (known == 2)
+        assert enables_close(network.state, (ready,), EPOCH) == (known == 2)
         tell(network, ready)
         assert (network.state.shards[0].closes_from > 0) == (known == 2)
     assert network.state.shards[1].closes_from == 0
@@ -107,7 +107,7 @@ def test_members_of_the_open_committee_are_ready_by_themselves():
     seats = network.state.seats[-1]
     fewer = replace(network.state, seats=(seats, (seats[0][1:], seats[1])))
     assert may_close(fewer, 0, 1, EPOCH)
-    assert "is known to be ready" in why_refused(network.state, sign(network, 0, 0, 1))
+    assert "is known to be ready" in ready_error(network.state, sign(network, 0, 0, 1))
 
 
 def test_who_gave_its_seat_up_has_to_say_it_again():

@@ -5,7 +5,7 @@ import pytest
 from consensus.beacon.genesis import ShardGenesis, build_genesis_state
 from consensus.beacon.transition import process_block
 from consensus.committee import Committee
-from consensus.signatures import BlsScheme, Verified
+from consensus.signatures import BlsScheme, VerifiedCache
 from primitives import bls
 from primitives.blocks import Evidence
 from primitives.errors import BlockReason, Fault, InvalidBlock
@@ -180,7 +180,7 @@ def test_with_real_signatures():
     headers = [ShardGenesis(make_header(0, 0, empty_summary(1)).encode(), 1000)]
     network.block, network.state = build_genesis_state(network.genesis, headers)
     network.extend()
-    block, verified = network.next_block((network.crosslink(0),)), Verified()
+    block, verified = network.next_block((network.crosslink(0),)), VerifiedCache()
     after = process_block(network.state, block, parent_root=network.root, verified=verified, **network.rules)
     assert (after.height, after.shards[0].height, len(verified)) == (2, 1, 2)
     forged = network.next_block((network.crosslink(0),), reveal=network.reveal(block.proposer, 3))

@@ -4,7 +4,7 @@ import pytest
 
 from consensus.economy import owners, rewards
 from consensus.economy.ledger import Payment
-from consensus.economy.messages import Message, Outcome, encode_order, take_in
+from consensus.economy.messages import Message, Outcome, apply_receipt, encode_order
 from consensus.economy.records import RequestKind, ResultKind
 from primitives.economy import COIN, STAKING
 from primitives.receipts import CrossShardReceipt, ReceiptKind
@@ -16,7 +16,7 @@ def receive(world, data, wei=0, sender=STAKING, who="payer", proves=True):
     """The outcome of a receipt from shard 0, and what is paid back. `who` is its `refund_to`."""
     world.accounts[0]["payer"] -= wei
     receipt = CrossShardReceipt(0, 3, 0, ReceiptKind.CALL, sender, bytes(20), wei, 0, 0, address(who), data)
-    answer = take_in(world.ledger, receipt, lambda *_: proves)
+    answer = apply_receipt(world.ledger, receipt, lambda *_: proves)
     back = [payment for payment in world.ledger.sent if isinstance(payment, Payment)]
     world._flush()
     world.check()

@@ -29,7 +29,7 @@ BROKEN = {
         messages._order, "if any(0 < amount < ledger.rules.delegation_min for amount in amounts)", "if False",
         money.test_a_corrupted_shard_cannot_make_a_share_so_dear_that_others_lose_by_rounding),
     "delegators buy in before rewards are paid": (
-        epoch.end_epoch, "pay_rewards(ledger)\n    take_effect(ledger)", "take_effect(ledger)\n    pay_rewards(ledger)",
+        epoch.end_epoch, "pay_rewards(ledger)\n    apply_requests(ledger)", "apply_requests(ledger)\n    pay_rewards(ledger)",
         money.test_joining_in_the_last_block_of_an_epoch_earns_nothing_for_it),
     "unbonding stake is not slashed": (
         staking.slash, "cut = lot.wei * percent // 100", "cut = 0", money.test_who_flees_before_the_evidence_is_cut_alike),
@@ -63,15 +63,15 @@ BROKEN = {
         weights._grown, "rest = kept // ledger.rules.growth", "rest = 10**40",
         lambda: power.test_newcomers_that_stop_do_not_halt_the_chain(16)),
     "stake counts before its validator has voted": (
-        weights.weigh, "v.total if v.trust else UNTRUSTED", "v.total",
+        weights.next_weights, "v.total if v.trust else UNTRUSTED", "v.total",
         lambda: power.test_deposits_without_a_node_get_neither_votes_nor_seats(0, again=True)),
     "a validator gets seats before it has voted": (
-        weights.seat, "v.works and v.trust and not v.seated", "v.works and not v.seated",
+        weights.update_seating, "v.works and v.trust and not v.seated", "v.works and not v.seated",
         lambda: power.test_deposits_without_a_node_get_neither_votes_nor_seats(0, again=True)),
     "all new validators get seats at once": (
-        weights.seat, "free = ", "free = len(waiting) + ", power.test_stolen_coins_take_a_network_over_only_slowly),
+        weights.update_seating, "free = ", "free = len(waiting) + ", power.test_stolen_coins_take_a_network_over_only_slowly),
     "weights change only by an eighth or more": (
-        weights.weigh, "* DRIFT", "* 8", power.test_votes_follow_owners_who_stake_more),
+        weights.next_weights, "* DRIFT", "* 8", power.test_votes_follow_owners_who_stake_more),
     "decisions count stake": (
         decisions.votes_for, "ledger.weights.get(i, 0)", "ledger.validators[i].total",
         power.test_a_huge_delegation_does_not_decide_a_vote),

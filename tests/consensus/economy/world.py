@@ -5,9 +5,9 @@ from collections import Counter, deque
 from collections.abc import Sequence
 
 from consensus.economy.epoch import end_epoch
-from consensus.economy.flows import PLACES, Term, closing
+from consensus.economy.flows import FLOW_INDEX, Term, closing_balances
 from consensus.economy.ledger import Ledger, Payment, Settlement
-from consensus.economy.messages import Message, Outcome, encode_order, new_validator, take_in
+from consensus.economy.messages import Message, Outcome, apply_receipt, encode_order, new_validator
 from consensus.economy.records import ORDER_ENTRIES_MAX, RequestKind, ResultKind
 from consensus.economy.staking import slash
 from primitives.economy import COIN, STAKING, EconomyRules
@@ -136,7 +136,7 @@ class World:
     def deliver_up(self, shard: int) -> None:
         if self.up[shard]:
             receipt = self.up[shard].popleft()
-            outcome = take_in(self.ledger, receipt, lambda *_: True).outcome
+            outcome = apply_receipt(self.ledger, receipt, lambda *_: True).outcome
             self.answers[outcome] += 1
             assert outcome != Outcome.SECOND_ORDER or shard in self.corrupt, "an honest shard sends two orders in one epoch"
             if outcome == Outcome.DONE and receipt.data[0] == Message.ORDER:
@@ -182,9 +182,9 @@ class World:
         ledger.weights = end_epoch(ledger, sha256(b"%d" % self.height)) or ledger.weights
         self.sets = [self.sets[1], ledger.weights]
         self._flush()
-        assert closing(self.opening, tuple(ledger.flows)) == ledger.terms
+        assert closing_balances(self.opening, tuple(ledger.flows)) == ledger.terms
         self.epochs.append(tuple(ledger.flows))
-        self.opening, ledger.flows = tuple(ledger.terms), [0] * len(PLACES)
+        self.opening, ledger.flows = tuple(ledger.terms), [0] * len(FLOW_INDEX)
         ledger.votes_due, ledger.votes_seen, ledger.points = ([0] * len(ledger.validators) for _ in range(3))
         ledger.ordered = [0] * self.shards
         ledger.epoch += 1

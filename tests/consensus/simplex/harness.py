@@ -209,14 +209,14 @@ class Node:
                     self.chain.blocks[root] = net.infos[root]
                     good = net.infos[root].parent == parent.root or root == parent.root
                     self.handle(e.BlockChecked(root, view, Verdict.VALID if good else Verdict.INVALID))
-            case e.CertificateHeld(certificate) if certificate.kind == VoteKind.FINALIZE:
+            case e.CertificateAdded(certificate) if certificate.kind == VoteKind.FINALIZE:
                 if self.pending is None or certificate.view > self.pending.view:
                     self.pending = certificate
                 self.finalize()
-            case e.WantBlock(root):
+            case e.FetchBlock(root):
                 self.wanted.add(root)
                 self.pull()
-            case e.WantCertificates(first, last):
+            case e.FetchCertificates(first, last):
                 peers = [node for node in net.nodes if node.alive and node is not self and net.connected(self, node)]
                 for node in peers[:2]:
                     for certificate in node.engine.certificates(first, last):

@@ -73,7 +73,7 @@ def test_a_restart_enters_the_stored_view_sends_the_same_bytes_and_keeps_certifi
     back = bench.restart()
     assert back.engine.view == 6
     assert back.engine.certificates(1, 10) == bench.engine.certificates(1, 10)
-    assert [held.certificate.view for held in back.of(e.CertificateHeld)] == [3]
+    assert [held.certificate.view for held in back.of(e.CertificateAdded)] == [3]
 
 
 def test_damaged_or_foreign_records_are_refused():
@@ -87,10 +87,10 @@ def test_any_certificate_enters_the_next_view_and_none_goes_back():
     bench = Bench()
     bench.tell(certificate_of((1, 2, 3), NULLIFY, 40))
     assert bench.engine.view == 41
-    assert e.WantCertificates(1, 39) in bench.effects or e.WantCertificates(1, 40) in bench.effects
+    assert e.FetchCertificates(1, 39) in bench.effects or e.FetchCertificates(1, 40) in bench.effects
     bench.tell(certificate_of((1, 2, 3), NOTARIZE, 7, A))
     assert bench.engine.view == 41
-    assert e.WantBlock(A) in bench.effects
+    assert e.FetchBlock(A) in bench.effects
 
 
 def test_an_older_finalization_never_displaces_a_newer_one():

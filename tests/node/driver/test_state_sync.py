@@ -16,7 +16,7 @@ from primitives.errors import BlockReason, EncodingReason, ExecutorLost
 from primitives.headers import ShardHeader
 from primitives.receipts import EMPTY_CHANNEL, Summary
 from shard.database import MemoryDatabase
-from shard.sync.nodes import divide, join
+from shard.sync.nodes import join, split
 from shard.sync.serving import read_parts
 from tests.shard.sync.test_joining import BLOCKS, Source
 
@@ -222,7 +222,7 @@ async def test_who_sends_nodes_before_those_that_name_them_is_blamed(source):
         answer = peers.honest(request)
         if not isinstance(request, StateOf):
             return answer
-        first, *rest = divide(StateNodes.decode(answer).nodes)
+        first, *rest = split(StateNodes.decode(answer).nodes)
         return StateNodes(join([first, *reversed(rest)])).encode()
 
     peers = Peers(source, ["liar", "honest"], liar=turns)

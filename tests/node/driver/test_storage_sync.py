@@ -14,9 +14,9 @@ from node.executors.requests import work
 from p2p.messages import StateNodes, decode_request
 from primitives.errors import EncodingReason, ExecutorLost
 from shard.database import MemoryDatabase
-from shard.moving.records import Lacking
+from shard.moving.records import RequiredStorage
 from shard.results import Leaving, MovingStorage
-from shard.sync.moving import Copies
+from shard.sync.moving import StorageCopies
 from shard.sync.nodes import EMPTY_CODE_HASH, join
 from shard.sync.serving import read_parts
 from shard.sync.storage import is_whole
@@ -31,7 +31,7 @@ class Executor:
 
     def __init__(self, contract):
         self.contract, self.database = contract, MemoryDatabase()
-        self.copies = Copies(SimpleNamespace(store=SimpleNamespace(database=self.database)))
+        self.copies = StorageCopies(SimpleNamespace(store=SimpleNamespace(database=self.database)))
         self.found, self.losses, self.asked = MovingStorage((), ()), 0, []
 
     async def ask(self, request):
@@ -67,7 +67,7 @@ class Node:
 
     @property
     def wanted(self):
-        return Lacking(ADDRESS, self.contract.code, self.contract.root, HOME)
+        return RequiredStorage(ADDRESS, self.contract.code, self.contract.root, HOME)
 
     @property
     def is_here(self):
@@ -194,7 +194,7 @@ async def test_contracts_that_a_peer_invents_leave_room_for_those_that_arrived(a
     invented = {bytes([number]) * 32 for number in range(100)}
     honest, node.carrier._peers._request = node.request, request
     async with node.running():
-        node.told = tuple(Leaving(HERE, 20, Lacking(root[:20], EMPTY_CODE_HASH, root, HOME)) for root in invented)
+        node.told = tuple(Leaving(HERE, 20, RequiredStorage(root[:20], EMPTY_CODE_HASH, root, HOME)) for root in invented)
         await node.blocks(2, 8)
         node.arrives()
         await node.blocks(HERE)
@@ -205,7 +205,7 @@ async def test_contracts_that_a_peer_invents_leave_room_for_those_that_arrived(a
 async def test_a_contract_of_another_shard_than_the_one_asked_for_is_not_copied(source):
     node = Node(["honest"])
     async with node.running():
-        node.told = (Leaving(HERE, 20, Lacking(ADDRESS, node.contract.code, node.contract.root, source)),)
+        node.told = (Leaving(HERE, 20, RequiredStorage(ADDRESS, node.contract.code, node.contract.root, source)),)
         await node.blocks(2, 8)
         assert node.is_here == (source == HOME)
 
@@ -269,7 +269,7 @@ async def invent(node, numbers):
     """A peer announces and serves one new contract after another. Returns the bytes that the node has stored."""
     for number in numbers:
         node.contract.write(range(400), offset=1000 * number)
-        node.told = (Leaving(HERE, 20, Lacking(bytes([number]) * 20, node.contract.code, node.contract.root, HOME)),)
+        node.told = (Leaving(HERE, 20, RequiredStorage(bytes([number]) * 20, node.contract.code, node.contract.root, HOME)),)
         await node.blocks(2, 8)
         await trio.sleep(5)
     return sum(map(len, node.links[HERE].database.copy().values()))

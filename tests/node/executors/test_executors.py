@@ -36,7 +36,7 @@ from primitives.hashing import keccak256
 from primitives.headers import ShardHeader
 from shard.database import MemoryDatabase
 from shard.engine.list_root import list_root
-from shard.moving.records import Lacking
+from shard.moving.records import RequiredStorage
 from shard.simulations import BlockToSimulate, CallToSimulate
 from shard.sync.nodes import EMPTY_CODE_HASH, Kind, join
 from shard.views import LogFilter, TraceConfig, big, small
@@ -134,7 +134,7 @@ async def test_errors_keep_their_type(tmp_path, kind):
 
 @pytest.mark.parametrize("kind", ["inline", "link"])
 async def test_a_peer_that_sends_another_state_ends_no_executor(tmp_path, kind):
-    wanted = Lacking(LOGGER, EMPTY_CODE_HASH, keccak256(b"storage"), 1)
+    wanted = RequiredStorage(LOGGER, EMPTY_CODE_HASH, keccak256(b"storage"), 1)
     part = (int(Kind.STORAGE), wanted.storage_root)
     async with started(make(kind, tmp_path)) as executor:
         step = await executor.ask(work.CopyStorage(wanted, (), b"", 1, True))

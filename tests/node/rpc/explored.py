@@ -7,7 +7,7 @@ from node.executors.requests.calls import Creator, Proof, Search, SentBy, Simula
 from node.executors.requests.reads import Load, RecordedLoad
 from primitives.headers import EMPTY_TRIE_ROOT
 from primitives.parameters import Parameters
-from shard.placement.measure import Measure
+from shard.placement.measure import LoadMeter
 from shard.placement.prices import Limits
 from shard.placement.record import RecordedPage
 from shard.simulations import SimulatedBlock
@@ -24,7 +24,7 @@ class Explored:
     by_nonce: Mapping[int, bytes] = MappingProxyType({})
     creations: Mapping[bytes, tuple[bytes, bytes]] = MappingProxyType({})
 
-    load = Measure(0, Limits.of(Parameters()), 60).load()
+    load = LoadMeter(0, Limits.of(Parameters()), 60).load()
 
     def _explore(self, request):
         match request:

@@ -14,8 +14,8 @@ from node.rpc.errors import METHOD_NOT_FOUND, RpcError
 from node.rpc.transport.app import Application
 from primitives.errors import InvalidQuery, QueryReason
 from primitives.parameters import Parameters
-from shard.moving.signs import MOVED, MOVING, write_sign
-from shard.placement.measure import ContractLoad, Edge, Measure, ShardLoad, Totals
+from shard.moving.stubs import MOVED, MOVING, encode_stub
+from shard.placement.measure import ContractLoad, Edge, LoadMeter, ShardLoad, Totals
 from shard.placement.names import name_of
 from shard.placement.prices import Limits
 from shard.views import CallOutcome
@@ -23,7 +23,7 @@ from tests.node.rpc.fake import CONTRACT, Client
 from tests.node.rpc.late import LateShard
 
 ROUTER = b"\x71" * 20
-EMPTY = Measure(1, Limits.of(Parameters()), 60).load()
+EMPTY = LoadMeter(1, Limits.of(Parameters()), 60).load()
 BUSY = ShardLoad(
     0, 10, 1.0, Totals(10, 9_000_000, 21_000, 400_000, 5_000_000, 100, 40, 30), (ContractLoad(ROUTER, 5_000_000, 90, 90),),
     (Edge(name_of(0, ROUTER), name_of(1, CONTRACT), 30, 6_000_000, 0),), ((1, 0, 100), (1, 1, 104)), (),
@@ -78,7 +78,7 @@ async def test_advice_brings_the_called_contract_home(client):
 @pytest.mark.parametrize("error", [MOVING, MOVED])
 async def test_a_contract_that_has_left_is_not_advised(client, error):
     async def code(request):
-        return write_sign(error, 0) if request.address == CONTRACT else b""
+        return encode_stub(error, 0) if request.address == CONTRACT else b""
 
     client.node.shards[1].answers[Code] = code
     assert (await client.result("shard_advisePlacement"))["moves"] == []

@@ -5,10 +5,10 @@ import pytest
 
 from node.rpc.errors import RpcError
 from node.rpc.remote_shards import fetch_leaving, fetch_pooled
-from shard.moving.records import Lacking
+from shard.moving.records import RequiredStorage
 from shard.results import Leaving
 
-HONEST = Leaving(0, 5, Lacking(b"\x11" * 20, b"\x22" * 32, b"\x33" * 32, 1))
+HONEST = Leaving(0, 5, RequiredStorage(b"\x11" * 20, b"\x22" * 32, b"\x33" * 32, 1))
 
 
 class Peer:

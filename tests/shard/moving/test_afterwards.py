@@ -2,7 +2,7 @@
 
 import pytest
 
-from shard.moving.signs import MOVED, read_sign
+from shard.moving.stubs import MOVED, decode_stub
 from shard.transactions.rlp import creation_address
 from tests.shard.executor.support import GWEI, address
 from tests.shard.moving.support import COIN, KEEPER, OTHER, REST, STRANGER, Shards, call_data, error
@@ -88,6 +88,6 @@ def test_the_nonce_moves_along_and_the_contract_can_come_back(moved):
     assert shards.copy_storage(0)
     assert shards.mover(0, STRANGER, "open", move).status == 1
     shards.travel(2)
-    assert read_sign(shards.code(1, shop)) == (MOVED, 0, b"")
+    assert decode_stub(shards.code(1, shop)) == (MOVED, 0, b"")
     assert shards.ask(0, shop, "cameFrom()") == 2
     assert shards.executors[0].account(shop)[0] == 3

@@ -4,7 +4,7 @@ import pytest
 
 from shard.contracts import ACCOUNTS, MOVER, MOVER_CONTRACT, OUTBOX
 from shard.moving.records import Stage
-from shard.moving.signs import MOVED, read_sign
+from shard.moving.stubs import MOVED, decode_stub
 from tests.shard.executor.support import address
 from tests.shard.moving.support import COIN, KEEPER, NOTICE, STRANGER, Shards, call_data, error
 
@@ -62,8 +62,8 @@ def test_the_creator_cannot_put_another_contract_where_one_has_lived():
     assert shards.copy_storage(1)
     assert shards.mover(1, STRANGER, "open", move).status == 1
     shards.travel(2)
-    assert read_sign(shards.code(0, shop)) == (MOVED, 1, b"")
+    assert decode_stub(shards.code(0, shop)) == (MOVED, 1, b"")
     other = shards.send_away([same], [derivation], source=2, target=0)
     shards.travel(2)
-    assert read_sign(shards.code(0, shop)) == (MOVED, 1, b"")
+    assert decode_stub(shards.code(0, shop)) == (MOVED, 1, b"")
     assert shards.stage(2, other) == Stage.CANCELLED

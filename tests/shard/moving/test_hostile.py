@@ -8,7 +8,7 @@ from hypothesis import strategies as st
 from primitives.receipts import CrossShardReceipt, ReceiptKind
 from shard import system
 from shard.contracts import MOVER, MOVER_CONTRACT
-from shard.moving.signs import read_sign
+from shard.moving.stubs import decode_stub
 from shard.transactions.rlp import creation_address
 from tests.shard.engine.support import Shard, address
 from tests.shard.moving.support import COIN, created_by, error
@@ -70,7 +70,7 @@ def test_a_group_is_taken_once(victim):
     group = message(TAKE, MOVE, [contract(FIRST)])
     status, answer = victim.hear(group, COIN)
     assert (status, answer.amount, decode(MESSAGE, answer.data)[0]) == (1, 0, ACCEPT)
-    assert read_sign(victim.shard.engine.code(victim.shard.root, FIRST)) is not None
+    assert decode_stub(victim.shard.engine.code(victim.shard.root, FIRST)) is not None
     status, answer = victim.hear(group, COIN)
     assert (status, answer.amount, reason_of(answer)) == (0, COIN, b"")
     status, answer = victim.hear(message(TAKE, NEXT_MOVE, [contract(FIRST)]), COIN)

@@ -7,7 +7,7 @@ import pytest
 from primitives.errors import InvalidBlock
 from shard.executor.schema import StateReader
 from shard.results import CopyState
-from shard.sync.joining import Joining
+from shard.sync.joining import ShardJoin
 from shard.sync.nodes import join
 from shard.sync.serving import read_parts
 from shardnet.simulator.executors.reference import ReferenceDisk
@@ -20,7 +20,7 @@ def joined(shards, shard):
     peer = shards.executors[shard]
     with short_times():
         executor = ReferenceDisk(shards.genesis, shard).open()
-    joining, read, newest = Joining(executor), StateReader(peer.store.database).get, peer.latest.result.hash
+    joining, read, newest = ShardJoin(executor), StateReader(peer.store.database).get, peer.latest.result.hash
     joining.begin(newest, *peer.ancestry(newest, 257))
     assert fetch(joining, SimpleNamespace(answer=lambda asked: join(read_parts(read, asked, PART_BYTES))))
     end(joining)

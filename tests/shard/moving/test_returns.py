@@ -5,7 +5,7 @@ import pytest
 from primitives.genesis import GenesisAccount
 from shard.contracts import MOVER
 from shard.moving.records import Stage
-from shard.moving.signs import MOVED, MOVING, read_sign
+from shard.moving.stubs import MOVED, MOVING, decode_stub
 from tests.shard.executor.support import address
 from tests.shard.moving.support import COIN, KEEPER, NOTICE, OTHER, STRANGER, Shards, call_data, error
 from tests.simulation.receipt_world import PLAIN
@@ -52,7 +52,7 @@ def test_without_an_invitation_the_whole_group_comes_back_and_is_open(shards):
     shards.travel()
     assert shards.code(1, shop) == shards.code(1, other) == b""
     shards.travel()
-    assert read_sign(shards.code(0, shop)) is read_sign(shards.code(0, other)) is None
+    assert decode_stub(shards.code(0, shop)) is decode_stub(shards.code(0, other)) is None
     assert sell(shards, 0, shop, 2).status == 1
     assert shards.ask(0, shop, "sales(uint256)", 2) == 4 * COIN == shards.executors[0].account(shop)[1]
     assert shards.stage(0, move) == Stage.CANCELLED
@@ -90,14 +90,14 @@ def test_a_group_opens_only_with_all_its_tokens_and_returns_if_they_do_not_come(
     assert shards.balance(1, token, shop) == 600
     shards.wait(1, WINDOW)
     assert shards.mover(1, OTHER, "cancel", move).status == 1
-    assert read_sign(shards.code(1, shop)) == (MOVED, 0, b"")
+    assert decode_stub(shards.code(1, shop)) == (MOVED, 0, b"")
     shards.travel()
-    assert read_sign(shards.code(0, shop))[:2] == (MOVING, 1)
+    assert decode_stub(shards.code(0, shop))[:2] == (MOVING, 1)
     assert shards.refusal(0, "open", move) == missing, "a pool would set a price from what is missing"
     assert shards.follow(1, shop, token).status == 1
     shards.travel()
     assert shards.mover(0, OTHER, "open", move).status == 1
-    assert read_sign(shards.code(0, shop)) is None
+    assert decode_stub(shards.code(0, shop)) is None
     assert shards.balance(0, token, shop) == 600
 
 

@@ -1,7 +1,7 @@
 """The whole way of a contract from one shard to another."""
 
 from shard.contracts import MOVER
-from shard.moving.signs import MOVED, MOVING, read_sign
+from shard.moving.stubs import MOVED, MOVING, decode_stub
 from tests.shard.moving.support import COIN, STRANGER, Shards, call_data
 
 
@@ -11,14 +11,14 @@ def test_a_shop_moves_with_its_sales_and_coins():
     for item in range(5):
         assert shards.act(0, STRANGER, shop, call_data("buy(uint256)", item), value=(item + 1) * COIN).status == 1
     move = shards.send_away([shop], [derivation])
-    assert read_sign(shards.code(0, shop)).error == MOVING
+    assert decode_stub(shards.code(0, shop)).error == MOVING
     shards.travel()
-    assert read_sign(shards.code(1, shop)) == (MOVING, 1, b"")
+    assert decode_stub(shards.code(1, shop)) == (MOVING, 1, b"")
     shards.copy_storage(1)
     assert shards.mover(1, STRANGER, "open", move).status == 1
     assert shards.ask(1, shop, "sales(uint256)", 4) == 5 * COIN
     assert shards.ask(1, shop, "cameFrom()") == 1
     assert shards.executors[1].account(shop)[1] == 15 * COIN
     shards.travel(2)
-    assert read_sign(shards.code(0, shop)) == (MOVED, 1, b"")
+    assert decode_stub(shards.code(0, shop)) == (MOVED, 1, b"")
     assert shards.executors[0].account(MOVER)[1] == shards.executors[1].account(MOVER)[1] == 0

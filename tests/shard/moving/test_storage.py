@@ -8,7 +8,7 @@ from shard.moving import records
 from shard.moving.openings import PAUSE_BLOCKS
 from shard.moving.records import Stage
 from shard.results import CopyState
-from shard.sync.moving import Copies
+from shard.sync.moving import StorageCopies
 from tests.shard.moving.support import COIN, KEEPER, OTHER, STRANGER, Shards, call_data
 
 
@@ -104,16 +104,16 @@ def test_after_a_forced_close_a_proposer_opens_again_at_once(is_accepted):
 
 def test_newer_requests_do_not_hide_the_storage_that_a_block_needs(monkeypatch):
     """Anybody can request moves. A node that never learned what it lacks would stay at that block for ever."""
-    monkeypatch.setattr(records, "UNDER_WAY_MAX", 2)
+    monkeypatch.setattr(records, "PENDING_MOVES_MAX", 2)
     shards = Shards("fast")
     shop, derivation = shards.open_shop()
     move = shards.send_away([shop], [derivation])
     shards.travel()
     assert shards.copy_storage(1) == [CopyState.DONE]
-    for _ in range(records.UNDER_WAY_MAX):
+    for _ in range(records.PENDING_MOVES_MAX):
         shards.request([shards.open_shop(1, OTHER)[0]], source=1, target=2, user=OTHER)
     other = shards.other_node(1)
     assert shards.mover(1, STRANGER, "open", move).status == 1
     with pytest.raises(InvalidBlock, match="still being copied"):
         shards.tell(1, shards.executors[1].latest.result.number, other)
-    assert [one.contract for one in Copies(other).under_way(other.latest.result.hash).arrived] == [shop]
+    assert [one.contract for one in StorageCopies(other).under_way(other.latest.result.hash).arrived] == [shop]

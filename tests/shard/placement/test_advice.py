@@ -7,9 +7,9 @@ import pytest
 
 from primitives.parameters import Parameters
 from shard.placement.advice import SLOT_GAS, advise, graph_of
-from shard.placement.choice import Known, choose
+from shard.placement.choice import Dependency, choose
 from shard.placement.measure import ContractLoad, Edge, ShardLoad, Totals
-from shard.placement.names import name_of, people_of
+from shard.placement.names import name_of, users_of
 from shard.placement.prices import Limits
 from shard.placement.warnings import warnings_of
 
@@ -43,7 +43,7 @@ def test_a_pool_goes_to_the_router_that_calls_it():
 
 def test_a_pool_takes_its_token_along():
     """The two are closer to each other than to the users who need them."""
-    calls = Edge(people_of(0), name_of(1, POOL), 72, 8_640_000, 0)
+    calls = Edge(users_of(0), name_of(1, POOL), 72, 8_640_000, 0)
     pair = Edge(name_of(1, POOL), name_of(1, TOKEN), 145, 1_350_000, 0)
     contracts = [ContractLoad(POOL, 2_300_000, 74, 0), ContractLoad(TOKEN, 1_700_000, 147, 0)]
     loads = {0: load(0, 9 * 10**6, [], [calls], crossing=72), 1: load(1, 4 * 10**6, contracts, [pair])}
@@ -68,7 +68,7 @@ def test_contracts_on_all_shards_stay():
 
 
 def test_people_who_use_a_contract_at_home_keep_it_there():
-    calls = Edge(people_of(0), name_of(1, POOL), 20, 200_000, 0)
+    calls = Edge(users_of(0), name_of(1, POOL), 20, 200_000, 0)
     loads = {0: load(0, 5 * 10**7, [], [calls]), 1: load(1, 5 * 10**7, [ContractLoad(POOL, 10**7, 1_020, 1_000)])}
     assert advise(graph_of(loads, 2, LIMITS)) == []
     loads[1] = load(1, 5 * 10**7, [ContractLoad(POOL, 10**6, 20, 0)])
@@ -119,7 +119,7 @@ def test_what_does_not_move_along_is_warned_of(code, sends, warned):
 
 def test_a_new_contract_goes_where_those_are_that_it_uses():
     loads = torn_apart()
-    assert choose({}, [Known(ROUTER, (1,)), Known(TOKEN, (0, 1), True)], loads, 2, LIMITS) == (
+    assert choose({}, [Dependency(ROUTER, (1,)), Dependency(TOKEN, (0, 1), True)], loads, 2, LIMITS) == (
         1, (f"0x{ROUTER.hex()} is on this shard.", f"0x{TOKEN.hex()} is on every shard."),
     )  # fmt: skip
     assert choose({}, [], loads, 2, LIMITS) == (1, ("This shard has the least load.",))

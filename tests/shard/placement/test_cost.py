@@ -9,7 +9,7 @@ from eth_abi import encode
 from primitives.hashing import keccak256
 from shard.engine.fast.engine import FastEngine
 from shard.executor import records
-from shard.placement.measure import Measure
+from shard.placement.measure import LoadMeter
 from shard.transactions.rlp import creation_address
 from tests.shard.executor import support
 
@@ -33,7 +33,7 @@ def test_load_takes_at_most_2_percent_of_a_block(monkeypatch):
         return run
 
     monkeypatch.setattr(records, "load_of", timed(records.load_of))
-    monkeypatch.setattr(Measure, "see", timed(Measure.see))
+    monkeypatch.setattr(LoadMeter, "see", timed(LoadMeter.see))
     genesis = support.make_genesis()
     executor = support.make_executor(genesis)
     code = bytes.fromhex(json.loads(TOKEN.read_text())["bytecode"].removeprefix("0x")) + encode(["uint256"], [10**24])

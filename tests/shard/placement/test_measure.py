@@ -6,7 +6,7 @@ import pytest
 
 from primitives.parameters import Parameters
 from shard.placement import measure
-from shard.placement.measure import Edge, Measure
+from shard.placement.measure import Edge, LoadMeter
 from shard.placement.names import name_of
 from shard.placement.prices import Limits
 from shard.placement.record import BlockLoad, Gas, Run
@@ -24,7 +24,7 @@ def block(runs=(), addresses=(), beacon_height=0, gas=0):
 
 
 def test_older_epochs_count_less():
-    counted = Measure(0, LIMITS, EPOCH)
+    counted = LoadMeter(0, LIMITS, EPOCH)
     pair = (account(1), account(2), account(3))
     counted.see(1, block([Run(0, 1, 500, ((1, 2, 10, 1_000),))], pair, EPOCH - 1, 100_000))
     assert counted.load().totals.users_gas == 100_000
@@ -39,7 +39,7 @@ def test_older_epochs_count_less():
 
 
 def test_a_steady_load_is_told_as_what_an_epoch_brings():
-    counted = Measure(0, LIMITS, EPOCH)
+    counted = LoadMeter(0, LIMITS, EPOCH)
     for height in range(20 * EPOCH):
         counted.see(height, block(beacon_height=height, gas=1_000))
     assert counted.load().totals.users_gas == pytest.approx(EPOCH * 1_000)
@@ -47,7 +47,7 @@ def test_a_steady_load_is_told_as_what_an_epoch_brings():
 
 def test_the_least_gas_goes_first(monkeypatch):
     monkeypatch.setattr(measure, "EDGES_MAX", 8)
-    counted = Measure(0, LIMITS, EPOCH)
+    counted = LoadMeter(0, LIMITS, EPOCH)
     runs = [Run(0, 1, 0, ((1, 2 + number, 1, 100 + number),)) for number in range(9)]
     counted.see(1, block(runs, map(account, range(11))))
     assert sorted(edge.gas for edge in counted.load().edges) == [103, 104, 105, 106, 107, 108]
@@ -55,7 +55,7 @@ def test_the_least_gas_goes_first(monkeypatch):
 
 
 def test_a_shard_takes_at_most_16_megabytes():
-    counted = Measure(0, LIMITS, EPOCH)
+    counted = LoadMeter(0, LIMITS, EPOCH)
     for height in range(260):
         first = 1_000 * height
         # each transaction has a new sender, calls new contracts, and joins two of them
@@ -65,5 +65,5 @@ def test_a_shard_takes_at_most_16_megabytes():
     size = sum(sys.getsizeof(table) + sum(sys.getsizeof(key) + sys.getsizeof(value) for key, value in table.items()) for table in tables)
     assert len(counted._edges) >= measure.EDGES_MAX * measure.SHARE_LEFT
     assert len(counted._contracts) >= measure.CONTRACTS_MAX * measure.SHARE_LEFT
-    assert len(counted._last) == measure.PEOPLE_MAX
+    assert len(counted._last) == measure.USERS_MAX
     assert 8 * 10**6 < size <= 16 * 10**6, size

@@ -16,7 +16,7 @@ from shard.engine.reference.account import EMPTY_CODE_HASH
 from shard.engine.trie import Trie
 from shard.executor.reads import ShardReader
 from shard.executor.schema import StateReader
-from shard.sync.joining import Joining
+from shard.sync.joining import ShardJoin
 from shard.sync.nodes import join, parts_below
 from shard.sync.serving import read_parts
 from shard.sync.state import StateSync
@@ -83,7 +83,7 @@ def end(joining):
 
 def begun(source, database=None, height=BLOCKS):
     executor = make_executor(source.genesis, database)
-    joining = Joining(executor)
+    joining = ShardJoin(executor)
     joining.begin(source.hash(height), *source.executor.ancestry(source.hash(height), 257))
     return executor, joining
 
@@ -166,7 +166,7 @@ def test_an_empty_answer_is_asked_for_again(source):
 def test_headers_and_summary_must_be_those_of_the_block(source):
     headers, summary = source.executor.ancestry(source.hash(BLOCKS), 257)
     assert [ShardHeader.decode(header).number for header in headers] == list(range(BLOCKS, -1, -1))
-    joining = Joining(make_executor(source.genesis))
+    joining = ShardJoin(make_executor(source.genesis))
     other = source.executor.latest.result.summary
     # without all headers BLOCKHASH would have other answers here than elsewhere
     chains = (headers[1:], headers[:1], headers[:-1], headers[:2] + headers[3:])
@@ -188,8 +188,8 @@ def test_state_of_many_shapes_comes_whole(source):
     database = MemoryDatabase()
     state = StateSync(database, root)
     while not state.is_whole:
-        for asked in state.ask(3):
-            state.take(asked, read_parts(source.read, asked, 500))
+        for asked in state.next_requests(3):
+            state.receive(asked, read_parts(source.read, asked, 500))
     assert state.share == pytest.approx(1)
     engine = make_executor(source.genesis, database).engine
     assert list(engine.iterate_accounts(root)) == list(source.executor.engine.iterate_accounts(root))
@@ -212,9 +212,9 @@ def test_a_later_state_brings_only_what_has_changed(has_older):
     for root in (*roots, accounts.commit(nodes)):
         state, count = StateSync(database, root, has_older and len(brought) == 1), 0
         while not state.is_whole:
-            for asked in state.ask(3):
+            for asked in state.next_requests(3):
                 found = read_parts(nodes.get, asked, 100_000)
-                state.take(asked, found)
+                state.receive(asked, found)
                 count += len(found)
         brought.append(count)
     assert len(list(Trie(StateReader(database).get, root).items())) == 2000
@@ -240,8 +240,8 @@ def test_code_that_equals_a_trie_node_does_not_stand_in_for_it(part_bytes, is_la
     for root in (*roots, accounts.commit(nodes)):
         state = StateSync(database, root)
         while not state.is_whole:
-            for asked in state.ask(3):
-                state.take(asked, read_parts(nodes.get, asked, part_bytes))
+            for asked in state.next_requests(3):
+                state.receive(asked, read_parts(nodes.get, asked, part_bytes))
     assert len(list(Trie(StateReader(database).get, storage_root).items())) == 40
     assert StateSync(database, root).is_whole, "and it is known to be here"
 

@@ -121,7 +121,7 @@ def test_an_empty_answer_is_asked_for_again():
     (asked,) = copy.step((), (), 1).wanted
     assert copy.step((), (), 1).wanted == (), "it is under way"
     assert copy.step(asked, (), 1).wanted == (asked,)
-    copy.forget_requests()
+    copy.reset_requests()
     assert copy.step((), (), 1).wanted == (asked,)
 
 

@@ -31,10 +31,10 @@ _TAIL = bytes.fromhex(
 )
 _SELECTOR_AT = len(_HEAD)
 _SHARD_AT = _SELECTOR_AT + 4 + len(_MIDDLE)
-SIGN_BYTES = _SHARD_AT + 4 + len(_TAIL)
+STUB_BYTES = _SHARD_AT + 4 + len(_TAIL)
 
 
-class Sign(NamedTuple):
+class Stub(NamedTuple):
     """What such code says."""
 
     error: bytes
@@ -44,14 +44,14 @@ class Sign(NamedTuple):
     """The contract's own code, or nothing."""
 
 
-def write_sign(error: bytes, shard: int, behind: bytes = b"") -> bytes:
+def encode_stub(error: bytes, shard: int, behind: bytes = b"") -> bytes:
     """The code of a sign."""
     return b"".join((_HEAD, error, _MIDDLE, shard.to_bytes(4, "big"), _TAIL, behind))
 
 
-def read_sign(code: bytes) -> Sign | None:
+def decode_stub(code: bytes) -> Stub | None:
     """The sign that an account's code is; None for any other code."""
     error, shard = code[_SELECTOR_AT : _SELECTOR_AT + 4], code[_SHARD_AT : _SHARD_AT + 4]
-    if not code.startswith(_HEAD) or code[:SIGN_BYTES] != write_sign(error, int.from_bytes(shard, "big")):
+    if not code.startswith(_HEAD) or code[:STUB_BYTES] != encode_stub(error, int.from_bytes(shard, "big")):
         return None
-    return Sign(error, int.from_bytes(shard, "big"), code[SIGN_BYTES:])
+    return Stub(error, int.from_bytes(shard, "big"), code[STUB_BYTES:])
