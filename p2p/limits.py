@@ -1,8 +1,8 @@
-"""How much of each kind of message a peer may send: one table, and the token buckets that hold peers to it.
+"""The table of rate limits for peers' messages, and the token buckets that enforce it.
 
-A rate is per deliverer: whoever sent the message to us, not whoever wrote it. For gossip it is also per topic. Each row says
-where its figure comes from; "full load" is 8 nodes, 533 transactions/s, a block every 0.5 s, and one peer that brings all of it.
-Pure: time is an argument. Source: LIBP2P ("count invalid messages yourself and black-list"); STYLE 11.
+A rate applies to the peer that delivered a message, not to its author. For gossip it also applies per topic. Each row explains its figures.
+"Full load" is 8 nodes, 533 transactions/s, a block every 0.5 s, and one peer that delivers all of it. The module is pure: time is an
+argument.
 """
 
 from __future__ import annotations
@@ -44,25 +44,25 @@ from primitives.receipts import BUNDLE_RECEIPTS_MAX
 
 KIB, MIB = 1024, 1024 * 1024
 AUTHORS_MAX = 1024
-"""Authors of gossip remembered besides the connected peers; the one heard longest ago is forgotten first."""
+"""Number of recent gossip authors cached besides the connected peers. The least recently heard is evicted first."""
 BUCKETS_MAX = 8192
-"""Allowances remembered; the one used longest ago is forgotten first, and its owner starts with a full one."""
+"""Number of token buckets cached. The least recently used is evicted, and its owner starts again with a full one."""
 ADDRESS_FACTOR = 4
-"""Peers that nobody configured share, by address, this many times the allowance of one peer: more keys bring no more room."""
+"""All unconfigured peers of one IP address share this multiple of one peer's limit, so that extra keys gain nothing."""
 
 RELAY_FACTOR = 0.5
-"""Of a row, what one node passes on of gossip that configured peers brought: full load, and well below what its peers take from it."""
+"""Share of a rate limit for relaying gossip from configured peers. It covers full load and stays well below our peers' limit."""
 STRANGERS_RELAY_FACTOR = 0.125
-"""The same for gossip that other peers brought."""
+"""Share of a rate limit for relaying gossip from unconfigured peers."""
 OWN_FACTOR = 0.375
-"""The same for gossip of its own whose amount users decide; the three together are what its peers take."""
+"""Share of a rate limit for our own gossip whose volume users control. With the two relay shares it adds up to the whole limit."""
 ASK_FACTOR = 0.5
-"""Of a row, what one node asks of one peer, however much it needs: what has gone out evenly may arrive at once."""
+"""Share of a rate limit that our requests to one peer may use. The margin allows for evenly sent requests arriving in a burst."""
 
 
 @dataclass(frozen=True, slots=True)
 class Rate:
-    """A steady rate, and what may come at once after a pause."""
+    """A token bucket's refill rate and capacity."""
 
     per_second: float
     burst: float
@@ -70,25 +70,25 @@ class Rate:
 
 @dataclass(frozen=True, slots=True)
 class MessageLimit:
-    """A row of the table."""
+    """The size and rate limits for one kind of message."""
 
     name: str
-    """Of the kind; over the rate counts as the metric's limit `<name>_rate`."""
+    """Name of the message kind. Exceeding its rate is counted in metrics as the limit `<name>_rate`."""
     bytes_max: int
-    """Of one encoded message."""
+    """Size limit of one encoded message."""
     count_max: int
-    """Elements in one message, all its lists together; for a request, elements of its answer."""
+    """Limit of elements in all lists of one message. For a request, it limits the elements of the response."""
     depth_max: int
-    """Containers and lists within one another."""
+    """Deepest nesting of containers and lists in a message."""
     messages: Rate
     bytes: Rate
-    """Of a request, with the bytes of its answer; the last message may overdraw it."""
+    """Rate limit in bytes. For a request it includes the response. The last message may overdraw it."""
     reason: str
-    """Where the rates come from."""
+    """The calculation behind the rates."""
     is_blamed: bool = True
-    """Whether going over the rate is held against the peer; what is not its own doing is only refused."""
+    """True if exceeding the rate lowers the peer's score. False for traffic that the peer does not control, which is only refused."""
     is_paced: bool = False
-    """Whether gossip of our own past `OWN_FACTOR` of the row waits: users decide how much there is."""
+    """True if our own gossip is delayed beyond `OWN_FACTOR` of this limit, because users control its volume."""
 
 
 GOSSIP_LIMITS: Mapping[TopicKind, MessageLimit] = {
@@ -159,7 +159,7 @@ REQUEST_LIMITS: Mapping[type[Request], MessageLimit] = {
         "pooled", 64, TRANSACTIONS_PER_BATCH_MAX, 1, Rate(8, 64), Rate(MIB, 16 * MIB), "a pool of 10,000 when a node takes up a shard",
     ),
 }  # fmt: skip
-"""One row for each type of request."""
+"""The limits for each type of request."""
 PING_LIMIT = MessageLimit("ping", 0, 0, 0, Rate(16, 64), Rate(KIB, KIB), "one for every 5 s of silence")
 UNKNOWN_LIMIT = MessageLimit("unknown_request", KIB, 0, 0, Rate(1, 8), Rate(KIB, 8 * KIB), "no honest peer sends one")
 STREAM_LIMIT = MessageLimit(
@@ -182,7 +182,7 @@ CONNECTION_LIMIT = MessageLimit(
 
 
 def request_limit(payload: bytes) -> MessageLimit:
-    """The row of an encoded request, read off its first byte."""
+    """Return the limits for an encoded request, chosen by its first byte."""
     if not payload:
         return PING_LIMIT
     kind = request_type(payload)
@@ -197,7 +197,7 @@ class _Bucket:
 
 
 class RateLimiter:
-    """What is left of everybody's allowances."""
+    """Token buckets for messages and bytes, one per sender and scope."""
 
     def __init__(self) -> None:
         self._buckets: OrderedDict[tuple[str, str], _Bucket] = OrderedDict()
@@ -206,9 +206,9 @@ class RateLimiter:
         return len(self._buckets)
 
     def take(self, owner: str, scope: str, limit: MessageLimit, size_bytes: int, now_seconds: float, factor: float = 1) -> bool:
-        """Whether `owner` may send one more message of `size_bytes`; what is refused costs nothing.
+        """Charge one message of `size_bytes` to `owner`. Return False, and charge nothing, if its bucket is empty.
 
-        `scope` tells allowances of one row apart (the topic). `now_seconds` is monotonic.
+        `scope`, such as a topic, separates buckets that have the same limit. `now_seconds` is monotonic.
         """
         bucket = self._refilled(owner, scope, limit, now_seconds, factor)
         if bucket.messages < 1 or bucket.bytes <= 0:
@@ -218,7 +218,7 @@ class RateLimiter:
         return True
 
     def charge(self, owner: str, scope: str, limit: MessageLimit, size_bytes: int, now_seconds: float, factor: float = 1) -> None:
-        """Bytes that were sent to `owner` in answer; they may overdraw, and the next message waits until that is made good."""
+        """Charge response bytes to `owner`. They may overdraw the bucket, which then refuses messages until it has refilled."""
         self._refilled(owner, scope, limit, now_seconds, factor).bytes -= size_bytes
 
     def _refilled(self, owner: str, scope: str, limit: MessageLimit, now_seconds: float, factor: float) -> _Bucket:

@@ -1,6 +1,6 @@
-"""Wire messages: what a gossip payload or a request holds, each with its bounds (design page LIBP2P, Structure).
+"""Wire messages of gossip and of the request protocol, each with its size limits.
 
-Requests and responses travel as one byte of kind and the SSZ encoding; an empty response means "not here".
+A request is one byte for its type followed by SSZ. A response is SSZ. An empty response means that the peer lacks the data.
 """
 
 from __future__ import annotations
@@ -24,9 +24,9 @@ from primitives.ssz import ByteList, Bytes32, Container, Repeated, Uint8, Uint32
 from primitives.votes import BLOCK_BYTES_MAX, COMMITTEE_SIZE_MAX, Certificate, Instance, Proposal, Vote, Wake
 
 GOSSIP_BYTES_MAX = 256 * 1024
-"""Payload of one gossip message; larger blocks are pulled by root."""
+"""Size limit of one gossip payload. Peers fetch larger blocks by root."""
 PROPOSAL_INLINE_BYTES_MAX = 200 * 1024
-"""A larger encoded block leaves its proposal's `block` empty."""
+"""Largest block that a gossiped proposal includes. For a larger one, the proposal's `block` is empty."""
 TRANSACTIONS_PER_BATCH_MAX = 512
 CERTIFICATES_PER_BATCH_MAX = 64
 PROPOSALS_PER_BATCH_MAX = 4
@@ -34,31 +34,31 @@ WAKES_PER_BATCH_MAX = 16
 CONSENSUS_MESSAGES_MAX = (
     CERTIFICATES_PER_BATCH_MAX + PROPOSALS_PER_BATCH_MAX + COMMITTEE_SIZE_MAX + WAKES_PER_BATCH_MAX + EVIDENCE_PER_BLOCK_MAX
 )
-"""In one batch."""
+"""Limit of all consensus messages in one `ConsensusBatch`."""
 SHARD_HEAD_BYTES_MAX = 8 * 1024
 OPERATION_BATCH_BYTES_MAX = 68 * 1024
 CHAINS_MAX = 33
 BLOCKS_PER_RESPONSE_MAX = 64
 BLOCKS_RESPONSE_BYTES_MAX = 6 * 1024 * 1024
-"""Where a server stops adding blocks; one block always fits."""
+"""Response size at which a server stops adding blocks. The first block always fits."""
 ROOTS_PER_REQUEST_MAX = 16
 CERTIFICATES_PER_RESPONSE_MAX = 256
 PEERS_PER_RESPONSE_MAX = 32
 HOST_BYTES_MAX = 64
 ANCESTORS_PER_RESPONSE_MAX = 258
-"""A final block, its parent, and the 256 before that, which BLOCKHASH reaches."""
+"""Number of headers in an `Ancestry`: a final block, its parent, and the 256 earlier blocks that BLOCKHASH can read."""
 STATE_PARTS_PER_REQUEST_MAX = 256
 STATE_BYTES_MAX = 256 * 1024
-"""Where a server stops adding nodes of a state; one always fits."""
+"""Response size at which a server stops adding trie nodes. The first node always fits."""
 RPC_BODY_BYTES_MAX = REQUEST_BYTES_MAX - 64
-"""JSON-RPC request that is passed on."""
+"""Size limit of a JSON-RPC request that is forwarded to a peer."""
 RPC_ANSWER_BYTES_MAX = RESPONSE_BYTES_MAX - 64
-"""Its answer."""
+"""Size limit of the response to a forwarded JSON-RPC request."""
 
 
 @dataclass(frozen=True, slots=True)
 class ConsensusBatch(Container):
-    """What one node has to say about one chain in one turn of its loop."""
+    """The consensus messages for one chain that a node sends in one iteration of its event loop."""
 
     encoded_bytes_max: ClassVar[int] = GOSSIP_BYTES_MAX
 
@@ -67,12 +67,12 @@ class ConsensusBatch(Container):
     votes: Annotated[tuple[Vote, ...], Repeated(COMMITTEE_SIZE_MAX)]
     wakes: Annotated[tuple[Wake, ...], Repeated(WAKES_PER_BATCH_MAX)]
     evidence: Annotated[tuple[Evidence, ...], Repeated(EVIDENCE_PER_BLOCK_MAX)]
-    """On its way to the beacon chain, on whose topic alone it is looked at."""
+    """Slashing evidence for the beacon chain. It is ignored on the topics of other chains."""
 
 
 @dataclass(frozen=True, slots=True)
 class TransactionBatch(Container):
-    """User transactions of one shard, signed bytes."""
+    """Signed user transactions of one shard, in their raw encoding."""
 
     encoded_bytes_max: ClassVar[int] = GOSSIP_BYTES_MAX
 
@@ -81,20 +81,20 @@ class TransactionBatch(Container):
 
 @dataclass(frozen=True, slots=True)
 class ChainStatus(Container):
-    """How far a node is on one chain."""
+    """A node's progress on one chain."""
 
     chain: Uint32
     epoch: Uint64
-    """c of the open instance."""
+    """First epoch of the chain's current consensus instance."""
     view: Uint64
     height: Uint64
-    """Newest finalized block."""
+    """Height of the newest finalized block."""
     root: Bytes32
 
 
 @dataclass(frozen=True, slots=True)
 class Status(Container):
-    """Request and response: what each side has; the response doubles as the answer to "are you there"."""
+    """Request and response in which two nodes exchange their progress on all chains. It also serves as a liveness check."""
 
     encoded_bytes_max: ClassVar[int] = 4096
 
@@ -104,7 +104,7 @@ class Status(Container):
 
 @dataclass(frozen=True, slots=True)
 class BlocksByRange(Container):
-    """Finalized blocks `first_height ..`; the answer ends at a height whose finalization comes with it."""
+    """Request for finalized blocks from `first_height`. The response ends with a block whose finalization it includes."""
 
     encoded_bytes_max: ClassVar[int] = 64
 
@@ -115,7 +115,7 @@ class BlocksByRange(Container):
 
 @dataclass(frozen=True, slots=True)
 class BlocksByRoot(Container):
-    """Blocks by what is voted on, final or not."""
+    """Request for blocks by their roots, whether finalized or not."""
 
     encoded_bytes_max: ClassVar[int] = 1024
 
@@ -125,7 +125,7 @@ class BlocksByRoot(Container):
 
 @dataclass(frozen=True, slots=True)
 class Blocks(Container):
-    """Encoded blocks; for a range in rising order, with the finalization of the last one."""
+    """Response with encoded blocks. For a range they are in ascending order, with the finalization of the last one."""
 
     encoded_bytes_max: ClassVar[int] = BLOCKS_RESPONSE_BYTES_MAX + BLOCK_BYTES_MAX + 4096
 
@@ -135,7 +135,7 @@ class Blocks(Container):
 
 @dataclass(frozen=True, slots=True)
 class CertificatesByView(Container):
-    """Certificates of one instance, both views included."""
+    """Request for the certificates of one consensus instance, from `first_view` to `last_view` inclusive."""
 
     encoded_bytes_max: ClassVar[int] = 64
 
@@ -146,7 +146,7 @@ class CertificatesByView(Container):
 
 @dataclass(frozen=True, slots=True)
 class Certificates(Container):
-    """Answer to `CertificatesByView`, by rising view; the newest finalization of the chain comes along."""
+    """Response to `CertificatesByView`, in ascending order of view. It also includes the chain's newest finalization."""
 
     encoded_bytes_max: ClassVar[int] = 512 * CERTIFICATES_PER_RESPONSE_MAX
 
@@ -155,7 +155,7 @@ class Certificates(Container):
 
 @dataclass(frozen=True, slots=True)
 class BundleByNonce(Container):
-    """A page of one channel that starts at `first_nonce` and ends before `end_nonce` or earlier."""
+    """Request for one channel's receipts from `first_nonce` up to, but excluding, `end_nonce`. The response may stop earlier."""
 
     encoded_bytes_max: ClassVar[int] = 64
 
@@ -167,28 +167,28 @@ class BundleByNonce(Container):
 
 @dataclass(frozen=True, slots=True)
 class Peers(Container):
-    """Asks for addresses of other nodes, and tells where the asking one listens; its host is what the connection shows."""
+    """Request for other nodes' addresses. It also advertises the sender's port; its host is taken from the connection."""
 
     encoded_bytes_max: ClassVar[int] = 16
 
     listen_port: Uint32
-    """0: it takes no connections."""
+    """Port on which the sender listens, or 0 if it accepts no connections."""
 
 
 @dataclass(frozen=True, slots=True)
 class KnownPeer(Container):
-    """Where a connected node listens, as far as this one knows."""
+    """The listening address of a node to which the responder is connected."""
 
     host: Annotated[bytes, ByteList(HOST_BYTES_MAX)]
     """An IP address as text."""
     port: Uint32
     peer_id: Annotated[bytes, ByteList(PEER_ID_CHARACTERS_MAX)]
-    """Base58, as text."""
+    """The peer id as base58 text."""
 
 
 @dataclass(frozen=True, slots=True)
 class KnownPeers(Container):
-    """Answer to `Peers`: nodes the answering one is connected with."""
+    """Response to `Peers`: the nodes to which the responder is connected."""
 
     encoded_bytes_max: ClassVar[int] = 8 * 1024
 
@@ -197,7 +197,7 @@ class KnownPeers(Container):
 
 @dataclass(frozen=True, slots=True)
 class RpcCall(Container):
-    """A JSON-RPC request for a shard that the asking node does not host."""
+    """A forwarded JSON-RPC request for a shard that the sender does not host."""
 
     encoded_bytes_max: ClassVar[int] = REQUEST_BYTES_MAX - 1
 
@@ -207,7 +207,7 @@ class RpcCall(Container):
 
 @dataclass(frozen=True, slots=True)
 class RpcAnswer(Container):
-    """The JSON of the answer."""
+    """The JSON response to a forwarded JSON-RPC request."""
 
     encoded_bytes_max: ClassVar[int] = RESPONSE_BYTES_MAX
 
@@ -216,7 +216,7 @@ class RpcAnswer(Container):
 
 @dataclass(frozen=True, slots=True)
 class Finality(Container):
-    """Tells a peer that is behind the newest finalization of a chain (PROTOCOL 2, rule 7); there is nothing to answer."""
+    """Sends a chain's newest finalization to a peer that is behind. It has no response (docs/reference/protocol/consensus.md#simplex)."""
 
     encoded_bytes_max: ClassVar[int] = 1024
 
@@ -236,7 +236,7 @@ class ShardHead(Container):
 
 @dataclass(frozen=True, slots=True)
 class OperationBatch(Container):
-    """Operations for the next beacon blocks, as `primitives.operations` encodes them."""
+    """Operations for upcoming beacon blocks, encoded by `primitives.operations`."""
 
     encoded_bytes_max: ClassVar[int] = OPERATION_BATCH_BYTES_MAX
 
@@ -245,7 +245,7 @@ class OperationBatch(Container):
 
 @dataclass(frozen=True, slots=True)
 class AncestryOf(Container):
-    """Asks for a final shard block and those before it: what a node needs to begin with its parent."""
+    """Request for the headers of a final shard block and its ancestors, which a node needs to start from the parent's state."""
 
     encoded_bytes_max: ClassVar[int] = 64
 
@@ -256,28 +256,28 @@ class AncestryOf(Container):
 
 @dataclass(frozen=True, slots=True)
 class Ancestry(Container):
-    """Answer to `AncestryOf`."""
+    """Response to `AncestryOf`."""
 
     encoded_bytes_max: ClassVar[int] = ANCESTORS_PER_RESPONSE_MAX * (HEADER_BYTES_MAX + 4) + SHARD_HEAD_BYTES_MAX
 
     headers: Annotated[tuple[Annotated[bytes, ByteList(HEADER_BYTES_MAX)], ...], Repeated(ANCESTORS_PER_RESPONSE_MAX)]
-    """The block's own, then those before it, the newest first."""
+    """The requested block's header and its ancestors' headers, newest first."""
     summary: Summary
-    """After the parent."""
+    """The shard's summary after the requested block's parent."""
 
 
 @dataclass(frozen=True, slots=True)
 class StatePart(Container):
-    """A trie node or code."""
+    """Identifies one trie node or one contract's code, for state sync."""
 
     kind: Uint8
-    """0: node of the trie of accounts; 1: of an account's storage; 2: code."""
+    """0 for a node of the account trie, 1 for a node of a storage trie, 2 for code."""
     hash: Bytes32
 
 
 @dataclass(frozen=True, slots=True)
 class StateOf(Container):
-    """Asks for nodes of a shard's state, each with all that is below it."""
+    """Request for trie nodes of a shard's state, each with its whole subtree."""
 
     encoded_bytes_max: ClassVar[int] = 64 + 33 * STATE_PARTS_PER_REQUEST_MAX
 
@@ -287,23 +287,23 @@ class StateOf(Container):
 
 @dataclass(frozen=True, slots=True)
 class StateNodes(Container):
-    """Answer to `StateOf`. It stays in one piece, because whoever reads it is another process."""
+    """Response to `StateOf`. The nodes form one byte string, because a separate executor process parses them."""
 
     encoded_bytes_max: ClassVar[int] = 2 * STATE_BYTES_MAX
 
     nodes: Annotated[bytes, ByteList(2 * STATE_BYTES_MAX)]
-    """Each node behind its length, in three bytes."""
+    """The trie nodes, each prefixed with its length in three bytes."""
 
 
 @dataclass(frozen=True, slots=True)
 class Pooled(Container):
-    """Asks for transactions that wait in a shard's pool, in the order in which they came."""
+    """Request for a page of the transactions in a shard's pool, in order of arrival."""
 
     encoded_bytes_max: ClassVar[int] = 64
 
     chain: Uint32
     after: Bytes32
-    """Hash of the last one of the answer before; zero for the first."""
+    """Hash of the last transaction of the previous page, or zero for the first page."""
 
 
 GossipPayload = ConsensusBatch | TransactionBatch | Bundle | ShardHead | OperationBatch
@@ -323,7 +323,7 @@ _GOSSIP: dict[TopicKind, type[GossipPayload]] = {
 REQUEST_TYPES: tuple[type[Request], ...] = (
     Status, BlocksByRange, BlocksByRoot, CertificatesByView, BundleByNonce, Peers, RpcCall, Finality, AncestryOf, StateOf, Pooled
 )  # fmt: skip
-"""By the byte of their kind. Nodes of version 1 of the rules may know only those up to `Finality`."""
+"""Request types, indexed by their type byte. Nodes on version 1 of the rules may know only those up to `Finality`."""
 _RESPONSES: dict[type[Request], type[Response]] = {
     Status: Status,
     BlocksByRange: Blocks,
@@ -339,10 +339,10 @@ _RESPONSES: dict[type[Request], type[Response]] = {
 
 
 def decode_gossip(kind: TopicKind, payload: bytes) -> GossipPayload:
-    """What a payload on a topic of `kind` holds.
+    """Decode a payload received on a topic of `kind`.
 
     Raises:
-        InvalidEncoding: not that, or over a bound.
+        InvalidEncoding: the payload is malformed or exceeds a limit.
     """
     if len(payload) > GOSSIP_BYTES_MAX:
         raise InvalidEncoding(EncodingReason.TOO_LARGE, f"gossip of {len(payload)} bytes, at most {GOSSIP_BYTES_MAX}")
@@ -350,20 +350,20 @@ def decode_gossip(kind: TopicKind, payload: bytes) -> GossipPayload:
 
 
 def encode_request(request: Request) -> bytes:
-    """One byte of kind and the SSZ encoding."""
+    """Return the request's type byte followed by its SSZ encoding."""
     return bytes([REQUEST_TYPES.index(type(request))]) + request.encode()
 
 
 def request_type(payload: bytes) -> type[Request] | None:
-    """What an encoded request claims to be; None for no known kind."""
+    """Return the type that an encoded request's first byte names, or None if it is unknown."""
     return REQUEST_TYPES[payload[0]] if payload and payload[0] < len(REQUEST_TYPES) else None
 
 
 def decode_request(payload: bytes) -> Request:
-    """The request a peer sent.
+    """Decode a peer's request.
 
     Raises:
-        InvalidEncoding: an unknown kind, or bytes that are not it.
+        InvalidEncoding: the type is unknown or the bytes are malformed.
     """
     kind = request_type(payload)
     if kind is None:
@@ -372,9 +372,9 @@ def decode_request(payload: bytes) -> Request:
 
 
 def decode_response(request: Request, payload: bytes) -> Response | None:
-    """What a peer answered to `request`; None when it has nothing.
+    """Decode a peer's response to `request`. Return None if the peer lacks the data.
 
     Raises:
-        InvalidEncoding: not an answer to that request.
+        InvalidEncoding: the payload is not a valid response to this request.
     """
     return _RESPONSES[type(request)].decode(payload) if payload else None

@@ -1,7 +1,6 @@
-"""What the rest of the node knows of the network: names, events, errors and limits.
+"""The network types that the rest of the node uses: peer ids, events, errors and limits.
 
-Nothing here touches libp2p or a clock; `p2p.adapter` is the one implementation.
-Source: ARCHITECTURE, "Rooms"; LIBP2P, "Structure".
+Nothing here touches libp2p or a clock. `p2p.adapter` is the only implementation.
 """
 
 from __future__ import annotations
@@ -14,62 +13,62 @@ from typing import Final
 from primitives.errors import Reason, ShardnetError, StartupRefused
 
 GOSSIP_BYTES_MAX: Final = 256 * 1024
-"""Largest payload of one gossip message; anything larger is announced by hash and pulled."""
+"""Size limit of one gossip payload. Anything larger is announced by hash and fetched."""
 REQUEST_BYTES_MAX: Final = 1024 * 1024
 """Largest encoded request."""
 RESPONSE_BYTES_MAX: Final = 8 * 1024 * 1024
 """Largest encoded response."""
 REQUESTS_PER_PEER_MAX: Final = 16
-"""Requests under way at once with one peer, each way."""
+"""Limit of concurrent requests with one peer, in each direction."""
 EVENTS_MAX: Final = 4096
-"""Events waiting for the node; what comes on top is dropped and counted."""
+"""Capacity of the queue of events for the node. Further events are dropped and counted."""
 PEER_EVENTS_RESERVED: Final = 512
-"""Of `EVENTS_MAX`, the room that gossip leaves to news of peers."""
+"""Slots of `EVENTS_MAX` that gossip may not use, reserved for connect and disconnect events."""
 STRANGERS_EVENTS_MAX: Final = 1024
-"""Events waiting for the node above which gossip that unconfigured peers delivered is dropped and counted."""
+"""Event queue length from which gossip delivered by unconfigured peers is dropped and counted."""
 EVENT_BYTES_MAX: Final = 64 * 1024 * 1024
-"""Gossip payload bytes waiting for the node; what comes on top is dropped and counted."""
+"""Limit of gossip payload bytes queued for the node. Further messages are dropped and counted."""
 OUTBOUND_FRAMES_MAX: Final = 1024
-"""Frames waiting for one peer; what comes on top is dropped and counted."""
+"""Limit of frames queued for one peer. Further frames are dropped and counted."""
 OUTBOUND_BYTES_MAX: Final = 16 * 1024 * 1024
-"""Bytes waiting for one peer; what comes on top is dropped and counted."""
+"""Limit of bytes queued for one peer. Further frames are dropped and counted."""
 WAITING_MESSAGES_MAX: Final = 256
-"""Own messages a topic holds back until somebody can take them, and would not hold them against us."""
+"""Limit of our own messages queued per topic while it has no peers, or while we pace ourselves to their rate limit."""
 WAITING_SECONDS_MAX: Final = 10.0
-"""How long an own message is held back before it is given up."""
+"""Time after which one of our own queued, unsent messages is dropped."""
 TOPICS_MAX: Final = 256
-"""Topics one node subscribes to, and topics remembered of one peer."""
+"""Limit of this node's subscriptions, and of the subscriptions stored per peer."""
 TOPIC_CHARACTERS_MAX: Final = 128
-"""Longest topic name taken from a peer."""
+"""Longest topic name accepted from a peer."""
 CONNECTIONS_MAX: Final = 128
-"""Connections held at once, both ways together."""
+"""Limit of open connections, inbound and outbound together."""
 STRANGERS_CONNECTIONS_MIN: Final = 16
-"""Of these, what peers that this node was not told to keep may always have; of the others, what those to keep do not need."""
+"""Connections always available to unconfigured peers. They may also use those that configured peers do not need."""
 STRANGERS_PER_ADDRESS_MAX: Final = 16
-"""Peers connected at once from one address that this node was not told to keep."""
+"""Limit of unconfigured peers connected from one IP address."""
 INBOUND_STREAMS_PER_PEER_MAX: Final = 64
-"""Streams a peer may have open towards us at once."""
+"""Limit of inbound streams that one peer may have open."""
 KEPT_PEERS_MAX: Final = 256
-"""Static peers, one redial task each."""
+"""Limit of configured peers. Each has its own redial task."""
 LEARNED_PEERS_MAX: Final = 16
-"""Peers kept besides that other peers told of, one redial task each."""
+"""Limit of discovered peers to stay connected to. Each has its own redial task."""
 BANNED_PEERS_MAX: Final = 1024
-"""Peers kept out at once; the ban that ends first makes room."""
+"""Limit of concurrent bans. At the limit, the ban that would expire first is evicted."""
 
 
 PEER_ID_CHARACTERS_MAX: Final = 64
-"""Longest name of a peer that is looked at."""
+"""Longest text that is parsed as a peer id."""
 
 
 class PeerId(str):
-    """A peer's name: the base58 text of the hash of its node key."""
+    """A libp2p peer id as base58 text, derived from the node key."""
 
     __slots__ = ()
 
 
 @dataclass(frozen=True)
 class PeerAddress:
-    """Where a peer with a known name listens; `host` is a name or an IP address."""
+    """A peer's id and listening address. `host` is a host name or an IP address."""
 
     host: str
     port: int
@@ -78,27 +77,27 @@ class PeerAddress:
 
 @dataclass(frozen=True)
 class GossipReceived:
-    """A message of the right form, delivered once, never one of our own."""
+    """Event for a well-formed gossip message from another node. Each message is delivered once."""
 
     peer: PeerId
-    """Who wrote and signed it, which need not be who delivered it."""
+    """The author who signed the message. It may differ from the peer that delivered it."""
     topic: str
     message: object
-    """What the topic's decoder made of it."""
+    """The payload as decoded by the topic's decoder."""
     size_bytes: int
-    """Of its payload."""
+    """Size of the encoded payload."""
 
 
 @dataclass(frozen=True)
 class PeerConnected:
-    """The first connection with a peer is open, whoever dialled."""
+    """Event for the first open connection to a peer, whichever side dialled."""
 
     peer: PeerId
 
 
 @dataclass(frozen=True)
 class PeerDisconnected:
-    """The last connection with a peer is gone."""
+    """Event for the closing of the last connection to a peer."""
 
     peer: PeerId
 
@@ -106,18 +105,20 @@ class PeerDisconnected:
 NetworkEvent = GossipReceived | PeerConnected | PeerDisconnected
 
 Decoder = Callable[[bytes], object]
-"""Synchronous and cheap: what a payload holds, decoded once for all that follows. A `Rejection` is held against whoever
-delivered the message, for an honest peer checks the form before it passes anything on."""
+"""A cheap, synchronous function that decodes a gossip payload once for all consumers.
+
+A `Rejection` penalises the delivering peer, because honest peers check the form before relaying.
+"""
 RequestHandler = Callable[[PeerId, bytes], Awaitable[bytes]]
-"""Answers one encoded request; a `Rejection` refuses it."""
+"""Returns the response to one encoded request, or raises `Rejection` to refuse it."""
 Report = Callable[[PeerId, Reason], None]
-"""Takes what a peer is to blame for; may disconnect or ban it at once."""
+"""Callback for a peer's violation. It may disconnect or ban the peer at once."""
 Observe = Callable[[str, Mapping[str, str], float], None]
-"""Takes a metric's name, its labels and a value (an increment, or the level of a gauge)."""
+"""Callback that records a metric: its name, its labels, and an increment or a gauge's value."""
 
 
 class RequestFailure(Enum):
-    """Why a request brought no response."""
+    """Reasons why a request got no response."""
 
     NOT_CONNECTED = "not_connected"
     TIMEOUT = "timeout"
@@ -126,11 +127,11 @@ class RequestFailure(Enum):
     TOO_LARGE = "too_large"
     """The request or the response is over its limit."""
     OVER_RATE = "over_rate"
-    """The peer has been asked as much as it takes of one node; nothing was sent."""
+    """The request was not sent, because it would have exceeded the peer's rate limit."""
 
 
 class RequestFailed(ShardnetError):
-    """A request without a response; ask the next peer."""
+    """A request got no response. The caller should try another peer."""
 
     def __init__(self, reason: RequestFailure, message: str = "") -> None:
         super().__init__(f"{reason.value}: {message}" if message else reason.value)
@@ -138,7 +139,7 @@ class RequestFailed(ShardnetError):
 
 
 class PayloadTooLarge(ShardnetError):
-    """A payload over its limit was to be published; the caller must announce it by hash instead."""
+    """A payload is too large to publish. The caller must announce it by hash instead."""
 
     def __init__(self, size_bytes: int, limit_bytes: int) -> None:
         super().__init__(f"{size_bytes} bytes to publish, the limit is {limit_bytes}")
@@ -160,10 +161,10 @@ class UnsupportedLibp2p(StartupRefused):
 
 @dataclass(frozen=True)
 class NetworkSettings:
-    """How the adapter paces itself. The defaults suit a testnet; tests shorten them."""
+    """Timeouts and intervals of the network adapter. The defaults suit a testnet, and tests shorten them."""
 
     heartbeat_seconds: float = 1.0
-    """Pace of mesh upkeep."""
+    """Interval of gossip mesh maintenance."""
     heartbeat_initial_seconds: float = 0.5
     mesh_degree: int = 3
     mesh_degree_low: int = 2
@@ -172,21 +173,21 @@ class NetworkSettings:
     """A peer that was silent for this long is pinged."""
     ping_timeout_seconds: float = 4.0
     ping_misses_max: int = 2
-    """Missed pings in a row after which a peer is disconnected."""
+    """Number of consecutive missed pings after which a peer is disconnected."""
     redial_seconds: float = 0.25
-    """First pause after a failed dial; doubles up to `redial_seconds_max`, with jitter."""
+    """First pause after a failed dial. It doubles, with jitter, up to `redial_seconds_max`."""
     redial_seconds_max: float = 1.0
-    """Short, so that a network that was parted is whole again soon after it can be."""
+    """Longest pause between dials. It is short, so that the network heals soon after a partition ends."""
     dial_timeout_seconds: float = 2.0
-    """For the connection alone; a slow link may take longer over the handshake."""
+    """Timeout of the TCP connect alone. The handshake has its own, longer timeout."""
     handshake_timeout_seconds: float = 8.0
-    """From the connection to the first stream."""
+    """Timeout from the TCP connect until the first stream can open."""
     unacknowledged_seconds_max: float = 6.0
-    """A connection whose other end confirms nothing of what it was sent for this long is dead (TCP_USER_TIMEOUT)."""
+    """A connection is closed when sent data stays unacknowledged for this long (TCP_USER_TIMEOUT)."""
     retransmit_seconds_max: float = 1.0
-    """Pause between two tries to get the same bytes through (TCP_RTO_MAX_MS)."""
+    """Longest pause between TCP retransmissions (TCP_RTO_MAX_MS)."""
     answer_timeout_seconds: float = 10.0
-    """How long an answer may take us, and the peer that reads it."""
+    """Timeout for serving one request, including the time that the peer takes to read the response."""
     waiting_seconds_max: float = WAITING_SECONDS_MAX
     shutdown_seconds: float = 5.0
-    """How long an orderly shutdown may take before everything is cancelled."""
+    """Timeout of a clean shutdown, after which all tasks are cancelled."""

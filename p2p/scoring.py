@@ -1,6 +1,6 @@
-"""Peer scores: faults cost points, time gives them back, thresholds turn them into verdicts.
+"""Peer scoring. Violations add penalty points, which decay over time. Thresholds decide when to disconnect or ban.
 
-Pure: time is an argument. Source: LIBP2P ("scoring weights are all zero: keep your own scores"); STYLE 4.
+The module is pure: time is an argument. It replaces libp2p's scorer, whose weights are all zero.
 """
 
 from __future__ import annotations
@@ -13,35 +13,35 @@ from p2p.network import PeerId
 from primitives.errors import Fault, PeerReason, Reason
 
 POINTS = 10.0
-"""Cost of one rejected message that was the peer's fault."""
+"""Penalty for one rejected message that was the peer's fault."""
 DROP_POINTS = 20.0
-"""What being disconnected adds: one who comes back and goes on is dropped twice more and then banned."""
+"""Extra penalty for being disconnected. A peer that reconnects and keeps misbehaving is dropped twice more, then banned."""
 POINTS_OF_REASON: Mapping[Reason, float] = {
-    PeerReason.OVER_RATE: 1.0,  # a hundred messages past an allowance that is already generous
+    PeerReason.OVER_RATE: 1.0,  # a ban takes a hundred messages over a limit that is already generous
     PeerReason.MALFORMED_FRAME: 50.0,
     PeerReason.FORGED_MESSAGE: 50.0,
 }
-"""Where one case says less, or more, than a rejected message does."""
+"""Penalties for the violations that weigh less or more than an ordinary rejected message."""
 
 
 def points_of(reason: Reason) -> float:
-    """What one case of `reason` costs a peer."""
+    """Return the penalty for one violation of this kind."""
     return POINTS_OF_REASON.get(reason, POINTS)
 
 
 class Verdict(Enum):
-    """What to do with a peer after an event."""
+    """The action to take against a peer after a violation."""
 
     KEEP = "keep"
     DROP = "drop"
-    """Disconnect; it may come back."""
+    """Disconnect the peer. It may reconnect."""
     BAN = "ban"
-    """Disconnect, and keep out for `ScoringParameters.ban_seconds`."""
+    """Disconnect the peer, and refuse it for `ScoringParameters.ban_seconds`."""
 
 
 @dataclass(frozen=True)
 class ScoringParameters:
-    """Weights and thresholds; points are penalties, so a good peer has none."""
+    """Thresholds and decay of peer scoring. Points are penalties, so a good peer has none."""
 
     drop_points: float = 50.0
     ban_points: float = 100.0
@@ -49,9 +49,9 @@ class ScoringParameters:
     """Time in which a penalty halves."""
     ban_seconds: float = 600.0
     peers_max: int = 4096
-    """Peers remembered; the one with the fewest points is forgotten first."""
+    """Limit of peers with a stored penalty. The one with the fewest points is evicted first."""
     forgiven_points: float = 0.5
-    """Below this a peer is forgotten altogether."""
+    """A peer whose penalty has decayed below this value may be removed from the table."""
 
 
 @dataclass(frozen=True)
@@ -61,7 +61,7 @@ class _Penalty:
 
 
 class PeerScores:
-    """The penalties of all peers that misbehaved lately."""
+    """The penalties of all peers that misbehaved recently."""
 
     def __init__(self, parameters: ScoringParameters | None = None) -> None:
         self.parameters = parameters or ScoringParameters()
@@ -71,7 +71,7 @@ class PeerScores:
         return len(self._penalties)
 
     def points(self, peer: PeerId, now_seconds: float) -> float:
-        """The peer's penalty at `now_seconds`, decayed since its last fault."""
+        """Return the peer's penalty at `now_seconds`, decayed since its last violation."""
         penalty = self._penalties.get(peer)
         if penalty is None:
             return 0.0
@@ -80,10 +80,9 @@ class PeerScores:
         return decayed
 
     def on_fault(self, peer: PeerId, fault: Fault, weight: float, now_seconds: float) -> Verdict:
-        """Record one rejection and say what to do with its deliverer.
+        """Record one rejected message, and return the action to take against the peer that delivered it.
 
-        Only `Fault.PEER` costs points: what is our own fault or nobody's is not held against a peer.
-        `now_seconds` is monotonic; a time before the last fault counts as that of the last fault.
+        Only `Fault.PEER` adds points. `now_seconds` is monotonic. A time before the last violation counts as the time of that violation.
         """
         assert weight >= 0, "a penalty takes points, it never gives them"
         if fault is not Fault.PEER or weight == 0:
@@ -102,11 +101,11 @@ class PeerScores:
         return Verdict.KEEP
 
     def forget(self, peer: PeerId) -> None:
-        """Wipe a peer's record, as when its ban has ended."""
+        """Clear a peer's penalty, for example when its ban has ended."""
         self._penalties.pop(peer, None)
 
     def _make_room(self, now_seconds: float) -> None:
-        """Forget every forgiven peer, or else the one with the fewest points (ties: the oldest record)."""
+        """Evict all peers below `forgiven_points`, or else the one with the fewest points. Ties evict the oldest record."""
         points = {peer: self.points(peer, now_seconds) for peer in self._penalties}
         forgiven = [peer for peer, value in points.items() if value < self.parameters.forgiven_points]
         for peer in forgiven or [min(points, key=points.__getitem__)]:

@@ -1,4 +1,4 @@
-"""Beacon blocks, crosslinks and shard blocks in their wire form (PROTOCOL 4 and 5)."""
+"""Wire formats of beacon blocks, crosslinks and shard blocks (docs/reference/protocol/beacon.md#beacon-blocks)."""
 
 from __future__ import annotations
 
@@ -13,20 +13,20 @@ BLOCK_VERSION = 1
 HEADER_BYTES_MAX = 1024
 SHARDS_MAX = 32
 TRANSACTION_BYTES_MAX = 128 * 1024
-"""One user transaction, as geth's pool limits it."""
+"""Size limit of one user transaction, the same as in geth's pool."""
 TRANSACTIONS_PER_BLOCK_MAX = 65_536
 INBOUND_PER_BLOCK_MAX = 4096
 EVIDENCE_PER_BLOCK_MAX = 16
 OPERATIONS_PER_BLOCK_MAX = 64
 OPERATION_BYTES_MAX = 1024
-"""Of one that is signed, and gossiped before it gets into a block."""
+"""Size limit of a signed beacon operation, which is gossiped before a block includes it."""
 BLOCK_OPERATION_BYTES_MAX = 512 * 1024
-"""Of any. Receipts of a shard are one operation."""
+"""Size limit of any operation in a beacon block. All receipts from one shard form one operation."""
 
 
 @dataclass(frozen=True, slots=True)
 class SummaryChange(Container):
-    """One channel entry of a Summary that differs from the beacon's stored one."""
+    """One channel's totals in a shard's `Summary`, where they differ from those that the beacon chain has stored."""
 
     chain: Uint32
     totals: ChannelTotals
@@ -38,19 +38,21 @@ class Crosslink(Container):
 
     shard: Uint32
     header: Annotated[bytes, ByteList(HEADER_BYTES_MAX)]
-    """RLP; its keccak is the hash the shard's committee voted on."""
+    """RLP of the shard block's header. Its keccak hash is the root that the shard's committee voted on."""
     burned: Uint256
     fees: Uint256
     outgoing: Annotated[tuple[SummaryChange, ...], Repeated(CHANNELS_MAX)]
-    """Changed entries, by rising chain number."""
+    """Totals of the outgoing channels that changed, in ascending order of chain number."""
     incoming: Annotated[tuple[SummaryChange, ...], Repeated(CHANNELS_MAX)]
     finalization: Certificate
-    """Names the instance; its root is the header's keccak."""
+    """The committee's finalization of the header's keccak hash. It also identifies the consensus instance."""
 
 
 @dataclass(frozen=True, slots=True)
 class Evidence(Container):
-    """Two votes of one validator in one instance and view that no honest one casts (PROTOCOL 2)."""
+    """Proof of misbehaviour: two conflicting votes by one validator in the same instance and view
+    (docs/reference/protocol/consensus.md#simplex).
+    """
 
     first: Vote
     second: Vote
@@ -58,7 +60,7 @@ class Evidence(Container):
 
 @dataclass(frozen=True)
 class BeaconBlock(Container):
-    """A block of the coordinator; its root (hash tree root) is what is voted on."""
+    """A block of the beacon chain. Validators vote on its hash tree root."""
 
     encoded_bytes_max: ClassVar[int] = BLOCK_BYTES_MAX
     remembers_root: ClassVar[bool] = True
@@ -72,82 +74,82 @@ class BeaconBlock(Container):
     """Notarization or finalization of the parent, or the base certificate of the instance."""
     proposer: Uint32
     timestamp: Uint64
-    """Seconds since 1970."""
+    """Unix time in seconds."""
     randao_reveal: Bytes96
     crosslinks: Annotated[tuple[Crosslink, ...], Repeated(SHARDS_MAX)]
-    """At most one a shard, by rising shard."""
+    """At most one crosslink per shard, in ascending order of shard."""
     evidence: Annotated[tuple[Evidence, ...], Repeated(EVIDENCE_PER_BLOCK_MAX)]
     operations: Annotated[tuple[Annotated[bytes, ByteList(BLOCK_OPERATION_BYTES_MAX)], ...], Repeated(OPERATIONS_PER_BLOCK_MAX)]
-    """See `primitives.operations`; empty in version 1 of the rules."""
+    """Encoded operations (`primitives.operations`). Empty in version 1 of the rules."""
     state_root: Bytes32
 
 
 @dataclass(frozen=True, slots=True)
 class ShardBlock(Container):
-    """A block of a shard chain; what is voted on is the keccak of `header`, which commits to the rest."""
+    """A block of a shard chain. Validators vote on the keccak hash of `header`, which commits to the other fields."""
 
     encoded_bytes_max: ClassVar[int] = BLOCK_BYTES_MAX
 
     header: Annotated[bytes, ByteList(HEADER_BYTES_MAX)]
     """RLP of a Prague header (primitives/headers.py)."""
     inbound: Annotated[tuple[CrossShardReceipt, ...], Repeated(INBOUND_PER_BLOCK_MAX)]
-    """In the inbound order of PROTOCOL 5; they are the block's first transactions."""
+    """Cross-shard receipts that the block delivers as its first transactions (docs/reference/protocol/shards.md#inbound-order)."""
     transactions: Annotated[tuple[Annotated[bytes, ByteList(TRANSACTION_BYTES_MAX)], ...], Repeated(TRANSACTIONS_PER_BLOCK_MAX)]
     """User transactions, signed bytes as received (EIP-2718)."""
 
 
 @dataclass(frozen=True, slots=True)
 class ExtraData(Container):
-    """A shard header's `extra_data`: what agreement needs to know and the EVM does not (29 bytes)."""
+    """Consensus fields that a shard header carries in `extra_data` (29 bytes). The EVM does not use them."""
 
     encoded_bytes_max: ClassVar[int] = 29
 
     version: Uint8
     epoch: Uint64
-    """c of the instance the block was built in."""
+    """First epoch of the consensus instance in which the block was built."""
     view: Uint64
     proposer: Uint32
     missing: Uint64
-    """Bit s set: source s was passed over because its next bundle is missing here; at most CHANNELS_MAX bits."""
+    """Bit mask of the source chains that the proposer skipped because it lacked their next receipts. At most `CHANNELS_MAX` bits."""
 
 
 CHANNEL_CLOSED = 1
-"""In `ChannelTerms.closed`: nothing new may be sent there."""
+"""Flag in `ChannelTerms.closed`: the channel accepts no new messages."""
 RETURN_CHANNEL_CLOSED = 2
-"""Likewise: no call whose result comes back may be sent there, because the channel back is closed."""
+"""Flag in `ChannelTerms.closed`: the return channel is closed, so calls that expect a result are not accepted."""
 
 
 @dataclass(frozen=True, slots=True)
 class ChannelTerms(Container):
-    """What a shard must know of a destination to send there."""
+    """The price and status of a destination chain, which a shard needs in order to send messages to it."""
 
     base_fee: Uint256
-    """Wei a gas, as of the destination's newest crosslink."""
+    """Base fee in wei per gas, as of the destination's newest crosslink."""
     closed: Uint8
-    """CHANNEL_CLOSED, RETURN_CHANNEL_CLOSED, their sum, or 0."""
+    """Bit mask of `CHANNEL_CLOSED` and `RETURN_CHANNEL_CLOSED`. Zero while both channels are open."""
 
 
 @dataclass(frozen=True, slots=True)
 class ShardReference(Container):
-    """What a shard block takes from the beacon block it references; computed from that block's state alone."""
+    """The inputs that a shard block takes from the beacon block it references. They depend only on that beacon block's state."""
 
     root: Bytes32
-    """The beacon block: the header's parent_beacon_block_root (EIP-4788)."""
+    """Root of the beacon block. It becomes the shard header's `parent_beacon_block_root` (EIP-4788)."""
     height: Uint64
     epoch: Uint64
     mix: Bytes32
-    """The header's prev_randao."""
+    """The beacon chain's RANDAO mix. It becomes the shard header's `prev_randao`."""
     terms: Annotated[tuple[ChannelTerms, ...], Repeated(CHANNELS_MAX)]
-    """By destination chain number."""
+    """Price and status of each destination, indexed by chain number."""
     inbound: Annotated[tuple[ChannelTotals, ...], Repeated(CHANNELS_MAX)]
-    """By source: recorded `out[this shard]`, up to which receipts are deliverable."""
+    """Totals that the beacon chain has recorded as sent to this shard, indexed by source. Receipts up to them can be delivered."""
 
 
 def sources_of(missing: int) -> tuple[int, ...]:
-    """Chain numbers whose bit is set in `ExtraData.missing`."""
+    """Return the chain numbers whose bit is set in `ExtraData.missing`."""
     return tuple(s for s in range(missing.bit_length()) if missing >> s & 1)
 
 
 def instance_of(chain: int, extra: ExtraData) -> Instance:
-    """The instance a shard block was built in."""
+    """Return the consensus instance in which a shard block was built."""
     return Instance(chain, extra.epoch)

@@ -1,7 +1,7 @@
-"""BLS12-381 signatures, minimal public keys, proof-of-possession suite.
+"""BLS12-381 signatures with minimal public keys and proofs of possession.
 
-The curve is that of blst, by `pyblst`; this file is the scheme: `BLS_SIG_BLS12381G2_XMD:SHA-256_SSWU_RO_POP_` of
-draft-irtf-cfrg-bls-signature, with the test vectors of consensus-spec-tests in tests/vectors.
+The curve arithmetic comes from blst through `pyblst`. This module implements the scheme `BLS_SIG_BLS12381G2_XMD:SHA-256_SSWU_RO_POP_` of
+draft-irtf-cfrg-bls-signature. The test vectors of consensus-spec-tests are in tests/vectors.
 """
 
 from __future__ import annotations
@@ -26,12 +26,12 @@ _NO_KEY = BlstP1Element()
 
 
 class SecretKey:
-    """A validator's secret key; never printed, never compared."""
+    """A validator's secret key. It is never printed or compared."""
 
     __slots__ = ("_scalar", "public_key")
 
     def __init__(self, data: bytes) -> None:
-        """`data`: 32 bytes, big endian, 1 <= value < curve order.
+        """Load a key from 32 big-endian bytes, whose value must be at least 1 and below the curve order.
 
         Raises:
             InvalidSignature: BAD_KEY when the value is out of range.
@@ -43,11 +43,11 @@ class SecretKey:
         self.public_key = bytes(_GENERATOR.scalar_mul(value).compress())
 
     def sign(self, message: bytes) -> bytes:
-        """Signature over `message`, 96 bytes."""
+        """Return the 96-byte signature of `message`."""
         return bytes(BlstP2Element.hash_to_group(message, SIGNATURE_DOMAIN).scalar_mul(self._scalar).compress())
 
     def prove_possession(self) -> bytes:
-        """Proof that this key's owner knows it, 96 bytes; without it a rogue key could cancel others in an aggregate."""
+        """Return a 96-byte proof that the owner knows this key. Without it, a rogue key could cancel others in an aggregate."""
         return bytes(BlstP2Element.hash_to_group(self.public_key, POSSESSION_DOMAIN).scalar_mul(self._scalar).compress())
 
     def __repr__(self) -> str:
@@ -55,10 +55,10 @@ class SecretKey:
 
 
 def derive_secret_key(seed: bytes) -> SecretKey:
-    """Key from at least 32 bytes of entropy, by HKDF as KeyGen of draft-irtf-cfrg-bls-signature section 2.3.
+    """Derive a key from at least 32 bytes of entropy, by KeyGen of draft-irtf-cfrg-bls-signature, section 2.3.
 
     Raises:
-        InvalidSignature: BAD_KEY when the seed is short.
+        InvalidSignature: BAD_KEY when the seed is too short.
     """
     if len(seed) < 32:
         raise InvalidSignature(SignatureReason.BAD_KEY, "a key seed has at least 32 bytes")
@@ -97,7 +97,7 @@ def _signature_point(data: bytes) -> BlstP2Element:
 
 
 def check_public_key(public_key: bytes) -> None:
-    """Checks form, curve, subgroup and that it is not the identity.
+    """Check that a public key is well formed, lies in the curve's subgroup and is not the identity.
 
     Raises:
         InvalidSignature: BAD_KEY.
@@ -110,12 +110,12 @@ def _pairing_holds(key: BlstP1Element, hashed: BlstP2Element, signature: BlstP2E
 
 
 def verify(public_key: bytes, message: bytes, signature: bytes) -> bool:
-    """Whether `signature` is `public_key`'s over `message`; malformed input is simply False."""
+    """Return whether `public_key` signed `message`. Malformed input returns False."""
     return fast_aggregate_verify((public_key,), message, signature)
 
 
 def verify_possession(public_key: bytes, proof: bytes) -> bool:
-    """Whether `proof` is the proof of possession of `public_key`."""
+    """Return whether `proof` is a valid proof of possession of `public_key`."""
     hashed = BlstP2Element.hash_to_group(public_key, POSSESSION_DOMAIN)
     try:
         return _pairing_holds(_public_key_point(public_key), hashed, _signature_point(proof))
@@ -124,9 +124,9 @@ def verify_possession(public_key: bytes, proof: bytes) -> bool:
 
 
 def fast_aggregate_verify(public_keys: tuple[bytes, ...], message: bytes, signature: bytes) -> bool:
-    """Whether `signature` is the aggregate of all keys' signatures over one message.
+    """Return whether `signature` aggregates the signatures of all keys over one message.
 
-    False for no keys, and for keys whose sum is the identity: the identity would be a signature of theirs over any message.
+    Return False for no keys, and for keys that sum to the identity, because the identity would then verify for any message.
     """
     if not public_keys:
         return False
@@ -143,10 +143,10 @@ def fast_aggregate_verify(public_keys: tuple[bytes, ...], message: bytes, signat
 
 
 def aggregate(signatures: tuple[bytes, ...]) -> bytes:
-    """The aggregate of at least one signature, 96 bytes.
+    """Return the 96-byte aggregate of one or more signatures.
 
     Raises:
-        InvalidSignature: none given, or one is not a point of the subgroup.
+        InvalidSignature: there are no signatures, or one is not a point of the subgroup.
     """
     if not signatures:
         raise InvalidSignature(SignatureReason.BAD_SIGNATURE, "nothing to aggregate")

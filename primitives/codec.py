@@ -1,6 +1,6 @@
-"""Encoding, decoding and Merkle roots of SSZ types, compiled once a type: a node spends much of its time here.
+"""Fast encoding, decoding and Merkle roots of SSZ types. A node spends much of its time here, so each type is compiled once.
 
-Types are those of the `ssz` library, which does the same a hundred times slower; tests compare the two.
+The types come from the `ssz` library, whose own codec is a hundred times slower. Tests compare the two.
 Source: the SSZ specification (consensus-specs, ssz/simple-serialize.md).
 """
 
@@ -25,26 +25,26 @@ _TREE_DEPTH_MAX = 64
 
 @dataclass(frozen=True, slots=True)
 class Codec:
-    """One SSZ type."""
+    """The functions that encode, decode and hash one SSZ type."""
 
     size: int | None
-    """Bytes of every encoding; None where they differ."""
+    """Length of an encoding in bytes, or None for a variable-size type."""
     encode: Callable[[Any], bytes]
     decode: Callable[[bytes], Any]
-    """Raises InvalidEncoding, or takes what does not encode to the same bytes again: `Container.decode` compares."""
+    """Decoder that raises `InvalidEncoding`. It may accept non-canonical input, which `Container.decode` rejects by re-encoding."""
     root: Callable[[Any], bytes]
-    """Hash tree root."""
+    """Function that returns a value's hash tree root."""
     is_basic: bool = False
-    """Packed into chunks with its neighbours."""
+    """True for basic SSZ types, of which several share one chunk in a list."""
 
 
 def malformed(message: str) -> InvalidEncoding:
-    """What is no encoding of the type at all."""
+    """Return the error for bytes that are not an encoding of the expected type."""
     return InvalidEncoding(EncodingReason.MALFORMED, message)
 
 
 def compile_sedes(kind: Any) -> Codec:
-    """The codec of a type of the library."""
+    """Build the codec for a type of the `ssz` library."""
     if isinstance(kind, sedes.UInt):
         return _uint(kind.size)
     if isinstance(kind, sedes.ByteVector):
@@ -73,7 +73,7 @@ _ZEROS = _zero_hashes()
 
 
 def merkleize(chunks: Sequence[bytes], limit: int) -> bytes:
-    """Root of a tree over chunks of 32 bytes, filled up with zeros to `limit` chunks and the next power of two."""
+    """Return the Merkle root of 32-byte chunks, padded with zero chunks to `limit`, rounded up to a power of two."""
     depth = max(limit - 1, 0).bit_length()
     if not chunks:
         return _ZEROS[depth]
@@ -161,7 +161,7 @@ def _bits(limit: int) -> Codec:
 
 
 def _split(data: bytes, first: int, offsets: Sequence[int]) -> list[bytes]:
-    """The parts of variable size: they follow the fixed part of `first` bytes and one another without a gap."""
+    """Split `data` into its variable-size parts, which must follow the fixed part of `first` bytes without gaps."""
     if offsets and offsets[0] != first:
         raise malformed(f"the first part starts at {offsets[0]}, not {first}")
     ends = [*offsets[1:], len(data)]
@@ -171,7 +171,7 @@ def _split(data: bytes, first: int, offsets: Sequence[int]) -> list[bytes]:
 
 
 def _join(parts: Sequence[bytes]) -> bytes:
-    """Parts of variable size behind their offsets."""
+    """Encode variable-size parts as a table of offsets followed by the parts."""
     at = OFFSET_BYTES * len(parts)
     offsets = []
     for part in parts:
@@ -220,33 +220,33 @@ def _sequence(element: Codec, limit: int) -> Codec:
 
 @dataclass(frozen=True, slots=True)
 class _Leaf:
-    """A field of fixed size, at any depth, as it lies in the fixed part of a container."""
+    """One entry of a container's fixed part: a fixed-size field at any nesting depth, or the offset of a variable-size field."""
 
     path: str
     layout: str
-    """As the struct module names it."""
+    """Format code for the `struct` module."""
     size: int
     is_bytes: bool
-    """Bytes, whose length the struct module does not check."""
+    """True for byte strings, whose length the `struct` module does not check."""
     is_wide: bool
-    """An integer the struct module has no word for."""
+    """True for integers that are too wide for the `struct` module."""
 
 
 _WORDS = {1: "B", 2: "H", 4: "I", 8: "Q"}
 
 
 class _Layout:
-    """A container's fields in one struct: those of fixed size with all that is in them, and the offsets of the others."""
+    """A container flattened into one `struct` layout: all nested fixed-size fields, and the offsets of the other fields."""
 
     def __init__(self, kind: Any) -> None:
         self.leaves: list[_Leaf] = []
         self.variable: list[tuple[str, Codec]] = []
-        """Path and codec, in order."""
+        """Attribute path and codec of each variable-size field, in order."""
         self.make = self._walk(kind, "")
-        """Builds the value from the unpacked fixed part and an iterator over the decoded rest."""
+        """Function that builds the container from an iterator over its decoded leaves."""
 
     def _walk(self, kind: Any, prefix: str) -> Callable[[Any], Any]:
-        """Takes up the fields of a container; how to build it, from an iterator over its leaves."""
+        """Add a container's fields to the layout. Return a function that builds the container from an iterator over its leaves."""
         parts: list[Callable[[Any], Any]] = []
         for name, field in zip(kind.names, kind.field_sedes, strict=True):
             path = prefix + name
@@ -274,7 +274,7 @@ def _next_wide(values: Any) -> int:
 
 
 def _structure(kind: Any) -> Codec:
-    """A container: `kind` knows its dataclass as `cls`."""
+    """Build the codec of a container type, whose dataclass is `kind.cls`."""
     layout = _Layout(kind)
     leaves, variable, make = layout.leaves, layout.variable, layout.make
     packer = Struct("<" + "".join(leaf.layout for leaf in leaves))
@@ -330,7 +330,7 @@ def _structure(kind: Any) -> Codec:
 
 
 def _remembered(name: str, compute: Callable[[Any], bytes]) -> Callable[[Any], bytes]:
-    """As `compute`, whose result a value keeps under `name`."""
+    """Wrap `compute` so that its result is cached on the value, in the attribute `name`."""
 
     def known_or_computed(value: Any) -> bytes:
         known: bytes | None = getattr(value, name, None)

@@ -1,6 +1,6 @@
-"""The accounts every devnet starts with; their keys are known to everybody, so they must never hold anything of worth.
+"""The funded accounts of every devnet. Their keys are public, so they must never hold anything of value.
 
-Derived from the test mnemonic along m/44'/60'/0'/0/i (BIP-39, BIP-44), as local chains of other makers do.
+They are derived from the test mnemonic along m/44'/60'/0'/0/i (BIP-39, BIP-44), as in other development chains.
 """
 
 from __future__ import annotations
@@ -9,20 +9,20 @@ from typing import NamedTuple
 
 TEST_MNEMONIC = "test test test test test test test test test test test junk"
 COIN = 10**18
-"""Wei."""
+"""One coin in wei."""
 GRANT_WEI = 100 * COIN
 """Amount that one faucet request sends."""
 TEST_ACCOUNT_COINS = 10_000
-"""On every shard."""
+"""Initial balance of each test account on every shard."""
 FAUCET_COINS = 1_000_000_000
-"""On every shard."""
+"""Initial balance of the faucet on every shard."""
 
 
 class DevAccount(NamedTuple):
-    """An account with its key."""
+    """An address and its private key."""
 
     address: str
-    """With checksum (EIP-55)."""
+    """The address with its EIP-55 checksum."""
     key: str
 
 
@@ -41,4 +41,4 @@ TEST_ACCOUNTS = (
 FAUCET_ACCOUNT = DevAccount(
     "0xBcd4042DE499D14e55001CcbB24a551F3b954096", "0xf214f2b2cd398c806f84e317254e0f0b801d0643303237d97a22a48e01628897"
 )
-"""The eleventh of the same mnemonic."""
+"""The faucet uses the eleventh account of the test mnemonic."""

@@ -1,4 +1,4 @@
-"""Parameters of the economy: those that votes can change, and those that the safety of a network depends on (PROTOCOL 7)."""
+"""Parameters of the economy: the policy that votes can change, and the fixed rules (docs/reference/protocol/economy.md#staking)."""
 
 from __future__ import annotations
 
@@ -9,18 +9,18 @@ from pydantic import BaseModel, ConfigDict, Field, model_validator
 from primitives.types import Address
 
 COIN = 10**18
-"""Wei."""
+"""One coin in wei."""
 BP = 10_000
-"""Basis points of a whole."""
+"""100 % in basis points."""
 STAKING = Address(0x5A04.to_bytes(20, "big"))
-"""The contract on every shard that knows who delegated what. The beacon chain takes in receipts from it alone."""
+"""Address of the staking contract on every shard. The beacon chain accepts receipts from this sender only."""
 
 COINS_LIMIT = 1 << 96
-"""Wei that there are in all, always below this: an entry of a shard's order has 96 bits for an amount."""
+"""Upper bound of the total supply in wei. Amounts in a shard's staking orders have 96 bits."""
 BANK_WEI = 10**30
-"""What the developer account of each shard holds on networks with `developer_controls`: a million million coins, which count as none."""
+"""Balance of each shard's developer account on networks with `developer_controls`. These 10^12 coins do not count as supply."""
 ORDER_BYTES_MAX = 4096
-"""Above what the largest order of a shard counts in a beacon block."""
+"""Upper bound of the bytes that one staking order from a shard takes in a beacon block."""
 
 BasisPoints = Annotated[int, Field(ge=0, le=BP)]
 Epochs = Annotated[int, Field(ge=1, le=100_000)]
@@ -28,7 +28,7 @@ Wei = Annotated[int, Field(ge=1, lt=2**96)]
 
 
 class Policy(BaseModel):
-    """What votes can change. Genesis sets the first values."""
+    """Economic parameters that governance votes can change. The genesis file sets their initial values."""
 
     model_config = ConfigDict(frozen=True, extra="forbid", strict=True)
 
@@ -37,14 +37,14 @@ class Policy(BaseModel):
     treasury_bp: Annotated[int, Field(ge=0, le=5000)] = 1000
     """Share of the fees that the treasury gets. Stakers get the rest."""
     issuance_max_bp: Annotated[int, Field(ge=0, le=2000)] = 1000
-    """Coins issued in a year, as a share of all coins, while nothing is staked."""
+    """Yearly issuance, as a share of the supply, while nothing is staked."""
     issuance_min_bp: Annotated[int, Field(ge=0, le=2000)] = 200
-    """The same once `issuance_target_bp` of all coins are staked. It falls evenly between the two."""
+    """Yearly issuance once `issuance_target_bp` of the supply is staked. It falls linearly from `issuance_max_bp` to this value."""
     issuance_target_bp: Annotated[int, Field(ge=1000, le=9000)] = 5000
     proposer_bp: Annotated[int, Field(ge=0, le=5000)] = 1250
     """Share of all rewards that pays beacon proposers for the votes they include."""
     commission_max_bp: Annotated[int, Field(ge=500, le=BP)] = 3000
-    """Highest commission. A higher one in force is lowered to it."""
+    """Highest commission of a validator. An existing commission above it is lowered to it."""
 
     @model_validator(mode="after")
     def _consistent(self) -> Self:
@@ -56,41 +56,41 @@ class Policy(BaseModel):
 
 
 class EconomyRules(BaseModel):
-    """What no vote can change."""
+    """Economic parameters that no vote can change, because the network's safety depends on them."""
 
     model_config = ConfigDict(frozen=True, extra="forbid", strict=True)
 
     policy: Policy = Policy()
     year: Epochs = 365
-    """Epochs of a year, to which issuance refers."""
+    """Number of epochs per year, for computing the issuance."""
     yield_max_bp: BasisPoints = 2000
-    """Coins issued in a year are at most this share of the stake."""
+    """Upper limit of the yearly issuance, as a share of the total stake."""
     unbonding: Epochs = 8
-    """Epochs that stake waits after it has left. It earns nothing then and can still be slashed."""
+    """Number of epochs until withdrawn stake is released. Meanwhile it earns nothing and can still be slashed."""
     churn_bp: Annotated[int, Field(ge=1, le=BP)] = 1000
-    """Share of all stake that is released in one epoch at most."""
+    """Largest share of the total stake that is released in one epoch."""
     delegation_min: Annotated[int, Field(ge=COIN // 1000, lt=2**96)] = COIN
-    """Less could buy and leave a share until it costs so much that others lose by rounding."""
+    """Smallest delegation in wei. With smaller ones, an attacker could inflate the share price until others lose coins to rounding."""
     bond_min: Wei = 100 * COIN
-    """Least own stake of a validator."""
+    """Minimum stake that a validator's owner must hold, in wei."""
     call_fee: Wei = COIN // 10
-    """What a call of an owner to the beacon chain costs, even if it is refused."""
+    """Fee in wei for each request from a validator's owner to the beacon chain. It is charged even if the request is rejected."""
     reweigh: Epochs = 6
-    """Voting weights and seats grow every so many epochs."""
+    """Interval, in epochs, at which voting weights and the number of seats may grow."""
     growth: Annotated[int, Field(ge=1, le=1000)] = 8
-    """All weights together gain at most one part in so many each time, and so do the validators with seats."""
+    """At each reweighing, the total voting weight and the number of seated validators grow by at most 1/`growth`."""
     weight_max_bp: Annotated[int, Field(ge=2500, le=BP)] = 3000
-    """No weight grows beyond this share of all weights on networks with 4 or more validators."""
+    """Largest share of the total voting weight to which one validator can grow, on networks with four or more validators."""
     idle: Annotated[int, Field(ge=1, le=255)] = 4
-    """Epochs without a quarter of its votes after which a validator's stake no longer counts in votes."""
+    """A validator that casts under a quarter of its votes for this many epochs no longer counts in governance votes."""
     voting: Epochs = 8
-    """Epochs that a proposal is open."""
+    """Number of epochs for which a governance proposal is open."""
     spend_bp: BasisPoints = 1000
-    """Share of the treasury that one payment can take at most."""
+    """Largest share of the treasury that one payment can take."""
 
     @property
     def notice(self) -> int:
-        """Epochs before a decision or a higher commission takes effect. A delegator who leaves at once is out by then."""
+        """Number of epochs before a decision or a higher commission takes effect. This is enough for a delegator to withdraw."""
         return self.unbonding + 2
 
     @model_validator(mode="after")

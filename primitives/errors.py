@@ -1,29 +1,28 @@
-"""Every error of the project, drawn once.
+"""The project's exception tree.
 
     ShardnetError
-    ├── UserError                 a person must do something; one sentence says what
+    ├── UserError                 the user must act; the message is one sentence that says how
     │   ├── InvalidConfig         an operator setting
     │   ├── InvalidGenesis        the genesis file
     │   ├── StartupRefused        port in use, foreign or locked data folder
-    │   └── StorageFailed         a database that takes no write
-    ├── Rejection                 bad input from outside, told apart by `reason`
-    │   ├── InvalidEncoding       bytes that are not what they claim to be
+    │   └── StorageFailed         a database write failed
+    ├── Rejection                 bad input from outside, classified by `reason`
+    │   ├── InvalidEncoding       bytes that do not decode
     │   ├── InvalidSignature      a key, a proof of possession or a signature
     │   ├── InvalidConsensusMessage
     │   ├── InvalidBlock          a beacon or shard block, or a crosslink in it
     │   ├── InvalidReceipts       a bundle of cross-shard receipts
     │   ├── InvalidProof          a proof that a cross-shard receipt is final
     │   ├── InvalidTransaction    a user transaction
-    │   ├── InvalidQuery          a question about blocks or logs
-    │   └── InvalidControl        a developer's order to the network
-    ├── Interrupted               work of ours stopped by a named limit (time, size)
-    └── Unavailable               work not done, whatever was asked; it may be asked again
+    │   ├── InvalidQuery          a query for blocks or logs
+    │   └── InvalidControl        a development control, such as a snapshot
+    ├── Interrupted               our own work, stopped by a named limit (time, size)
+    └── Unavailable               a request that was not served and may be retried
         ├── Busy                  a bounded queue is full
-        ├── ExecutorLost          a shard's executor ended before it answered
-        └── QuestionFailed        answering a client met a bug
+        ├── ExecutorLost          a shard's executor exited before it responded
+        └── QuestionFailed        a client's request hit a bug
 
-A bug of ours is an AssertionError and ends the process; it is one of these only where a client's question led to it.
-Source: design page STYLE, rules 3 and 4.
+A bug raises AssertionError and ends the process, unless a client's request triggered it.
 """
 
 from __future__ import annotations
@@ -32,28 +31,28 @@ from enum import Enum
 
 
 class Fault(Enum):
-    """Whose fault a network rejection is, for peer scoring."""
+    """The party responsible for a rejected network message, used for peer scoring."""
 
     PEER = "peer"
-    """The delivering peer could have known; it is scored down."""
+    """The delivering peer could have detected the problem, so its score is lowered."""
     SELF = "self"
-    """We are behind, over a limit of our own, or cannot tell because of our own state."""
+    """This node is behind, has reached one of its own limits, or lacks the state to decide."""
     UNKNOWN = "unknown"
-    """Neither can be blamed, as with messages that race a change of instance."""
+    """Neither side is to blame, for example when a message races with a committee change."""
 
 
 class ShardnetError(Exception):
-    """The root of every error that is not a bug."""
+    """Base class of every error that is not a bug."""
 
 
 class UserError(ShardnetError):
-    """Something a person must put right; `str(error)` is one sentence that says what to do next."""
+    """A problem that the user must fix. `str(error)` is one sentence that says what to do next."""
 
     exit_code = 1
 
 
 class InvalidConfig(UserError):
-    """An operator setting is wrong; `field` names it, an option of the command line with its dashes."""
+    """An operator setting is invalid. `field` is its name, with leading dashes for a command-line option."""
 
     exit_code = 2
 
@@ -64,7 +63,7 @@ class InvalidConfig(UserError):
 
 
 class InvalidGenesis(UserError):
-    """The genesis file is wrong; `field` names the place."""
+    """The genesis file is invalid. `field` is the path of the offending field."""
 
     exit_code = 2
 
@@ -80,11 +79,11 @@ class StartupRefused(UserError):
 
 
 class StorageFailed(UserError):
-    """The disk is full or broken: the node ends, for what it says must be on disk first."""
+    """The disk is full or broken. The node exits, because it must persist every vote before sending it."""
 
 
 class Reason(Enum):
-    """Base of the reason enums; a reason's value is `(code, fault)`."""
+    """Base class of the enums of rejection reasons. Each value is a pair `(code, fault)`."""
 
     @property
     def code(self) -> str:
@@ -93,14 +92,14 @@ class Reason(Enum):
 
     @property
     def fault(self) -> Fault:
-        """Whose fault the rejection is."""
+        """The party responsible for the rejection."""
         fault = self.value[1]
         assert isinstance(fault, Fault)
         return fault
 
 
 class Rejection(ShardnetError):
-    """Bad input, as data: `reason` tells the kind, `message` the particulars."""
+    """Invalid input from outside. `reason` classifies it and `message` gives the details."""
 
     def __init__(self, reason: Reason, message: str = "") -> None:
         super().__init__(f"{reason.code}: {message}" if message else reason.code)
@@ -109,12 +108,12 @@ class Rejection(ShardnetError):
 
     @property
     def fault(self) -> Fault:
-        """Whose fault it is."""
+        """The party responsible for the rejection."""
         return self.reason.fault
 
 
 class EncodingReason(Reason):
-    """Why bytes are not what they claim to be."""
+    """Reasons why bytes fail to decode."""
 
     MALFORMED = ("malformed", Fault.PEER)
     NOT_CANONICAL = ("not_canonical", Fault.PEER)
@@ -127,18 +126,18 @@ class InvalidEncoding(Rejection):
 
 
 class PeerReason(Reason):
-    """What a peer did on its streams that no honest peer does; reported, not raised (design page LIBP2P)."""
+    """Protocol violations on a peer's streams. They are reported for scoring and never raised."""
 
     OVER_RATE = ("over_rate", Fault.PEER)
-    """More messages or bytes of a kind than `p2p.limits` allows."""
+    """The peer sent more messages or bytes of one kind than `p2p.limits` allows."""
     MALFORMED_FRAME = ("malformed_frame", Fault.PEER)
-    """Bytes on a gossip stream that are no frame."""
+    """The peer sent bytes on a gossip stream that are not a valid frame."""
     FORGED_MESSAGE = ("forged_message", Fault.PEER)
-    """A gossip message whose author did not sign it."""
+    """The peer delivered a gossip message without a valid signature of its author."""
 
 
 class SignatureReason(Reason):
-    """Why a key or signature is refused."""
+    """Reasons for rejecting a key or a signature."""
 
     BAD_KEY = ("bad_key", Fault.PEER)
     BAD_SIGNATURE = ("bad_signature", Fault.PEER)
@@ -149,7 +148,7 @@ class InvalidSignature(Rejection):
 
 
 class ConsensusReason(Reason):
-    """Why a vote, certificate, proposal or wake is refused (PROTOCOL 2)."""
+    """Reasons for rejecting a vote, certificate, proposal or wake message (docs/reference/protocol/consensus.md#simplex)."""
 
     OTHER_INSTANCE = ("other_instance", Fault.UNKNOWN)
     FUTURE_INSTANCE = ("future_instance", Fault.SELF)
@@ -169,11 +168,11 @@ class ConsensusReason(Reason):
 
 
 class InvalidConsensusMessage(Rejection):
-    """A consensus message that is refused; see `ConsensusReason`."""
+    """A rejected consensus message; see `ConsensusReason`."""
 
 
 class BlockReason(Reason):
-    """Why a block or crosslink is invalid, or not voted for (PROTOCOL 3 to 5)."""
+    """Reasons why a block or crosslink is invalid, or does not get this node's vote."""
 
     MALFORMED = ("malformed", Fault.PEER)
     WRONG_PARENT = ("wrong_parent", Fault.PEER)
@@ -202,9 +201,9 @@ class BlockReason(Reason):
     AFTER_BOUNDARY = ("after_boundary", Fault.UNKNOWN)
     SUPPLY_MISMATCH = ("supply_mismatch", Fault.PEER)
     NOT_EXECUTABLE = ("not_executable", Fault.UNKNOWN)
-    """Executors were lost over it again and again."""
+    """The executor crashed repeatedly while executing the block."""
     STORAGE_MISSING = ("storage_missing", Fault.SELF)
-    """It opens a contract from another shard whose storage is not here yet. So nothing is known of the block, and it is tried again."""
+    """The block activates a moved contract whose storage has not arrived yet. Its validity is unknown, so it is retried."""
 
 
 class InvalidBlock(Rejection):
@@ -212,7 +211,7 @@ class InvalidBlock(Rejection):
 
 
 class ReceiptsReason(Reason):
-    """Why a bundle of cross-shard receipts is refused (PROTOCOL 6)."""
+    """Reasons for rejecting a bundle of cross-shard receipts (docs/reference/protocol/receipts.md#cross-shard-receipts)."""
 
     EMPTY = ("empty", Fault.PEER)
     WRONG_CHANNEL = ("wrong_channel", Fault.PEER)
@@ -221,11 +220,11 @@ class ReceiptsReason(Reason):
 
 
 class InvalidReceipts(Rejection):
-    """A bundle that is not taken in; see `ReceiptsReason`."""
+    """A rejected bundle of cross-shard receipts; see `ReceiptsReason`."""
 
 
 class ProofReason(Reason):
-    """Why a proof that a cross-shard receipt is final proves nothing, or cannot be made (docs/decisions/0012)."""
+    """Reasons why a receipt's finality proof is invalid or cannot be built (docs/decisions/0012-proofs-of-receipts.md)."""
 
     MALFORMED = ("malformed", Fault.PEER)
     NOT_RECORDED = ("not_recorded", Fault.PEER)
@@ -235,15 +234,15 @@ class ProofReason(Reason):
     BAD_CERTIFICATE = ("bad_certificate", Fault.PEER)
     BAD_HANDOVER = ("bad_handover", Fault.PEER)
     TOO_LARGE = ("too_large", Fault.SELF)
-    """More than a proof may hold, when one is made."""
+    """The proof being built would exceed the size limit."""
 
 
 class InvalidProof(Rejection):
-    """A proof that proves nothing, or would be too large; see `ProofReason`."""
+    """A receipt proof that is invalid or would be too large; see `ProofReason`."""
 
 
 class TransactionReason(Reason):
-    """Why a user transaction is refused; the RPC layer maps these to the codes and words of docs/reference/json-rpc.md."""
+    """Reasons for rejecting a user transaction. The RPC layer maps them to the errors in docs/reference/json-rpc.md#errors."""
 
     MALFORMED = ("malformed", Fault.PEER)
     UNSUPPORTED_TYPE = ("unsupported_type", Fault.PEER)
@@ -269,13 +268,13 @@ class TransactionReason(Reason):
     TOO_LARGE = ("too_large", Fault.PEER)
     TOO_SLOW = ("too_slow", Fault.UNKNOWN)
     STORAGE_MISSING = ("storage_missing", Fault.SELF)
-    """It opens a contract from another shard whose storage is not here yet."""
+    """The transaction activates a moved contract whose storage has not arrived yet."""
     REPLAY_TAKEN = ("replay_taken", Fault.UNKNOWN)
-    """It judges a block of a rollup, as another transaction of the same block does."""
+    """The transaction replays a rollup block, and the shard block already holds another such transaction."""
 
 
 class InvalidTransaction(Rejection):
-    """A user transaction that is refused; see `TransactionReason`. `details` holds the figures of the message (wei, gas, nonces)."""
+    """A rejected user transaction; see `TransactionReason`. `details` holds the numbers in the message (wei, gas, nonces)."""
 
     def __init__(self, reason: TransactionReason, message: str = "", **details: int) -> None:
         super().__init__(reason, message)
@@ -283,7 +282,7 @@ class InvalidTransaction(Rejection):
 
 
 class QueryReason(Reason):
-    """Why a question about blocks or logs is refused; the RPC layer maps these to the words of docs/reference/json-rpc.md."""
+    """Reasons for rejecting a query for blocks or logs. The RPC layer maps them to the errors in docs/reference/json-rpc.md#errors."""
 
     BAD_RANGE = ("bad_range", Fault.PEER)
     BEYOND_HEAD = ("beyond_head", Fault.PEER)
@@ -295,34 +294,34 @@ class QueryReason(Reason):
 
 
 class InvalidQuery(Rejection):
-    """A question that is refused; see `QueryReason`."""
+    """A rejected query for blocks or logs; see `QueryReason`."""
 
 
 class ControlReason(Reason):
-    """Why a developer's order to the network is not carried out (docs/decisions/0015)."""
+    """Reasons for refusing a development control, such as a snapshot or a time change (docs/decisions/0015-developer-controls.md)."""
 
     NOT_GRANTED = ("not_granted", Fault.PEER)
-    """Genesis gives no such controls: several validators may have to agree."""
+    """The genesis file does not enable development controls, because the network may have several nodes."""
     NOT_ALONE = ("not_alone", Fault.PEER)
-    """This node does not hold the network's validators."""
+    """This node does not run all of the network's validators."""
     BAD_TIME = ("bad_time", Fault.PEER)
-    """Before the newest block, or too far ahead."""
+    """The requested time is before the newest block or too far in the future."""
     TOO_MANY_BLOCKS = ("too_many_blocks", Fault.PEER)
     IMPOSSIBLE = ("impossible", Fault.PEER)
-    """An account cannot be made what is wanted, or acted as."""
+    """The account cannot be changed or impersonated as requested."""
     TOO_MANY_SNAPSHOTS = ("too_many_snapshots", Fault.PEER)
     SNAPSHOTS_TOO_LARGE = ("snapshots_too_large", Fault.PEER)
     TOO_MANY_ACCOUNTS = ("too_many_accounts", Fault.PEER)
     NOT_IMPERSONATED = ("not_impersonated", Fault.PEER)
-    """A transaction without a signature wants an account that is impersonated here."""
+    """The sender of an unsigned transaction is not impersonated on this node."""
 
 
 class InvalidControl(Rejection):
-    """An order that is not carried out; see `ControlReason`. Its message is one sentence for whoever gave it."""
+    """A refused development control; see `ControlReason`. The message is one sentence for the user."""
 
 
 class Interrupted(ShardnetError):
-    """Work of ours that a named limit stopped; `limit` is the limit's name."""
+    """Work was stopped because it reached the limit named in `limit`."""
 
     def __init__(self, limit: str, message: str = "") -> None:
         super().__init__(message or limit)
@@ -330,7 +329,7 @@ class Interrupted(ShardnetError):
 
 
 class Unavailable(ShardnetError):
-    """Work that was not done, whatever was asked; it may be asked again."""
+    """A request was not served for a reason unrelated to its content. The caller may retry."""
 
 
 class Busy(Unavailable):
@@ -342,8 +341,8 @@ class Busy(Unavailable):
 
 
 class ExecutorLost(Unavailable):
-    """A shard's executor ended before it answered; block work may have been done or not, and may be repeated."""
+    """A shard's executor exited before it responded. Block work may or may not have been done, and is safe to repeat."""
 
 
 class QuestionFailed(Unavailable):
-    """Answering a client's question met a bug; the executor's log has it whole, and nobody else is held up."""
+    """A client's request hit a bug. The executor logs the traceback and keeps serving other requests."""

@@ -1,6 +1,6 @@
-"""The genesis file: parameters, validators and accounts, what all nodes of a network share.
+"""The genesis file: the parameters, validators and accounts that all nodes of a network share.
 
-Its root is part of every signature and topic, so nodes of different networks cannot even misunderstand each other.
+Its root is part of every signature and gossip topic, so messages of different networks never mix.
 """
 
 from __future__ import annotations
@@ -34,7 +34,7 @@ from primitives.types import Root
 VALIDATORS_MAX = 1024
 ACCOUNTS_MAX = 100_000
 SUPPLY_LIMIT = 1 << 95
-"""Wei that a network with an economy begins with. An entry of a shard's order has 96 bits for an amount."""
+"""Upper bound, in wei, of the initial supply of a network with staking. Amounts in staking orders have 96 bits."""
 GENESIS_FILE_BYTES_MAX = 64 * 1024 * 1024
 
 
@@ -77,21 +77,21 @@ class _Model(BaseModel):
 
 
 class GenesisValidator(_Model):
-    """A validator of epochs 0 and 1, and onward until it leaves."""
+    """An initial validator. It serves in epochs 0 and 1, and afterwards until it exits."""
 
     public_key: PublicKeyField
     proof_of_possession: SignatureField
     stake: Annotated[WeiField, Field(gt=0)]
     fee_address: AddressField
-    """Receives the tips of its blocks on every shard."""
+    """Address that receives the tips of this validator's blocks on every shard."""
     owner: AddressField | None = None
-    """Account that the stake belongs to, from version 2 of the rules on; None: the fee address."""
+    """Account that owns the stake, from version 2 of the rules. None means the fee address."""
     owner_shard: Annotated[int, Field(ge=0)] = 0
-    """Shard of that account."""
+    """Shard on which the owner's account lives."""
 
     @model_serializer(mode="wrap")
     def _as_released(self, write: SerializerFunctionWrapHandler) -> dict[str, Any]:
-        """Without what a file does not name: the genesis root is a hash of all that is written."""
+        """Serialise without the optional fields that are unset, because the genesis root hashes everything that is written."""
         values: dict[str, Any] = write(self)
         if self.owner is None:
             del values["owner"]
@@ -109,17 +109,17 @@ class GenesisAccount(_Model):
     code: Data = b""
     storage: dict[int, Annotated[int, Field(ge=0, lt=2**256)]] = {}
     shards: tuple[int, ...] | None = None
-    """Shards it exists on; None: on every shard, with this balance on each."""
+    """Shards on which the account exists. None means every shard, with the full balance on each."""
 
 
 class Genesis(_Model):
-    """Everything two nodes must share before they can talk."""
+    """The definition of a network, which all of its nodes must share."""
 
     parameters: Parameters
     timestamp: Annotated[int, Field(ge=0, lt=2**63)]
-    """Seconds since 1970; no block is older."""
+    """Unix time of genesis in seconds. No block is older."""
     seed: RootField
-    """Randomness of epochs 0 and 1."""
+    """Random seed for epochs 0 and 1."""
     validators: Annotated[tuple[GenesisValidator, ...], Field(min_length=1, max_length=VALIDATORS_MAX)]
     accounts: Annotated[tuple[GenesisAccount, ...], Field(max_length=ACCOUNTS_MAX)] = ()
 
@@ -155,12 +155,12 @@ class Genesis(_Model):
             raise ValueError("accounts: all balances and stakes together must be below 2^95 wei, about 39 billion coins")
 
     def to_json(self) -> str:
-        """The file's text."""
+        """Return the text of the genesis file."""
         return json.dumps(self.model_dump(mode="json"), indent=2) + "\n"
 
 
 class _Version(BaseModel):
-    """The version of the rules that a genesis file names, whatever else is in it."""
+    """Only the version fields of a genesis file, readable even if the rest fails validation."""
 
     rules_version: int = 1
     rules_draft: int = 0
@@ -182,10 +182,10 @@ def _require_known_version(version: int, draft: int) -> None:
 
 
 def parse_genesis(text: str | bytes) -> Genesis:
-    """The genesis a file holds, keys and proofs of possession checked.
+    """Parse and validate a genesis file, including its keys and proofs of possession.
 
     Raises:
-        InvalidGenesis: names the field and what is wrong with it.
+        InvalidGenesis: names the invalid field and the problem.
     """
     if len(text) > GENESIS_FILE_BYTES_MAX:
         raise InvalidGenesis("", f"the genesis file is over {GENESIS_FILE_BYTES_MAX} bytes")

@@ -10,10 +10,10 @@ from primitives.types import Root
 
 
 def keccak256(data: bytes) -> Root:
-    """Keccak-256 as Ethereum uses it (before the SHA-3 padding change); 32 bytes."""
+    """Return the 32-byte Keccak-256 hash as Ethereum uses it, with the padding from before SHA-3."""
     return Root(sha3.keccak_256(data).digest())
 
 
 def sha256(data: bytes) -> Root:
-    """SHA-256; 32 bytes."""
+    """Return the 32-byte SHA-256 hash."""
     return Root(hashlib.sha256(data).digest())

@@ -30,14 +30,14 @@ _SIZES = {
 EMPTY_UNCLES_HASH = keccak256(b"\xc0")
 EMPTY_TRIE_ROOT = keccak256(b"\x80")
 HEADERS_REMEMBERED_MAX = 1024
-"""Decoded headers kept, their extra data, and hashes: each is asked for again and again while its block is new."""
+"""Size of the caches of decoded headers, extra data and hashes. Recent headers are decoded and hashed many times."""
 _SHORT_MAX = 55
-"""Bytes of what RLP writes a one-byte length for."""
+"""Longest payload, in bytes, whose length RLP encodes in the prefix byte."""
 
 
 @dataclass(frozen=True, slots=True)
 class ShardHeader:
-    """Header of a shard block; fields in RLP order, named as the execution specifications name them."""
+    """Header of a shard block. The fields are in RLP order and have the names of Ethereum's execution specifications."""
 
     parent_hash: bytes
     uncles_hash: bytes
@@ -51,9 +51,9 @@ class ShardHeader:
     gas_limit: int
     gas_used: int
     timestamp: int
-    """Seconds since 1970; may equal the parent's (docs/reference/protocol/shards.md, shard block)."""
+    """Unix time in seconds. It may equal the parent's (docs/reference/protocol/shards.md#shard-blocks)."""
     extra_data: bytes
-    """`primitives.blocks.ExtraData`; empty in genesis."""
+    """Encoded `primitives.blocks.ExtraData`. Empty in the genesis block."""
     prev_randao: bytes
     nonce: bytes
     base_fee_per_gas: int
@@ -61,12 +61,12 @@ class ShardHeader:
     blob_gas_used: int
     excess_blob_gas: int
     parent_beacon_block_root: bytes
-    """The referenced beacon block."""
+    """Root of the beacon block that this block references."""
     requests_hash: bytes
-    """`Summary.requests_hash`."""
+    """Commitment to the shard's `Summary` after this block (`Summary.requests_hash`)."""
 
     def encode(self) -> bytes:
-        """RLP encoding."""
+        """Return the RLP encoding."""
         values = []
         for name in _NAMES:
             value = getattr(self, name)
@@ -75,10 +75,10 @@ class ShardHeader:
 
     @classmethod
     def decode(cls, data: bytes) -> ShardHeader:
-        """The header encoded by `data`.
+        """Decode a header.
 
         Raises:
-            InvalidEncoding: not RLP of 21 fields of the right sizes in canonical form.
+            InvalidEncoding: `data` is not the canonical RLP of 21 fields of the right sizes.
         """
         if len(data) > HEADER_BYTES_MAX:
             raise InvalidEncoding(EncodingReason.TOO_LARGE, f"header of {len(data)} bytes, at most {HEADER_BYTES_MAX}")
@@ -101,14 +101,14 @@ class ShardHeader:
         return cls(*values)  # type: ignore[arg-type]
 
     def hash(self) -> Root:
-        """Keccak of the RLP: the block's hash, and the root its committee votes on."""
+        """Return the block hash: the keccak hash of the RLP, which the committee votes on."""
         return _hash(self)
 
     def extra(self) -> ExtraData:
-        """The agreement's part of the header.
+        """Decode the consensus fields in `extra_data`.
 
         Raises:
-            InvalidEncoding: `extra_data` is not an ExtraData.
+            InvalidEncoding: `extra_data` is not an `ExtraData`.
         """
         return _extra(self.extra_data)
 
@@ -147,7 +147,7 @@ def _length(length: int, base: int) -> bytes:
 
 
 def _decode_list(data: bytes) -> list[bytes]:
-    """The byte strings of a flat RLP list, each in its one encoding."""
+    """Decode a flat RLP list of byte strings, rejecting non-canonical encodings."""
     start, end = _span(data, 0, 0xC0)
     if end != len(data):
         raise InvalidEncoding(EncodingReason.MALFORMED, "header: bytes after the list, or too few")
@@ -167,7 +167,7 @@ def _decode_list(data: bytes) -> list[bytes]:
 
 
 def _span(data: bytes, at: int, base: int) -> tuple[int, int]:
-    """Where the payload of the item at a place begins and ends."""
+    """Return the start and end of the payload of the RLP item at offset `at`."""
     prefix = data[at] - base if at < len(data) else -1
     if not 0 <= prefix < 0x40:
         raise InvalidEncoding(EncodingReason.MALFORMED, "header: not a flat list of byte strings")

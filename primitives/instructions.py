@@ -1,4 +1,4 @@
-"""What a validator's key signs about its stake and about decisions (PROTOCOL 7, Operations)."""
+"""Signed staking and governance instructions of validators (docs/reference/protocol/economy.md#instructions-and-decisions)."""
 
 from __future__ import annotations
 
@@ -14,45 +14,45 @@ INSTRUCTION_DOMAIN = b"shardnet.instruction".ljust(32, b"\0")
 
 
 class InstructionKind(IntEnum):
-    """What a validator wants."""
+    """The actions that a validator can request in an instruction."""
 
     REDUCE = 1
-    """Take `value` wei out of the owner's stake."""
+    """Withdraw `value` wei of the owner's stake."""
     LEAVE = 2
-    """Take out all of it."""
+    """Withdraw all of the owner's stake."""
     COMMISSION = 3
-    """To `value` basis points."""
+    """Set the commission to `value` basis points."""
     PROPOSE = 4
-    """`target` names the parameter, or a payment of `value` wei to `to` on `shard`."""
+    """Propose a change of the parameter `target`, or a treasury payment of `value` wei to `to` on `shard`."""
     VOTE = 5
-    """On proposal `target`: `value` is 1 in favour and 0 against."""
+    """Vote on proposal `target`. `value` is 1 in favour and 0 against."""
 
 
 @dataclass(frozen=True, slots=True)
 class Instruction(Container):
-    """Fields that a kind does not need are zero."""
+    """A staking or governance request signed with a validator's key. Fields that its kind does not use are zero."""
 
     encoded_bytes_max: ClassVar[int] = 256
 
     validator: Uint32
     """Registry index of the signer."""
     number: Uint64
-    """How many of the validator's instructions blocks have taken in before, so that none is repeated."""
+    """Number of this validator's instructions that earlier blocks included. It prevents replays."""
     kind: Uint8
     target: Uint64
     value: Uint256
     shard: Uint32
     to: Bytes20
     signature: Bytes96
-    """BLS over `instruction_message`."""
+    """BLS signature of `instruction_message`."""
 
 
 def instruction_message(fork_version: int, genesis_root: Root, instruction: Instruction) -> bytes:
-    """What is signed: all but the signature, for one network."""
+    """Return the message to sign: a hash of the network's identity and every field except the signature."""
     unsigned = instruction.encode()[: -len(instruction.signature)]
     return sha256(INSTRUCTION_DOMAIN + fork_version.to_bytes(4, "big") + genesis_root + unsigned)
 
 
 def instruction_id(instruction: Instruction) -> Root:
-    """What `beacon_getStakingOperation` knows it by."""
+    """Return the id under which `beacon_getStakingOperation` finds the instruction."""
     return sha256(instruction.encode())

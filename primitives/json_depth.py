@@ -6,19 +6,19 @@ import itertools
 from collections.abc import Iterator
 
 SLICE_BYTES = 64 * 1024
-"""Looked at between two turns of the event loop."""
+"""Bytes of JSON to scan at a time, so that async callers can yield to the event loop in between."""
 _OTHERS = bytes(set(range(256)) - set(b"[]{}"))
 _STEPS = {ord("["): 1, ord("{"): 1, ord("]"): -1, ord("}"): -1}
 
 
 def is_deeper_at_once(body: bytes, levels_max: int) -> bool:
-    """As `is_deeper`, for a thread."""
+    """Return whether JSON nests deeper than `levels_max`. This scans the whole body without yielding, so call it off the event loop."""
     return any(deepest > levels_max for deepest in slice_depths(body))
 
 
 def slice_depths(body: bytes) -> Iterator[int]:
-    """The deepest level in each slice."""
-    # Outside strings a backslash is where a decoder stops, so what comes of the rest does not matter.
+    """Yield the deepest nesting level reached in each slice of `SLICE_BYTES`."""
+    # A decoder stops at a backslash outside a string, so miscounting after one does not matter.
     unescaped = body.replace(b"\\\\", b"").replace(b'\\"', b"")
     level, in_string = 0, False
     for start in range(0, len(unescaped), SLICE_BYTES):

@@ -1,4 +1,4 @@
-"""Merkle branches of SSZ containers: what proves one part of a value to whoever knows its hash tree root.
+"""Merkle branches of SSZ containers, which prove one part of a value against its hash tree root.
 
 Source: the SSZ specification (consensus-specs, ssz/merkle-proofs.md).
 """
@@ -17,7 +17,7 @@ Branch = tuple[bytes, ...]
 
 
 def chunk_branch(chunks: Sequence[bytes], limit: int, position: int) -> Branch:
-    """The branch of one of a tree's chunks, which is filled up with zeros to `limit` and the next power of two."""
+    """Return the Merkle branch of one chunk. The tree is padded with zeros to `limit`, rounded up to a power of two."""
     branch = []
     level = list(chunks)
     for height in range(max(limit - 1, 0).bit_length()):
@@ -32,29 +32,29 @@ def chunk_branch(chunks: Sequence[bytes], limit: int, position: int) -> Branch:
 
 
 def element_branch(elements: Sequence[Container], limit: int, position: int) -> Branch:
-    """The branch of one container of an SSZ List of at most `limit`, up to the list's root: the last sibling is its length."""
+    """Return the Merkle branch of one element of an SSZ list of at most `limit` containers. The last sibling is the list's length."""
     roots = [element.hash_tree_root() for element in elements]
     return (*chunk_branch(roots, limit, position), len(elements).to_bytes(CHUNK_BYTES, "little"))
 
 
 def field_roots(value: Container) -> dict[str, Root]:
-    """The hash tree root of each field of a container, in order."""
+    """Return the hash tree root of each field of a container, in order."""
     return {name: Root(codec.root(getattr(value, name))) for name, codec in type(value).field_codecs().items()}
 
 
 def field_branch(value: Container, name: str) -> Branch:
-    """The branch of a container's field, up to the container's root."""
+    """Return the Merkle branch from a container's field to the container's root."""
     roots = field_roots(value)
     return chunk_branch(list(roots.values()), len(roots), field_position(type(value), name))
 
 
 def field_position(cls: type[Container], name: str) -> int:
-    """The place of a field among a container's leaves."""
+    """Return the index of a field among a container's Merkle leaves."""
     return list(cls.field_codecs()).index(name)
 
 
 def climb(leaf: bytes, branch: Sequence[bytes], position: int) -> Root:
-    """The root that a leaf at a position leads to; the position's lowest bit tells which side the first sibling is on."""
+    """Return the Merkle root implied by a leaf and its branch. The bits of `position`, lowest first, give each sibling's side."""
     node = leaf
     for height, sibling in enumerate(branch):
         node = sha256(sibling + node) if position >> height & 1 else sha256(node + sibling)

@@ -1,6 +1,6 @@
-"""Operations of beacon blocks: what validators tell the beacon chain besides votes, signed with their keys (PROTOCOL 4).
+"""Operations that beacon blocks carry besides crosslinks and evidence (docs/reference/protocol/beacon.md#beacon-blocks).
 
-Each is one byte of kind and an SSZ encoding.
+An operation is encoded as one byte for its kind, followed by SSZ.
 """
 
 from __future__ import annotations
@@ -19,13 +19,13 @@ from primitives.votes import SigningData
 
 DEPOSIT_DOMAIN = b"shardnet.deposit".ljust(32, b"\0")
 FOLLOWING_MAX = 2048
-"""Receipts that wait on the way to the beacon chain. Staking sends far fewer (shard/contracts/staking.vy)."""
+"""Limit of receipts queued from one shard to the beacon chain. shard/contracts/staking.vy sends far fewer."""
 READY_DOMAIN = b"shardnet.ready".ljust(32, b"\0")
 
 
 @dataclass(frozen=True, slots=True)
 class Ready(Container):
-    """A validator holds the state of a shard on whose committee it has a seat, so it can take over (PROTOCOL 3)."""
+    """A validator's signed statement that it has the state of a shard on whose committee it sits, and so can take over."""
 
     encoded_bytes_max: ClassVar[int] = 112
 
@@ -33,30 +33,30 @@ class Ready(Container):
     """Registry index of the signer."""
     shard: Uint32
     epoch: Uint64
-    """In which it has the seat."""
+    """The epoch in which the validator has the seat."""
     signature: Bytes96
-    """BLS over `ready_signing_root`."""
+    """BLS signature of `ready_signing_root`."""
 
 
 def ready_signing_root(fork_version: int, genesis_root: Root, shard: int, epoch: int) -> Root:
-    """Message of a `Ready`. Its domain keeps it apart from votes."""
+    """Return the message that a `Ready` signs. Its own domain separates it from votes."""
     return SigningData(READY_DOMAIN, fork_version, genesis_root, shard, epoch, 0, 0, ZERO_ROOT).hash_tree_root()
 
 
 @dataclass(frozen=True, slots=True)
 class Inbound(Container):
-    """The next receipts of a shard to the beacon chain. Nobody signs them: the shard's newest crosslink commits to them."""
+    """The next receipts from a shard to the beacon chain. They are unsigned, because the shard's newest crosslink commits to them."""
 
     encoded_bytes_max: ClassVar[int] = BLOCK_OPERATION_BYTES_MAX
 
     source: Uint32
     receipts: Annotated[tuple[CrossShardReceipt, ...], Repeated(BUNDLE_RECEIPTS_MAX)]
     following: Annotated[tuple[Bytes32, ...], Repeated(FOLLOWING_MAX)]
-    """Ids of the receipts after them, up to the last that is recorded as sent."""
+    """Ids of the later receipts in the channel, up to the last one that the beacon chain has recorded as sent."""
 
 
 def deposit_message(public_key: bytes, shard: int, owner: bytes) -> bytes:
-    """What a new validator's key signs, so that only this owner on this shard can register it."""
+    """Return the message that a new validator's key signs, so that only this owner on this shard can register the key."""
     return sha256(DEPOSIT_DOMAIN + public_key + shard.to_bytes(4, "big") + owner)
 
 
@@ -66,15 +66,15 @@ _BYTES = {operation: kind for kind, operation in _KINDS.items()}
 
 
 def encode_operation(operation: Operation) -> bytes:
-    """Returns the byte of its kind and its SSZ encoding."""
+    """Return the operation's kind byte followed by its SSZ encoding."""
     return bytes([_BYTES[type(operation)]]) + operation.encode()
 
 
 def decode_operation(data: bytes) -> Operation:
-    """Returns the operation that `data` encodes.
+    """Decode an operation.
 
     Raises:
-        InvalidEncoding: an unknown kind, or bytes that are not it.
+        InvalidEncoding: the kind is unknown or the bytes are malformed.
     """
     kind = _KINDS.get(data[0]) if data else None
     if kind is None:

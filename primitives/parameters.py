@@ -1,4 +1,4 @@
-"""Parameters: what all nodes must agree on, part of genesis (PROTOCOL, all sections; two layers as in STYLE 9)."""
+"""Protocol parameters. They are part of the genesis file, unlike an operator's settings, because all nodes must agree on them."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from primitives.votes import BLOCK_BYTES_MAX
 
 
 class Committees(StrEnum):
-    """How committees are drawn (PROTOCOL 3)."""
+    """The ways to select shard committees (docs/reference/protocol/beacon.md#epochs-and-committees)."""
 
     EVERYONE = "everyone"
     """Each validator serves on every shard."""
@@ -29,76 +29,82 @@ Gas = Annotated[int, Field(ge=21_000, le=2**40)]
 
 
 class Parameters(BaseModel):
-    """Protocol parameters; the defaults suit one machine at one block a second."""
+    """Protocol parameters. The defaults suit one machine at one block per second."""
 
     model_config = ConfigDict(frozen=True, extra="forbid", strict=True)
 
     rules_version: Annotated[int, Field(ge=1, le=max(VERSIONS))] = 1
-    """See `primitives.rules`. Files of version 1 have neither this field nor the next one."""
+    """Version of `primitives.rules`. Genesis files of version 1 contain neither `rules_version` nor `rules_draft`."""
     rules_draft: Annotated[int, Field(ge=0, lt=2**32)] = 0
-    """Of a version that is under way; 0: of one that is complete."""
+    """Draft number of the rules version. It must equal `Rules.draft`."""
     fork_version: Annotated[int, Field(ge=0, lt=2**32)] = 1
-    """Part of every signature; a change of wire or storage form bumps it."""
+    """Version number that every signature covers. A change of a wire or storage format raises it."""
     shard_count: Annotated[int, Field(ge=1, le=SHARDS_MAX)] = 2
     chain_id_base: Annotated[int, Field(ge=1, lt=2**32)] = 735_700
     """Shard s has chain id `chain_id_base + s`."""
     devnet: bool = True
-    """Test accounts with public keys and the faucet are allowed."""
+    """True if the network may have a faucet and test accounts whose keys are public."""
     developer_controls: bool = False
-    """Time, mining, balances and the past itself are a developer's to change (docs/decisions/0015); all validators are one node's."""
+    """True if one node runs all validators and clients may control time, mining, balances and snapshots.
+
+    See docs/decisions/0015-developer-controls.md.
+    """
 
     block_time_ms: Milliseconds = 1000
     idle_block_time_ms: Milliseconds = 5000
     delta_ms: Milliseconds = 250
-    """Δ: assumed network delay, before back-off."""
+    """The assumed network delay Δ, before back-off."""
     execution_budget_ms: Milliseconds = 500
-    """Time the advance timer grants for execution."""
+    """Time that a view's timeout allows for executing the proposed block."""
     build_budget_ms: Milliseconds = 250
-    """Wall-clock time for executing user transactions while building."""
+    """Wall-clock time for executing user transactions while building a block."""
     skip_views: Annotated[int, Field(ge=1, le=64)] = 8
     clock_drift_max_ms: Milliseconds = 500
 
     epoch_length: Annotated[int, Field(ge=4, le=100_000)] = 60
-    """Beacon heights of an epoch."""
+    """Number of beacon blocks per epoch."""
     committees: Committees = Committees.EVERYONE
     handover_blocks: Annotated[int, Field(ge=1, le=1000)] = 10
-    """Beacon blocks after a run's first before a shard's old instance is closed by force."""
+    """Number of beacon blocks after a committee change before the shard's old consensus instance is closed by force."""
     slash_percent: Annotated[int, Field(ge=1, le=100)] = 50
-    """Share of its stake that evidence costs a validator."""
+    """Share of its stake that a validator loses when it is slashed."""
     evidence_reward_percent: Annotated[int, Field(ge=0, le=100)] = 10
-    """Share of that which goes to the proposer who includes the evidence; the rest is burned."""
+    """Share of the slashed stake that goes to the proposer who includes the evidence. The rest is burned."""
     reference_lag_max: Annotated[int, Field(ge=1, le=1000)] = 8
-    """Beacon blocks a referenced block may lie behind a voter's finalized head."""
+    """Number of blocks by which a shard block's beacon reference may lag behind a voter's finalized beacon head."""
 
     gas_limit: Gas = 30_000_000
-    """Of a shard block."""
+    """Gas limit of a shard block."""
     base_fee_initial: Annotated[int, Field(ge=7, lt=2**64)] = 1_000_000_000
-    """Wei a gas, in shard genesis blocks."""
+    """Base fee of the shards' genesis blocks, in wei per gas."""
     block_bytes_max: Annotated[int, Field(ge=65_536, le=BLOCK_BYTES_MAX)] = 2 * 1024 * 1024
     inbound_gas_share_percent: Annotated[int, Field(ge=1, le=90)] = 50
     """Share of the gas limit that inbound receipts may use."""
     inbound_call_gas_max: Gas = 1_000_000
-    """Of that, what calls may count together; it bounds the time a block takes at its worst (docs/decisions/0009)."""
+    """Gas that inbound calls may use together in one block. It bounds the worst-case execution time.
+
+    See docs/decisions/0009-call-receipts-priced-by-time.md.
+    """
     inbound_bytes_max: Annotated[int, Field(ge=RECEIPT_FIXED_BYTES + RECEIPT_DATA_BYTES_MAX, le=BLOCK_BYTES_MAX)] = 524_288
-    """Bytes that inbound receipts may count together in one block: 384 each, and their data."""
+    """Size limit of all inbound receipts of one block. Each receipt counts 384 bytes plus its data."""
     receipt_gas_max: Gas = 1_000_000
-    """Gas limit of one call receipt."""
+    """Highest gas limit of one cross-shard call."""
     receipts_per_block_max: Annotated[int, Field(ge=1, le=10_000)] = 500
     outbox_bytes_per_block_max: Annotated[int, Field(ge=1024, le=BLOCK_BYTES_MAX)] = 200_000
     data_max: Annotated[int, Field(ge=0, le=RECEIPT_DATA_BYTES_MAX)] = RECEIPT_DATA_BYTES_MAX
-    """Bytes of a call receipt's data."""
+    """Size limit of a cross-shard call's data, in bytes."""
     callback_data_max: Annotated[int, Field(ge=32, le=RECEIPT_DATA_BYTES_MAX - OUTCOME_HEAD_BYTES)] = 1024
-    """Bytes of return data that a result carries; longer ones are cut. A word has to pass: contracts answer in one."""
+    """Bytes of return data that a result carries. The rest is truncated. At least one ABI word must fit."""
     channel_backlog_max: Annotated[int, Field(ge=2, le=1_000_000)] = 10_000
-    """Undelivered receipts after which a channel closes; it opens below half."""
+    """Number of undelivered receipts at which a channel closes. It reopens below half of that."""
     crosslink_gap_max: Annotated[int, Field(ge=1, le=2**32)] = 1_000_000
-    """Shard blocks one crosslink may cover."""
+    """Largest number of shard blocks that one crosslink may cover."""
     beacon_receipts_max: Annotated[int, Field(ge=1, le=4096)] = 64
     beacon_receipt_bytes_max: Annotated[int, Field(ge=1024, le=BLOCK_BYTES_MAX)] = 65_536
     economy: EconomyRules = EconomyRules()
-    """Files of version 1 do not have it."""
+    """Parameters of staking and rewards. Genesis files of version 1 do not have them."""
     replay_gas: Annotated[int, Field(ge=100_000, le=2**32)] = 400_000
-    """Gas limit of a rollup's block, which bounds the time that it takes to judge one (docs/decisions/0026). Version 1 does not have it."""
+    """Gas limit of a rollup block, which bounds the time to replay one (docs/decisions/0026-rollups.md). Absent in version 1."""
 
     @property
     def beacon(self) -> int:
@@ -117,16 +123,16 @@ class Parameters(BaseModel):
 
     @cached_property
     def receipt_form(self) -> ReceiptForm:
-        """How the network's receipts are written as transactions."""
+        """The encoding of this network's cross-shard receipts as transactions."""
         return ReceiptForm(self.rules.receipt_type, self.chain_id_base)
 
     def chain_id(self, chain: int) -> int:
-        """EIP-155 chain id of a chain number."""
+        """Return the EIP-155 chain id of a chain number."""
         return self.chain_id_base + chain
 
     @model_serializer(mode="wrap")
     def _as_released(self, write: SerializerFunctionWrapHandler) -> dict[str, Any]:
-        """Without what version 1 lacks, where that is the version: the genesis root is a hash of all that is written."""
+        """Serialise version 1 without the fields that came later, because the genesis root hashes everything that is written."""
         values: dict[str, Any] = write(self)
         if self.rules_version == 1:
             del values["rules_version"], values["rules_draft"], values["economy"], values["replay_gas"]

@@ -1,4 +1,4 @@
-"""Cross-shard receipts, their channels and the Summary that commits to them (PROTOCOL 4 and 6)."""
+"""Cross-shard receipts, their channels, and the `Summary` that commits to them (docs/reference/protocol/receipts.md#cross-shard-receipts)."""
 
 from __future__ import annotations
 
@@ -14,22 +14,22 @@ from primitives.ssz import ByteList, Bytes20, Bytes32, Container, Repeated, Uint
 from primitives.types import ZERO_ROOT, Address, Root
 
 CHANNELS_MAX = 33
-"""Chains a shard may have a channel with: 32 shards and the beacon chain."""
+"""Number of chains with which a shard can have a channel: 32 shards and the beacon chain."""
 RECEIPT_DATA_BYTES_MAX = 4096
-"""Ceiling of a receipt's calldata; the parameter `data_max` may be lower."""
+"""Hard limit of a receipt's calldata. The parameter `data_max` may be lower."""
 RECEIPT_FIXED_BYTES = 384
-"""Counted for every receipt besides its data, by Outbox and in the inbound order: about what the ABI encoding takes."""
+"""Size that Outbox and the inbound order charge for a receipt besides its data. It is about that of the ABI encoding."""
 BUNDLE_RECEIPTS_MAX = 64
-"""Receipts of one page of a channel."""
+"""Largest number of receipts in one bundle."""
 SUMMARY_REQUEST_TYPE = 0x5A
 _RECEIPT_ABI = ("uint256", "uint32", "uint64", "uint8", "address", "address", "uint256", "uint64", "uint256", "address", "bytes")
 
 
 class ReceiptForm(NamedTuple):
-    """How the receipts of a network are written as transactions; their ids depend on it."""
+    """The network constants needed to encode a cross-shard receipt as a transaction. Receipt ids depend on them."""
 
     transaction_type: int
-    """See `primitives.rules`."""
+    """EIP-2718 type of a delivery, from `Rules.receipt_type`."""
     chain_id_base: int
 
 
@@ -38,23 +38,23 @@ def _number(address: bytes) -> int:
 
 
 class ReceiptKind(IntEnum):
-    """What a receipt does at its destination."""
+    """The action that a cross-shard receipt performs at its destination."""
 
     CREDIT = 0
     CALL = 1
-    """Unused fee returned as a credit to the source."""
+    """A contract call whose unused fee returns to the source shard as a credit."""
     CALL_REFUND_THERE = 2
-    """Unused fee paid to `refund_to` at the destination."""
+    """A contract call whose unused fee is paid to `refund_to` on the destination shard."""
     CALL_WITH_CALLBACK = 3
-    """As CALL; instead of a credit its outcome returns, with whatever wei comes back: a RESULT, always."""
+    """A contract call that always sends back a `RESULT`, which carries its outcome and any refund."""
     RESULT = 4
-    """`amount` for `refund_to`, and the outcome of a call for the callback of `to`; `gas_limit` names the callback's gas."""
+    """The outcome of a call, for the callback of `to`. `amount` goes to `refund_to`, and `gas_limit` is the callback's gas."""
     MOVE = 6
-    """What Mover tells the Mover of another shard, with `amount` wei of the contracts in it. Version 1 of the rules does not know it."""
+    """A message between two shards' Mover contracts, carrying the moved contracts' balance in `amount`. Absent in version 1."""
 
 
 CALL_KINDS = frozenset((ReceiptKind.CALL, ReceiptKind.CALL_REFUND_THERE, ReceiptKind.CALL_WITH_CALLBACK))
-"""Calls of a contract, as the sender's alias."""
+"""The receipt kinds that call a contract from the sender's alias."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -64,9 +64,9 @@ class CrossShardReceipt(Container):
     source: Uint32
     destination: Uint32
     nonce: Uint64
-    """Counts per (source, destination) without gaps, from 0."""
+    """Position in the channel from `source` to `destination`. It counts from 0 without gaps."""
     kind: Uint8
-    """A `ReceiptKind`, or anything else a corrupted source wrote."""
+    """A `ReceiptKind`. A corrupted source may have written any other value."""
     sender: Bytes20
     to: Bytes20
     amount: Uint256
@@ -78,8 +78,8 @@ class CrossShardReceipt(Container):
     data: Annotated[bytes, ByteList(RECEIPT_DATA_BYTES_MAX)]
 
     def transaction_bytes(self, form: ReceiptForm) -> bytes:
-        """The destination's typed transaction: the type followed by the ABI encoding of the fields."""
-        # Written out: a general encoder takes ten times as long, and this is done several times for every receipt.
+        """Return the typed transaction that delivers this receipt: the type byte, then the ABI encoding of the fields."""
+        # Encoded by hand: a general encoder takes ten times as long, and this runs several times per receipt.
         size = len(self.data)
         head = (
             form.chain_id_base + self.destination, self.source, self.nonce, self.kind, _number(self.sender), _number(self.to),
@@ -90,29 +90,29 @@ class CrossShardReceipt(Container):
 
     @classmethod
     def from_transaction_bytes(cls, raw: bytes, form: ReceiptForm) -> CrossShardReceipt:
-        """The receipt that a delivered transaction of a valid block is."""
+        """Decode the receipt from a delivery transaction of a valid block."""
         chain_id, source, nonce, kind, sender, to, amount, gas_limit, fee, refund_to, data = abi_decode(_RECEIPT_ABI, raw[1:])
         sender, to, refund_to = (bytes.fromhex(address[2:]) for address in (sender, to, refund_to))
         return cls(source, chain_id - form.chain_id_base, nonce, kind, sender, to, amount, gas_limit, fee, refund_to, data)
 
     def identity(self, form: ReceiptForm) -> Root:
-        """The receipt's id: keccak of `transaction_bytes`, the hash of the destination's transaction, what Outbox returns."""
+        """Return the receipt's id, which Outbox returns to the sender. It is also the hash of the delivery transaction."""
         return keccak256(self.transaction_bytes(form))
 
 
 @dataclass(frozen=True, slots=True)
 class ChannelTotals(Container):
-    """One direction of one channel, cumulative since genesis."""
+    """Totals of the receipts in one direction of one channel, since genesis."""
 
     count: Uint64
-    """Receipts."""
+    """Number of receipts."""
     value: Uint256
-    """Wei: the sum of amount + fee."""
+    """Sum of the receipts' amounts and fees, in wei."""
     accumulator: Bytes32
-    """acc' = keccak(acc || id), from zero."""
+    """Running hash of the receipt ids: `keccak(accumulator || id)` for each, starting from zero."""
 
     def add(self, receipts: Iterable[CrossShardReceipt], form: ReceiptForm) -> ChannelTotals:
-        """The totals after `receipts` in order."""
+        """Return the totals after appending `receipts` in order."""
         count, value, accumulator = self.count, self.value, self.accumulator
         for receipt in receipts:
             count, value = count + 1, value + receipt.amount + receipt.fee
@@ -125,37 +125,37 @@ EMPTY_CHANNEL = ChannelTotals(0, 0, ZERO_ROOT)
 
 @dataclass(frozen=True, slots=True)
 class Summary(Container):
-    """A shard's cumulative totals sent, taken in, burned and paid; each header commits to it."""
+    """A shard's cumulative totals of value sent, received, burned and paid as fees. Each header commits to them."""
 
     burned: Uint256
-    """Wei taken out of existence on this shard."""
+    """Wei burned on this shard."""
     fees: Uint256
-    """Wei set aside for the beacon's fee pool."""
+    """Wei set aside for the beacon chain's fee pool."""
     outgoing: Annotated[tuple[ChannelTotals, ...], Repeated(CHANNELS_MAX)]
-    """By destination chain number; `shard_count + 1` entries, one's own stays empty."""
+    """Totals sent, indexed by destination chain. There are `shard_count + 1` entries, and the shard's own stays empty."""
     incoming: Annotated[tuple[ChannelTotals, ...], Repeated(CHANNELS_MAX)]
-    """By source chain number."""
+    """Totals received, indexed by source chain."""
 
     @property
     def net(self) -> int:
-        """Wei by which the shard's accounts hold more than at genesis: taken in, less sent, burned and paid (PROTOCOL 4)."""
+        """Change of the shard's total balance since genesis, in wei: received minus sent, burned and paid as fees."""
         taken, sent = (sum(channel.value for channel in side) for side in (self.incoming, self.outgoing))
         return taken - sent - self.burned - self.fees
 
     def requests_hash(self) -> Root:
-        """The header field that commits to it: EIP-7685 with one request type of our own."""
+        """Return the header field that commits to this summary. It follows EIP-7685, with one request type of our own."""
         return sha256(sha256(bytes([SUMMARY_REQUEST_TYPE]) + self.encode()))
 
 
 def empty_summary(shard_count: int) -> Summary:
-    """The Summary of a shard's genesis block."""
+    """Return the summary of a shard's genesis block."""
     empty = (EMPTY_CHANNEL,) * (shard_count + 1)
     return Summary(0, 0, empty, empty)
 
 
 @dataclass(frozen=True, slots=True)
 class Bundle(Container):
-    """A page of one channel: receipts `first_nonce ...` in order, checkable alone once the end of its fold is known."""
+    """Consecutive receipts of one channel, from `first_nonce`. The accumulator after the last one is enough to verify them all."""
 
     encoded_bytes_max: ClassVar[int] = 64 + BUNDLE_RECEIPTS_MAX * (RECEIPT_DATA_BYTES_MAX + 256)
 
@@ -167,7 +167,7 @@ class Bundle(Container):
     receipts: Annotated[tuple[CrossShardReceipt, ...], Repeated(BUNDLE_RECEIPTS_MAX)]
 
     def accumulator_after(self, form: ReceiptForm) -> Root:
-        """The accumulator after the last receipt."""
+        """Return the channel's accumulator after the last receipt."""
         accumulator = self.accumulator_before
         for receipt in self.receipts:
             accumulator = keccak256(accumulator + receipt.identity(form))
@@ -175,5 +175,5 @@ class Bundle(Container):
 
 
 def alias_of(source: int, sender: bytes) -> Address:
-    """Account a call from `sender` of chain `source` acts as at its destination (PROTOCOL 6)."""
+    """Return the address that a cross-shard call from `sender` on chain `source` has as its caller at the destination."""
     return Address(keccak256(b"shardnet.alias" + source.to_bytes(4, "big") + sender)[12:])

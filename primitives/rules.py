@@ -21,7 +21,7 @@ Sources: the READMEs of mds1/multicall and pcaversaccio/createx, and EIP-1820.
 
 
 class Rules(NamedTuple):
-    """The rules of one version, as far as versions differ."""
+    """The features and constants that differ between versions of the protocol rules."""
 
     draft: int
     """The `rules_draft` that a genesis file of this version must name. It is fixed once the version is released."""
@@ -76,7 +76,7 @@ VERSIONS = {
     ),
 }
 NEWEST = max(VERSIONS)
-"""The version of new networks."""
+"""The rules version that new networks use."""
 DRAFT = VERSIONS[NEWEST].draft
-"""The draft of new networks."""
+"""The `rules_draft` that genesis files of new networks name."""
 RECEIPT_TYPES = frozenset(rules.receipt_type for rules in VERSIONS.values())

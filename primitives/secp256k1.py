@@ -1,4 +1,4 @@
-"""Who signed a hash, on the curve of Ethereum's accounts."""
+"""Signer recovery on secp256k1, the curve of Ethereum accounts."""
 
 from __future__ import annotations
 
@@ -9,9 +9,9 @@ from primitives.types import Address
 
 
 def recover(message: bytes, signature: bytes) -> Address | None:
-    """The account that signed the 32-byte hash `message`; about 45 us. None if no key gives this signature.
+    """Return the address that signed the 32-byte hash `message`, or None if the signature is invalid. This takes about 45 us.
 
-    `signature` is r and s with 32 bytes each, and the parity of y in a byte.
+    `signature` is r and s with 32 bytes each, followed by one byte for the parity of y.
     """
     try:
         key = PublicKey.from_signature_and_message(signature, message, hasher=None)

@@ -1,4 +1,4 @@
-"""SSZ types of the `ssz` library that know what the library's own do not: their limit, and the class of their values."""
+"""Subclasses of the `ssz` library's types that also store their size limit or their Python class."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ class BoundedBytes(sedes.ByteList):  # type: ignore[misc]
 
 
 class Structure(sedes.Container):  # type: ignore[misc]
-    """The type of one class: its fields by name, in order."""
+    """The SSZ container type of one Python class, with the class's field names in order."""
 
     def __init__(self, cls: type[object], names: Sequence[str], field_sedes: Sequence[Any]) -> None:
         super().__init__(field_sedes)

@@ -1,7 +1,7 @@
-"""SSZ for frozen dataclasses: fields are annotated once, encoding and Merkle roots follow.
+"""SSZ encoding and Merkle roots for frozen dataclasses, derived from their field annotations.
 
-Types are the `ssz` library's, primitives/codec.py does the work; this file binds both to dataclasses. A decoded value must
-encode to the very same bytes, so every value has one encoding, and list limits hold in both directions.
+The types come from the `ssz` library, and primitives/codec.py does the work. A decoded value must re-encode to the same bytes, so every
+value has one encoding. List limits apply to both encoding and decoding.
 Source: the SSZ specification (consensus-specs, ssz/simple-serialize.md).
 """
 
@@ -30,12 +30,12 @@ Bytes96 = Annotated[bytes, sedes.bytes96]
 
 
 def ByteList(limit: int) -> Any:  # noqa: N802 - named as the SSZ type it stands for
-    """Sedes of a byte string of at most `limit` bytes."""
+    """Return the SSZ type of a byte string of at most `limit` bytes."""
     return BoundedBytes(limit)
 
 
 def Bits(limit: int) -> Any:  # noqa: N802
-    """Sedes of a tuple of booleans, at most `limit` long (an SSZ Bitlist)."""
+    """Return the SSZ Bitlist type for a tuple of at most `limit` booleans."""
     return sedes.Bitlist(limit)
 
 
@@ -56,36 +56,36 @@ def _sedes_of(annotation: Any) -> Any:
 
 
 class Container:
-    """Base of every protocol container; subclasses are frozen dataclasses."""
+    """Base class of all SSZ protocol types. Subclasses are frozen dataclasses."""
 
     __slots__ = ()
     encoded_bytes_max: ClassVar[int] = 16 * 1024 * 1024
-    """Longest encoding `decode` looks at, in bytes; subclasses that travel set a smaller one."""
+    """Size limit that `decode` enforces before parsing. Types that are sent over the network set a smaller one."""
     remembers_root: ClassVar[bool] = False
-    """True: a value computes its hash tree root once; for classes without slots that are hashed again and again."""
+    """True to cache each value's hash tree root. Meant for classes without slots that are hashed repeatedly."""
     remembers_encoding: ClassVar[bool] = False
-    """True: likewise its encoding; for parts of larger values that are written again and again and seldom change."""
+    """True to cache each value's encoding. Meant for rarely changing parts of larger values that are encoded repeatedly."""
 
     @classmethod
     def sedes(cls) -> Any:
-        """The SSZ type of this container."""
+        """Return the SSZ type of this container."""
         return _sedes_of_class(cls)
 
     @classmethod
     def codec(cls) -> Codec:
-        """What encodes, decodes and hashes this container."""
+        """Return the codec that encodes, decodes and hashes this container."""
         return _codec_of_class(cls)
 
     @classmethod
     def field_codecs(cls) -> dict[str, Codec]:
-        """What encodes, decodes and hashes each field, in order."""
+        """Return the codec of each field, in order."""
         return _field_codecs_of_class(cls)
 
     def encode(self) -> bytes:
-        """SSZ encoding.
+        """Return the SSZ encoding.
 
         Raises:
-            InvalidEncoding: a value does not fit its type (a bug, or hostile input that was not decoded).
+            InvalidEncoding: a value does not fit its type, through a bug or hostile input that bypassed `decode`.
         """
         try:
             return self.codec().encode(self)
@@ -94,10 +94,10 @@ class Container:
 
     @classmethod
     def decode(cls, data: bytes) -> Self:
-        """The container encoded by `data`.
+        """Decode a container from SSZ.
 
         Raises:
-            InvalidEncoding: not this container, over a limit, or not the one encoding of its value.
+            InvalidEncoding: `data` is malformed, exceeds a limit, or is not canonical.
         """
         if len(data) > cls.encoded_bytes_max:
             raise InvalidEncoding(EncodingReason.TOO_LARGE, f"{cls.__name__}: {len(data)} bytes, at most {cls.encoded_bytes_max}")
@@ -111,7 +111,7 @@ class Container:
         return value
 
     def hash_tree_root(self) -> Root:
-        """SSZ hash tree root, 32 bytes."""
+        """Return the 32-byte SSZ hash tree root."""
         return Root(self.codec().root(self))
 
 

@@ -1,4 +1,4 @@
-"""Text of files that people edit."""
+"""Decoding of text files that users edit."""
 
 from __future__ import annotations
 
@@ -6,12 +6,12 @@ import json
 
 
 def decode_text(content: bytes) -> str:
-    """The text of a file in UTF-8, UTF-16 or UTF-32, with a byte-order mark or without, as editors and shells of Windows write it.
+    """Decode UTF-8, UTF-16 or UTF-32, with or without a byte-order mark, as Windows editors and shells write it.
 
     Raises:
-        ValueError: it is in no encoding that can be told; the message names the line.
+        ValueError: the content is not valid in the detected encoding. The message names the line.
     """
-    encoding = json.detect_encoding(content)  # by a mark or the place of zeros; text begins with a character of ASCII
+    encoding = json.detect_encoding(content)  # by the byte-order mark or zero bytes; the first character must be ASCII
     try:
         return content.decode(encoding)
     except UnicodeDecodeError as error:

@@ -1,6 +1,6 @@
-"""The words of the protocol as types; one word for one thing (docs/reference/glossary.md).
+"""Distinct types for the protocol's terms (docs/reference/glossary.md).
 
-Integers are checked where bytes become values (primitives/ssz.py), so these cost nothing at run time.
+primitives/ssz.py checks integer ranges when it decodes, so these types cost nothing at run time.
 """
 
 from __future__ import annotations
@@ -8,23 +8,23 @@ from __future__ import annotations
 from typing import NewType
 
 ChainNumber = NewType("ChainNumber", int)
-"""0 .. shard_count-1 are the shard chains, shard_count is the beacon chain (PROTOCOL 1)."""
+"""Index of a chain: 0 to `shard_count - 1` are the shards, and `shard_count` is the beacon chain."""
 ShardId = NewType("ShardId", int)
 """A shard chain's number."""
 ValidatorIndex = NewType("ValidatorIndex", int)
-"""Position in the beacon chain's registry; never reused."""
+"""A validator's position in the beacon chain's registry. It is never reused."""
 View = NewType("View", int)
-"""One attempt to agree on a block; counts from 1 within an instance, 0 is the base (PROTOCOL 2)."""
+"""Number of one attempt to agree on a block. Views count from 1 within a consensus instance; view 0 is its base block."""
 Height = NewType("Height", int)
 """Number of a block in its chain; genesis is 0."""
 Epoch = NewType("Epoch", int)
-"""Number of an epoch; beacon heights 1 .. epoch_length are epoch 0 (PROTOCOL 3)."""
+"""Number of an epoch. Beacon heights 1 to `epoch_length` are epoch 0."""
 Root = NewType("Root", bytes)
-"""32 bytes: the Merkle root of a container, or the keccak hash of an EVM header where a shard block is meant."""
+"""A 32-byte hash: the Merkle root of a container, or the keccak hash of a shard block's header."""
 Address = NewType("Address", bytes)
-"""20 bytes: an account of the EVM."""
+"""The 20-byte address of an EVM account."""
 Wei = NewType("Wei", int)
-"""The only unit of value in code."""
+"""An amount in wei, the only unit of value in the code."""
 
 ZERO_ROOT = Root(b"\0" * 32)
 ZERO_ADDRESS = Address(b"\0" * 20)

@@ -1,4 +1,4 @@
-"""Votes, certificates and proposals of the agreement (PROTOCOL 2), in their wire form."""
+"""Wire formats of consensus votes, certificates and proposals (docs/reference/protocol/consensus.md#simplex)."""
 
 from __future__ import annotations
 
@@ -11,17 +11,17 @@ from primitives.ssz import Bits, ByteList, Bytes32, Bytes96, Container, Uint8, U
 from primitives.types import ZERO_ROOT, Root
 
 COMMITTEE_SIZE_MAX = 1024
-"""Validators of one committee."""
+"""Largest number of validators in one committee."""
 BLOCK_BYTES_MAX = 4 * 1024 * 1024
-"""Ceiling of one encoded block, in bytes; the parameter `block_bytes_max` is lower."""
+"""Hard size limit of an encoded block. The parameter `block_bytes_max` is lower."""
 EMPTY_SIGNATURE = b"\0" * 96
 
 
 class VoteKind(IntEnum):
-    """What a vote says, or a certificate proves."""
+    """The kinds of consensus votes and certificates."""
 
     BASE = 0
-    """Only on certificates: the finalized block an instance starts from, view 0, unsigned."""
+    """Kind of the unsigned certificate, in view 0, for the finalized block from which an instance starts. No vote has it."""
     NOTARIZE = 1
     NULLIFY = 2
     FINALIZE = 3
@@ -34,12 +34,12 @@ class Instance(Container):
     chain: Uint32
     """Chain number; `shard_count` is the beacon chain."""
     epoch: Uint64
-    """c: the first epoch of the unbroken run of epochs with this committee."""
+    """First epoch of the unbroken run of epochs that this committee serves."""
 
 
 @dataclass(frozen=True, slots=True)
 class Vote(Container):
-    """One validator's signed word on one view."""
+    """One validator's signed vote in one view."""
 
     encoded_bytes_max: ClassVar[int] = 153
 
@@ -48,16 +48,16 @@ class Vote(Container):
     kind: Uint8
     """A `VoteKind` other than BASE."""
     root: Bytes32
-    """The block voted for; zero for NULLIFY."""
+    """Root of the block voted for. Zero in a `NULLIFY` vote."""
     validator: Uint32
     """Registry index of the signer."""
     signature: Bytes96
-    """BLS over `vote_signing_root`."""
+    """BLS signature of `vote_signing_root`."""
 
 
 @dataclass(frozen=True, slots=True)
 class Certificate(Container):
-    """More than two thirds of a committee's stake on one word about one view."""
+    """An aggregate of identical votes in one view, from more than two thirds of a committee's voting weight."""
 
     encoded_bytes_max: ClassVar[int] = 512
 
@@ -65,35 +65,35 @@ class Certificate(Container):
     view: Uint64
     kind: Uint8
     root: Bytes32
-    """The block; zero for NULLIFY."""
+    """Root of the certified block. Zero in a `NULLIFY` certificate."""
     participation: Annotated[tuple[bool, ...], Bits(COMMITTEE_SIZE_MAX)]
-    """One bit a member, in committee order."""
+    """One bit per committee member, in committee order, set for those who signed."""
     signature: Bytes96
     """Aggregate of the members' signatures over the same signing root; zero for BASE."""
 
 
 def base_certificate(instance: Instance, root: Root) -> Certificate:
-    """The unsigned certificate of the finalized block `root` an instance starts from."""
+    """Return the unsigned certificate of the finalized block `root`, from which a consensus instance starts."""
     return Certificate(instance, 0, VoteKind.BASE, root, (), EMPTY_SIGNATURE)
 
 
 @dataclass(frozen=True, slots=True)
 class Proposal(Container):
-    """A leader's block for a view, what it builds on, and the leader's own notarize vote."""
+    """A leader's block for a view, with its parent's certificate and the leader's own notarize vote."""
 
     encoded_bytes_max: ClassVar[int] = BLOCK_BYTES_MAX + 4096
 
     block: Annotated[bytes, ByteList(BLOCK_BYTES_MAX)]
-    """The encoded block; empty when it is too large to gossip, then it is pulled by `vote.root`."""
+    """The encoded block. Empty if it is too large to gossip; peers then fetch it by `vote.root`."""
     parent: Certificate
-    """Notarization or finalization of the parent (of the block itself for a re-proposal), or the base."""
+    """Notarization, finalization or base certificate of the parent. In a re-proposal it certifies the block itself."""
     vote: Vote
-    """Names instance, view, root and leader."""
+    """The leader's notarize vote, which identifies the instance, view, block root and leader."""
 
 
 @dataclass(frozen=True, slots=True)
 class Wake(Container):
-    """Tells a view's leader that somebody sees work; unsigned, it can only hasten a block that was allowed anyway."""
+    """Notifies a view's leader that there is work. It is unsigned, because it can only hasten a block that was allowed anyway."""
 
     encoded_bytes_max: ClassVar[int] = 20
 
@@ -103,7 +103,7 @@ class Wake(Container):
 
 @dataclass(frozen=True, slots=True)
 class SigningData(Container):
-    """What a signature covers; its hash tree root is the message that is signed."""
+    """The fields that a consensus signature covers. Their hash tree root is the signed message."""
 
     domain: Bytes32
     """Purpose of the signature, ASCII padded with zeros, so that no signature serves two purposes."""
@@ -111,7 +111,7 @@ class SigningData(Container):
     genesis_root: Bytes32
     chain: Uint32
     epoch: Uint64
-    """c of the instance."""
+    """First epoch of the consensus instance."""
     view: Uint64
     kind: Uint8
     root: Bytes32
@@ -122,15 +122,15 @@ RANDAO_DOMAIN = b"shardnet.randao".ljust(32, b"\0")
 
 
 SIGNING_ROOTS_REMEMBERED_MAX = 4096
-"""Messages of votes kept: each is asked for by every vote and certificate about it."""
+"""Size of the cache of signing roots. Every vote and certificate for the same block needs the same root."""
 
 
 @functools.lru_cache(SIGNING_ROOTS_REMEMBERED_MAX)
 def vote_signing_root(fork_version: int, genesis_root: Root, instance: Instance, view: int, kind: int, root: bytes) -> Root:
-    """Message of a vote or certificate: (domain, fork version, genesis root, instance, view, kind, root)."""
+    """Return the message that a vote or certificate signs, which binds it to one network, instance and view."""
     return SigningData(VOTE_DOMAIN, fork_version, genesis_root, instance.chain, instance.epoch, view, kind, root).hash_tree_root()
 
 
 def randao_signing_root(fork_version: int, genesis_root: Root, beacon: int, height: int) -> Root:
-    """Message whose signature a beacon proposer reveals: its height (PROTOCOL 3)."""
+    """Return the message for a block height that a beacon proposer signs as its RANDAO reveal."""
     return SigningData(RANDAO_DOMAIN, fork_version, genesis_root, beacon, 0, height, 0, ZERO_ROOT).hash_tree_root()

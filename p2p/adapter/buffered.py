@@ -1,6 +1,6 @@
-"""Reading a connection in large pieces.
+"""Buffered reads for libp2p's TCP connections.
 
-libp2p reads two bytes of length, then the message: with its layers, that is four system calls for each message of gossip.
+libp2p reads a two-byte length and then the message in each layer. Without a buffer that is four system calls per gossip message.
 """
 
 from __future__ import annotations
@@ -12,11 +12,11 @@ from libp2p.io.exceptions import ConnectionClosedError
 from libp2p.io.trio import TrioTCPStream
 
 READ_BYTES: Final = 64 * 1024
-"""Most that is read of one connection before somebody asks for it."""
+"""Size of the read-ahead buffer of one connection."""
 
 
 async def read_buffered(self: TrioTCPStream, n: int | None = None) -> bytes:
-    """Stands in for `TrioTCPStream.read`: up to `n` bytes; empty at the end of the stream.
+    """Return up to `n` bytes, or none at the end of the stream. This replaces `TrioTCPStream.read`.
 
     Raises:
         ConnectionClosedError: the peer has reset the connection.

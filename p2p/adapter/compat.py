@@ -1,7 +1,4 @@
-"""The private parts of libp2p 0.8.1 the adapter leans on, checked at start-up, and the process-wide changes.
-
-Source: LIBP2P, opening paragraph, "Figures" (window updates) and trap 18.
-"""
+"""Start-up check of the private libp2p 0.8.1 names that the adapter uses, and process-wide patches of the library."""
 
 from __future__ import annotations
 
@@ -27,7 +24,7 @@ from p2p.network import UnsupportedLibp2p
 
 LIBP2P_VERSION: Final = "0.8.1"
 RECEIVE_WINDOW_BYTES: Final = 1024 * 1024
-"""Credit a peer gets on one stream; libp2p's own tuning grows it to 16 MiB."""
+"""Flow-control window that a peer gets on one stream. libp2p's own tuning would grow it to 16 MiB."""
 _LOW_CREDIT_BYTES: Final = 192 * 1024
 
 _METHODS: Final[tuple[tuple[type[Any], tuple[str, ...]], ...]] = (
@@ -78,7 +75,7 @@ _METHODS: Final[tuple[tuple[type[Any], tuple[str, ...]], ...]] = (
         ),
     ),
 )
-# What only an instance has, found among the names its class's code mentions.
+# Instance attributes, which are looked up among the names that the class's code mentions.
 _ATTRIBUTES: Final[tuple[tuple[type[Any], tuple[str, ...]], ...]] = (
     (Swarm, ("_negative_peer_cache", "auto_connector", "retry_config", "notifees", "listeners", "background_nursery")),
     (Yamux, ("_write_lock", "stream_buffers", "secured_conn", "event_shutting_down")),
@@ -91,7 +88,7 @@ _ATTRIBUTES: Final[tuple[tuple[type[Any], tuple[str, ...]], ...]] = (
 
 
 def check_libp2p(installed_version: str | None = None) -> None:
-    """Make sure the installed libp2p is the one the adapter was written and tested against.
+    """Check that the installed libp2p is the version that the adapter was written and tested against.
 
     Raises:
         UnsupportedLibp2p: another version is installed, or a private name is missing.
@@ -107,10 +104,10 @@ def check_libp2p(installed_version: str | None = None) -> None:
 
 
 def install_patches() -> None:
-    """Change what cannot be changed by subclassing; once or often, the result is the same.
+    """Patch the parts of libp2p that subclassing cannot change. Calling this again has no further effect.
 
-    libp2p logs to stderr by itself (trap 18): its own logger without a handler, and its connection module through the
-    root logger. Both are silenced; what matters of it is counted by the adapter.
+    libp2p writes to stderr through its own logger, which has no handler, and through the root logger. Both are silenced. The adapter counts
+    the events that matter.
     """
     logger = logging.getLogger("libp2p")
     logger.setLevel(logging.CRITICAL + 1)
@@ -123,7 +120,7 @@ def install_patches() -> None:
 
 
 async def _send_window_update(self: YamuxStream, *, bytes_read: int = 0) -> None:
-    """Give back credit when little is left: one update for many small reads, none for short streams."""
+    """Refill a stream's flow-control window once it runs low. Many small reads then cost one update, and short streams none."""
     async with self.window_lock:
         if self.recv_window > _LOW_CREDIT_BYTES:
             return
@@ -148,7 +145,7 @@ def _require(owner: type[Any], missing: list[str]) -> None:
 
 
 def _names_mentioned(owner: type[Any]) -> set[str]:
-    """Every attribute name in the code of the class and its bases."""
+    """Return every attribute name that occurs in the code of the class and its bases."""
     names: set[str] = set()
     for base in owner.__mro__:
         for member in vars(base).values():

@@ -1,7 +1,4 @@
-"""Keeping connections to peers whose addresses are known.
-
-Source: LIBP2P, "Structure" 5 and 6, traps 14 and 16.
-"""
+"""Dials peers whose addresses are known, and redials them when the connection drops."""
 
 from __future__ import annotations
 
@@ -25,46 +22,46 @@ from primitives.log_events import LogEvent
 log = logging.getLogger(__name__)
 
 ADDRESSES_TRIED_MAX: Final = 4
-"""Addresses of one name tried in one round."""
+"""Largest number of a host name's addresses to try in one dial."""
 COMPLAINT_SECONDS: Final = 60.0
-"""For which the same is not said again of the same peer."""
+"""Minimum interval between log lines about the same dial failure of the same peer."""
 PATIENCE_SECONDS: Final = 5.0
-"""How long nothing is said of a peer that cannot be reached: it may be starting just now."""
+"""Time before an unreachable peer is first logged, because it may still be starting."""
 CAUSES_FOLLOWED_MAX: Final = 32
-"""Errors looked at of those that a failed dial is made of."""
+"""Largest number of chained exceptions to inspect when classifying a failed dial."""
 _ADDRESS_LIFE_SECONDS: Final = 60
 
 
 class DialFailure(Enum):
-    """Why a dial brought no connection, by how far it came."""
+    """Reasons why a dial failed, ordered by how far it got."""
 
     UNRESOLVED = "unresolved"
-    """The host's name is not known."""
+    """The host name did not resolve."""
     REFUSED = "refused"
-    """Nobody listens on the port."""
+    """Nothing listens on the port."""
     UNREACHABLE = "unreachable"
     TIMEOUT = "timeout"
     HANDSHAKE = "handshake"
-    """Who listens there is no such node, or turns this one away."""
+    """The listener is not a shardnet node, or it rejected this node."""
     OTHER_PEER_ID = "other_peer_id"
-    """Another node listens there, or the peer id is wrong."""
+    """A different node listens at the address, or the configured peer id is wrong."""
 
 
 class Complaints:
-    """What the log says of one peer that cannot be reached: each reason once in `COMPLAINT_SECONDS`."""
+    """Logs failed dials of one peer, each reason at most once per `COMPLAINT_SECONDS`."""
 
     def __init__(self, address: PeerAddress, *, is_configured: bool) -> None:
-        """Of a peer that only others told of, nothing is said to an operator."""
+        """Log at warning level for configured peers, and at debug level for discovered ones."""
         self._address, self._level = address, logging.WARNING if is_configured else logging.DEBUG
         self._failing_since: float | None = None
         self._said: dict[DialFailure, float] = {}
 
     def reached(self) -> None:
-        """There is a connection."""
+        """Record that the peer is connected."""
         self._failing_since = None
 
     def failed(self, reason: DialFailure) -> None:
-        """One more dial has failed."""
+        """Record a failed dial, and log it unless it is too early or was logged recently."""
         now = trio.current_time()
         if self._failing_since is None:
             self._failing_since = now
@@ -80,7 +77,7 @@ class Complaints:
 
 
 def failure_of(error: BaseException) -> DialFailure:
-    """What a failed dial of libp2p comes down to."""
+    """Classify the exception of a failed libp2p dial."""
     causes = list(_causes(error))
     for kind, failure in (
         (PeerIDMismatchesPubkey, DialFailure.OTHER_PEER_ID),
@@ -95,7 +92,7 @@ def failure_of(error: BaseException) -> DialFailure:
 
 
 def _causes(error: BaseException) -> Iterator[BaseException]:
-    """An error and what it was raised from, through groups."""
+    """Yield an exception and its causes, including the members of exception groups."""
     waiting, seen = [error], set[int]()
     while waiting and len(seen) < CAUSES_FOLLOWED_MAX:
         one = waiting.pop()
@@ -108,14 +105,14 @@ def _causes(error: BaseException) -> Iterator[BaseException]:
 
 
 class Connectivity:
-    """Which peers are connected, as something to wait for."""
+    """The set of connected peers. Tasks can wait for it to change."""
 
     def __init__(self) -> None:
         self._peers: set[Any] = set()
         self._changed = trio.Event()
 
     def set_connected(self, peer: Any, *, connected: bool) -> bool:
-        """Record a change; False if it is none."""
+        """Record whether a peer is connected. Return False if nothing changed."""
         if (peer in self._peers) == connected:
             return False
         (self._peers.add if connected else self._peers.discard)(peer)
@@ -124,15 +121,14 @@ class Connectivity:
         return True
 
     def is_connected(self, peer: Any) -> bool:
-        """Whether there is a connection with the peer."""
         return peer in self._peers
 
     def peers(self) -> list[Any]:
-        """The connected peers, in no particular order."""
+        """Return the connected peers, in no particular order."""
         return list(self._peers)
 
     async def wait_until(self, peer: Any, *, connected: bool) -> None:
-        """Return once the peer is, or is not, connected."""
+        """Wait until the peer's connection state equals `connected`."""
         while self.is_connected(peer) != connected:
             await self._changed.wait()
 
@@ -140,11 +136,11 @@ class Connectivity:
 async def keep_connected(
     host: IHost, address: PeerAddress, connectivity: Connectivity, settings: NetworkSettings, observe: Observe, complaints: Complaints
 ) -> None:
-    """Redial one peer for ever, with growing pauses while it cannot be reached."""
+    """Redial one peer forever, with exponential back-off while it is unreachable."""
     peer = identity_of(address.peer_id)
     pause = settings.redial_seconds
     if host.get_id().to_bytes() > peer.to_bytes():
-        # Both ends keep each other: the lower one dials first, so that there is one connection and not two.
+        # Both ends redial each other. The lower peer id dials first, so that they open one connection and not two.
         await _wait_at_most(connectivity, peer, pause)
     while True:
         if connectivity.is_connected(peer):
@@ -163,7 +159,7 @@ async def keep_connected(
 
 
 async def dial(host: IHost, address: PeerAddress, observe: Observe) -> DialFailure | None:
-    """Try once to connect; None if it worked. The name is resolved by the system, which knows the hosts file and containers."""
+    """Dial a peer once. Return None on success. The system resolver is used, because it knows the hosts file and containers."""
     peer = identity_of(address.peer_id)
     network: Any = host.get_network()
     try:
@@ -175,7 +171,7 @@ async def dial(host: IHost, address: PeerAddress, observe: Observe) -> DialFailu
     failures: list[DialFailure] = []
     for family, _, _, _, endpoint in found[:ADDRESSES_TRIED_MAX]:
         kind = "ip6" if family == trio.socket.AF_INET6 else "ip4"
-        # Old addresses would be dialled first, and expire unasked; a failed dial would block the next one for a minute.
+        # libp2p would dial stale addresses first and expire them silently, and a failed dial would block the next for a minute.
         host.get_peerstore().clear_addrs(peer)
         host.get_peerstore().add_addrs(peer, [Multiaddr(f"/{kind}/{endpoint[0]}/tcp/{endpoint[1]}")], _ADDRESS_LIFE_SECONDS)
         network._negative_peer_cache.evict(str(peer))

@@ -1,7 +1,4 @@
-"""The bounded queue of events between the network and the node.
-
-Source: ARCHITECTURE, "Processes" ("every queue is bounded and says what happens when it is full").
-"""
+"""The bounded queue of events from the network to the node."""
 
 from __future__ import annotations
 
@@ -13,7 +10,7 @@ from p2p.network import EVENT_BYTES_MAX, EVENTS_MAX, PEER_EVENTS_RESERVED, STRAN
 
 
 class EventQueue:
-    """Never waits: what finds no room is dropped and counted. News of peers has room of its own."""
+    """A non-blocking event queue that drops and counts events when full. Connect and disconnect events have reserved space."""
 
     def __init__(self, observe: Observe) -> None:
         self._outbox, self.events = trio.open_memory_channel[NetworkEvent](EVENTS_MAX)
@@ -22,7 +19,7 @@ class EventQueue:
         self._bytes = 0
 
     def put(self, event: NetworkEvent, *, by_stranger: bool = False) -> None:
-        """Queue an event, or drop it; what a stranger delivered goes first, so that a flood does not delay what others say."""
+        """Queue an event without blocking. Under load, drop gossip from unconfigured peers first, so that a flood delays no others."""
         waiting = self._outbox.statistics().current_buffer_used
         while len(self._sizes) > waiting:
             self._bytes -= self._sizes.popleft()
@@ -44,11 +41,11 @@ class EventQueue:
             self._observe("p2p_limit_hits", {"limit": "peer_events"}, 1)
             return
         except trio.BrokenResourceError:
-            # The node has stopped listening; it is about to stop us.
+            # The node has stopped reading and is about to stop the network.
             return
         self._sizes.append(size)
         self._bytes += size
 
     def close(self) -> None:
-        """No event follows; the reader's loop ends."""
+        """Close the queue, which ends the reader's loop."""
         self._outbox.close()

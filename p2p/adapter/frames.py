@@ -1,7 +1,4 @@
-"""Length-prefixed frames over streams, and the bounded queue in front of a peer's stream.
-
-Source: LIBP2P, "Figures" (read buffer, coalescing) and traps 1, 4, 7.
-"""
+"""Length-prefixed frames over streams, and the bounded queue of frames to write to a peer."""
 
 from __future__ import annotations
 
@@ -16,11 +13,11 @@ from p2p.network import OUTBOUND_BYTES_MAX, OUTBOUND_FRAMES_MAX
 
 READ_CHUNK_BYTES: Final = 64 * 1024
 COALESCED_BYTES_MAX: Final = 256 * 1024
-"""Frames are written together up to this many bytes."""
+"""Queued frames are combined into one write up to this size."""
 RELAY_SECONDS_MAX: Final = 0.02
-"""How long control messages, and messages of others that are passed on, wait to be written with more. Each write costs both ends."""
+"""Longest delay of control frames and relayed messages, so that they can share a write. Each write costs both ends CPU time."""
 CONTROL_FRAMES_MAX: Final = 1024
-"""Room kept for mesh control beside the messages, so that a flood of messages cannot break the mesh."""
+"""Queue space reserved for mesh control frames, so that a flood of messages cannot break the mesh."""
 _LENGTH_BYTES_MAX: Final = 5
 
 
@@ -28,22 +25,22 @@ class ByteStream(Protocol):
     """The part of a libp2p stream that frames need."""
 
     async def read(self, n: int | None = None) -> bytes:
-        """Some bytes, at most `n`; empty at the end."""
+        """Return at most `n` bytes, or none at the end of the stream."""
 
     async def write(self, data: bytes) -> None:
         """Write all of `data`."""
 
 
 class MalformedFrameError(Exception):
-    """The peer's bytes are no frame, or one over the limit. Never leaves the adapter."""
+    """The peer sent an invalid or oversized frame. This error never leaves the adapter."""
 
 
 class StreamEndedError(Exception):
-    """The peer closed the stream. Never leaves the adapter."""
+    """The peer closed the stream. This error never leaves the adapter."""
 
 
 class FrameReader:
-    """Reads frames off one stream with one buffer, so that small frames cost one read for many."""
+    """Reads frames from one stream through a buffer, so that many small frames cost one read."""
 
     def __init__(self, stream: ByteStream, frame_bytes_max: int) -> None:
         self._stream = stream
@@ -51,11 +48,11 @@ class FrameReader:
         self._buffer = bytearray()
 
     async def read_frame(self) -> bytes:
-        """The next frame's content.
+        """Return the content of the next frame.
 
         Raises:
-            MalformedFrameError: the length is no varint or over the limit.
-            StreamEndedError: nothing more comes.
+            MalformedFrameError: the length is not a varint or exceeds the limit.
+            StreamEndedError: the peer closed the stream.
         """
         while True:
             header = self._parse_length()
@@ -71,7 +68,7 @@ class FrameReader:
             self._buffer += chunk
 
     def _parse_length(self) -> tuple[int, int] | None:
-        """Where the content starts and how long it is, or None while the length is incomplete."""
+        """Return the offset and length of the next frame's content, or None while the length prefix is incomplete."""
         length = 0
         for index, byte in enumerate(self._buffer[:_LENGTH_BYTES_MAX]):
             length |= (byte & 0x7F) << (7 * index)
@@ -85,7 +82,7 @@ class FrameReader:
 
 
 def frame_of(content: bytes) -> bytes:
-    """`content` with its length before it."""
+    """Return `content` prefixed with its length as a varint."""
     return encode_uvarint(len(content)) + content
 
 
@@ -93,11 +90,11 @@ EMPTY_FRAME: Final = frame_of(b"")
 
 
 class OutboundQueue:
-    """What waits to be written to one peer; its task is the only writer of the stream (trap 4)."""
+    """Frames waiting to be written to one peer. One task drains it, because concurrent writes would corrupt the stream."""
 
     def __init__(self) -> None:
         self._messages: OrderedDict[bytes | int, bytes] = OrderedDict()
-        """By message id, or by a number if nobody else may bring the message."""
+        """Queued frames, keyed by message id if relayed, and by a counter for this node's own messages."""
         self._numbers = count()
         self._control: deque[bytes] = deque()
         self._message_bytes = 0
@@ -106,9 +103,9 @@ class OutboundQueue:
         self._is_quiet = False
 
     def push(self, frame: bytes, *, control: bool = False, relayed_id: bytes | None = None) -> bool:
-        """Queue a frame; False if it was dropped because the queue is full or closed.
+        """Queue a frame. Return False if it was dropped because the queue is full or closed.
 
-        Control, and messages of others (`relayed_id`) may wait for `RELAY_SECONDS_MAX`.
+        Control frames and relayed messages (`relayed_id`) may be delayed by `RELAY_SECONDS_MAX`.
         """
         if self._closed:
             return False
@@ -129,7 +126,7 @@ class OutboundQueue:
         return True
 
     def forget(self, relayed_id: bytes) -> None:
-        """Drop a message of others that still waits: the peer has it."""
+        """Remove a relayed message from the queue, because the peer already has it."""
         self._message_bytes -= len(self._messages.pop(relayed_id, b""))
 
     def keep_alive(self) -> None:
@@ -139,7 +136,7 @@ class OutboundQueue:
         self._is_quiet = True
 
     async def take(self) -> bytes | None:
-        """Frames to write together, control first; waits for some. None once the queue is closed."""
+        """Wait for frames and return them as one write, control frames first. Return None once the queue is closed."""
         while not (self._control or self._messages):
             if self._closed:
                 return None
@@ -160,7 +157,7 @@ class OutboundQueue:
         return bytes(taken)
 
     def close(self) -> None:
-        """Drop what waits and let the writer end."""
+        """Discard the queued frames and make the writer task exit."""
         self._closed = True
         self._messages.clear()
         self._control.clear()

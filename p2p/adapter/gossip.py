@@ -1,7 +1,4 @@
-"""Publish and subscribe: whatever a peer sends, the worst it can lose is its own stream.
-
-Source: LIBP2P, traps 1, 3, 4, 6, 7, 9, 19.
-"""
+"""Publish and subscribe. Whatever a peer sends, it can break only its own stream."""
 
 from __future__ import annotations
 
@@ -47,9 +44,9 @@ from primitives.log_events import LogEvent
 log = logging.getLogger(__name__)
 
 RPC_BYTES_MAX: Final = limits.FRAME_LIMIT.bytes_max
-"""Largest pubsub frame: one message with its envelope, or one control message."""
+"""Size limit of a pubsub frame, which holds one message with its envelope or one control message."""
 MESSAGES_BETWEEN_PAUSES_MAX: Final = 16
-"""Messages of one frame checked before others have their turn."""
+"""Number of messages in one frame to validate before yielding to other tasks."""
 _SIGNATURE_BYTES_MAX: Final = 128
 _SEQUENCE_BYTES: Final = 8
 _SIGNING_PREFIX: Final = PUBSUB_SIGNING_PREFIX.encode()
@@ -70,22 +67,22 @@ class _Waiting:
 
 @dataclass(frozen=True)
 class GossipPorts:
-    """What gossip needs of the host it is part of."""
+    """The callbacks and services that the host provides to the gossip layer."""
 
     deliver: Callable[[GossipReceived, bool], None]
-    """Takes a message, and whether an unconfigured peer delivered it."""
+    """Passes a message to the node, with a flag that is True if an unconfigured peer delivered it."""
     guard: Guard
     observe: Observe
     on_activity: Callable[[ID], None]
-    """A peer showed that it lives."""
+    """Called whenever a peer sends a frame, which shows that it is alive."""
     on_malformed: Callable[[ID], None]
-    """A peer sent what no honest peer sends; its connections are to be cut."""
+    """Called when a peer violates the protocol, in order to close its connections."""
     known_peers: Callable[[], bool]
-    """Whether there is, or is to be, anybody to talk to."""
+    """Returns whether the node has, or expects, any peers."""
 
 
 class Gossip(Pubsub):  # type: ignore[misc,unused-ignore]
-    """libp2p's peer bookkeeping with our own reading, checking, writing and publishing."""
+    """Pubsub that keeps libp2p's peer bookkeeping but replaces its reading, validation, writing and publishing."""
 
     peer_queues: dict[ID, OutboundQueue]  # type: ignore[assignment]
     router: Router
@@ -101,18 +98,18 @@ class Gossip(Pubsub):  # type: ignore[misc,unused-ignore]
         super().__init__(host, Router(settings, ports.observe, self.flush_waiting), strict_signing=True, max_inbound_rpc_size=RPC_BYTES_MAX)
         self.seen_messages.stop()
         self.seen_messages = SeenMessages()
-        # A restarted node that counted from the time in seconds would repeat numbers and be ignored (trap 6).
+        # With libp2p's counter, which starts at the time in seconds, a restarted node would repeat numbers and be ignored.
         self.counter = time.time_ns()
 
     @property
     def topic_ids(self) -> KeysView[str]:
-        """The topics subscribed to."""
+        """The names of the subscribed topics."""
         return self._topics.keys()
 
     # Subscribing
 
     def add_topic(self, topic: str, limit: limits.MessageLimit, decoder: Decoder) -> None:
-        """Take messages of `topic` from now on; `join_topic` tells the peers."""
+        """Start accepting messages on `topic`. Peers learn of the subscription only through `join_topic`."""
         assert topic in self._topics or len(self._topics) < TOPICS_MAX, "more topics than TOPICS_MAX"
         assert limit.bytes_max <= GOSSIP_BYTES_MAX, "a frame holds a message of GOSSIP_BYTES_MAX"
         self._topics[topic] = _Topic(limit, decoder)
@@ -123,7 +120,7 @@ class Gossip(Pubsub):  # type: ignore[misc,unused-ignore]
         await self.router.join(topic)
 
     async def leave_topic(self, topic: str) -> None:
-        """Forget the topic, announce it and leave the mesh."""
+        """Unsubscribe from the topic, notify the peers and leave the mesh."""
         self._topics.pop(topic, None)
         self._announce(topic, subscribe=False)
         await self.router.leave(topic)
@@ -135,23 +132,23 @@ class Gossip(Pubsub):  # type: ignore[misc,unused-ignore]
                 self._ports.observe("p2p_limit_hits", {"limit": "outbound_control"}, 1)
 
     def get_hello_packet(self) -> Any:
-        """Our subscriptions, the first thing a peer hears."""
+        """Return the packet with our subscriptions, which is the first one sent to a new peer."""
         return rpc_pb2.RPC(subscriptions=[rpc_pb2.RPC.SubOpts(subscribe=True, topicid=topic) for topic in self._topics])
 
     # Publishing
 
     def publish_payload(self, topic: str, payload: bytes) -> None:
-        """Send `payload`, or hold it back until somebody can take it (trap 9), and would not hold it against us.
+        """Publish `payload`. Queue it while the topic has no peers, or while sending would exceed the rate that peers allow.
 
         Raises:
-            PayloadTooLarge: it is over the limit of gossip, or of the topic.
+            PayloadTooLarge: it exceeds the size limit of gossip or of the topic.
         """
         subscribed = self._topics.get(topic)
         limit = GOSSIP_BYTES_MAX if subscribed is None else subscribed.limit.bytes_max
         if len(payload) > limit:
             raise PayloadTooLarge(len(payload), limit)
         if not self._ports.known_peers():
-            # a node alone signs nothing that nobody will read
+            # A node without peers skips signing.
             self._count(topic, "published")
             return
         if self._has_takers(topic, len(payload)) and self._has_turn(topic, len(payload)):
@@ -165,7 +162,7 @@ class Gossip(Pubsub):  # type: ignore[misc,unused-ignore]
         waiting.append(_Waiting(payload, trio.current_time() + self._waiting_seconds))
 
     def flush_waiting(self) -> None:
-        """Send what was held back and can be taken now, and give up what waited too long."""
+        """Send the queued messages that can be published now, and drop those that have expired."""
         now = trio.current_time()
         for topic in list(self._waiting):
             waiting = self._waiting[topic]
@@ -178,7 +175,7 @@ class Gossip(Pubsub):  # type: ignore[misc,unused-ignore]
                 del self._waiting[topic]
 
     def keep_alive(self) -> None:
-        """Show the peers that we live, where nothing else did so since the last call."""
+        """Send an empty frame to each peer that has received nothing since the last call."""
         for queue in self.peer_queues.values():
             queue.keep_alive()
 
@@ -204,7 +201,7 @@ class Gossip(Pubsub):  # type: ignore[misc,unused-ignore]
         self._forward(self.my_id, message)
 
     def _forward(self, forwarder: ID, message: Any) -> None:
-        # A coroutine that never waits: driven by hand, so that publishing stays synchronous.
+        # The coroutine never suspends, so it is driven by hand and publishing stays synchronous.
         forwarding = self.router.publish(forwarder, message)
         try:
             forwarding.send(None)
@@ -215,7 +212,7 @@ class Gossip(Pubsub):  # type: ignore[misc,unused-ignore]
     # Receiving
 
     async def stream_handler(self, stream: INetStream) -> None:
-        """Read a peer's frames until its stream ends; a bad frame costs the peer its connection, and nobody else anything."""
+        """Read a peer's frames until its stream ends. A malformed frame disconnects that peer and affects no other."""
         peer = stream.muxed_conn.peer_id
         self._inbound[peer] = self._inbound.get(peer, 0) + 1
         reader = FrameReader(stream, self.max_inbound_rpc_size)
@@ -230,7 +227,7 @@ class Gossip(Pubsub):  # type: ignore[misc,unused-ignore]
         except (StreamEndedError, IOException) as error:
             log.debug(LogEvent("stream_ended", peer=peer, error=repr(error)))
         finally:
-            # Our own stream to the peer lives on: if each end's loss took the other's along, they would chase each other.
+            # Keep our outbound stream open. If each end closed one stream when it lost the other, they would reopen in a loop.
             self._inbound[peer] -= 1
             if not self._inbound[peer]:
                 del self._inbound[peer]
@@ -259,7 +256,7 @@ class Gossip(Pubsub):  # type: ignore[misc,unused-ignore]
     async def _on_subscription(self, peer: ID, subscription: Any) -> None:
         topic = subscription.topicid
         if not isinstance(topic, str):
-            # What the library makes of text that is not UTF-8.
+            # protobuf returns bytes for text that is not UTF-8.
             return
         if not subscription.subscribe:
             self._forget_subscription(peer, topic)
@@ -279,10 +276,10 @@ class Gossip(Pubsub):  # type: ignore[misc,unused-ignore]
         self.flush_waiting()
 
     async def push_msg(self, msg_forwarder: ID, msg: Any) -> None:
-        """Check one message, deliver it and pass it on.
+        """Validate one message, deliver it to the node and relay it.
 
-        The cheapest checks come first. Form is answered for by whoever delivered the message, for every honest peer checks it
-        before passing on; what a message says by whoever wrote it, since those who pass it on cannot know all that we check later.
+        The cheapest checks come first. The forwarder is blamed for a malformed message, because honest peers check the form before
+        relaying. The author is blamed for invalid content, because forwarders cannot know everything that the node checks later.
         """
         guard = self._ports.guard
         topic = msg.topicIDs[0] if len(msg.topicIDs) == 1 else ""
@@ -313,7 +310,7 @@ class Gossip(Pubsub):  # type: ignore[misc,unused-ignore]
             guard.blame(msg_forwarder, PeerReason.FORGED_MESSAGE)
             self._ports.on_malformed(msg_forwarder)
             return
-        # Only an authentic id is remembered, else anybody could make us deaf to somebody else's messages.
+        # Mark the id as seen only after the signature check. Otherwise a forger could suppress another node's messages.
         is_from_author = msg_forwarder.to_bytes() == msg.from_id
         self.seen_messages.add(message_id, from_author=is_from_author)
         if not is_from_author:
@@ -328,7 +325,7 @@ class Gossip(Pubsub):  # type: ignore[misc,unused-ignore]
             guard.blame(msg_forwarder, error.reason)
             return
         except Exception:
-            # The bug is ours, but it must not let one message end the node (trap 3).
+            # A bug in our decoder must not let one message stop the node.
             log.exception(LogEvent("decoder_failed", topic=topic, peer=msg_forwarder))
             self._count(topic, "decoder_failed")
             return
@@ -344,14 +341,14 @@ class Gossip(Pubsub):  # type: ignore[misc,unused-ignore]
     # Peers
 
     async def _handle_new_peer(self, peer_id: ID) -> None:
-        """Open our stream to a peer; the hello is the first frame of its queue, so there is one writer (trap 4)."""
+        """Open our stream to a peer. The hello packet goes through the peer's queue, so that the stream has only one writer."""
         if peer_id in self.peers or peer_id in self._opening or peer_id == self.my_id:
             return
         self._opening.add(peer_id)
         try:
             stream = await self.host.new_stream(peer_id, self.protocols)
         except StreamFailure as error:
-            # The library tries again for this kind of error only.
+            # libp2p retries only on this exception type.
             raise SwarmException(str(error)) from error
         finally:
             self._opening.discard(peer_id)
@@ -366,7 +363,7 @@ class Gossip(Pubsub):  # type: ignore[misc,unused-ignore]
         self.flush_waiting()
 
     async def handle_sending_messages(self, peer_id: ID, stream: INetStream, queue: OutboundQueue) -> None:  # type: ignore[override]
-        """Write a peer's frames, the only task that does; a peer that does not read loses its stream, and gets a new one."""
+        """Write a peer's queued frames, as the stream's only writer. If the peer stops reading, reset the stream and open a new one."""
         try:
             async with trio.open_nursery() as nursery:
                 nursery.start_soon(_cancel_once_ended, stream, nursery.cancel_scope)
@@ -388,7 +385,7 @@ class Gossip(Pubsub):  # type: ignore[misc,unused-ignore]
 
 
 async def _cancel_once_ended(stream: INetStream, scope: trio.CancelScope) -> None:
-    """Notice that the peer gave up reading, which otherwise only the next write would tell."""
+    """Cancel `scope` as soon as the peer closes the stream. Otherwise only the next write would detect it."""
     try:
         await stream.read(1)
     except (IOException, ValueError) as error:
@@ -398,18 +395,18 @@ async def _cancel_once_ended(stream: INetStream, scope: trio.CancelScope) -> Non
 
 @lru_cache(maxsize=1024)
 def _author_key(name: bytes) -> Secp256k1PublicKey | None:
-    """The key a name stands for, or None if it is no name of a node of ours."""
+    """Return the secp256k1 public key in a peer id, or None if it has none."""
     try:
         key = ID(name).extract_public_key()
     except Exception as error:
-        # Any bytes may claim to be a name, and the library fails in many ways on them (trap 1).
+        # The bytes are untrusted, and libp2p raises many kinds of exceptions on them.
         log.debug(LogEvent("unreadable_author", error=repr(error)))
         return None
     return key if isinstance(key, Secp256k1PublicKey) else None
 
 
 def _is_authentic(message: Any) -> bool:
-    """Whether the author signed the message; never raises, whatever the bytes (trap 1)."""
+    """Return whether the message has a valid signature of its author. This never raises, whatever the bytes."""
     if len(message.seqno) != _SEQUENCE_BYTES or len(message.signature) > _SIGNATURE_BYTES_MAX:
         return False
     key = _author_key(message.from_id)
@@ -419,6 +416,6 @@ def _is_authentic(message: Any) -> bool:
     try:
         return key.verify(_SIGNING_PREFIX + signed.SerializeToString(), message.signature)
     except Exception as error:
-        # Nor can every signature be parsed.
+        # libp2p also raises on signatures that it cannot parse.
         log.debug(LogEvent("unreadable_signature", error=repr(error)))
         return False

@@ -1,7 +1,4 @@
-"""Who may connect, and how much each may send: rates, bans, and what many keys of one address may do together.
-
-Source: LIBP2P, "Structure" 4 ("count invalid messages yourself and black-list").
-"""
+"""Admission control for peers: rate limits, bans, and shared limits for the peers of one IP address."""
 
 from __future__ import annotations
 
@@ -29,7 +26,7 @@ from primitives.errors import PeerReason, Reason
 
 
 class Guard:
-    """Decides on every connection, stream, frame and message before anything is spent on it."""
+    """Checks every connection, stream, frame and message against the rate limits and bans, before any costly work."""
 
     def __init__(self, observe: Observe, report: Report, is_kept: Callable[[ID], bool]) -> None:
         self._observe, self._report, self._is_kept = observe, report, is_kept
@@ -42,14 +39,14 @@ class Guard:
     # Connections
 
     def accepts(self, address: str) -> bool:
-        """Whether a connection from an address is worth a handshake: no more than some a second are."""
+        """Return whether to start a handshake with a new connection, according to the connection rate of its IP address."""
         if self._limiter.take(address, CONNECTION_LIMIT.name, CONNECTION_LIMIT, 0, trio.current_time()):
             return True
         self._observe("p2p_limit_hits", {"limit": CONNECTION_LIMIT.name}, 1)
         return False
 
     def admits(self, peer: ID, address: str) -> bool:
-        """Whether a peer may stay whose key is known now: a node's, not banned, and not one stranger of an address too many."""
+        """Admit a peer after the handshake. Return False if it is blocked, or its address has too many unconfigured peers."""
         if self.is_unwelcome(peer):
             return False
         if not self._is_kept(peer):
@@ -61,29 +58,29 @@ class Guard:
         return True
 
     def address_of(self, peer: ID) -> str | None:
-        """Where a connected peer is."""
+        """Return the IP address of a connected peer."""
         return self._addresses.get(peer) or None
 
     def is_stranger(self, peer: ID) -> bool:
-        """Whether the peer is not one that this node was told to keep."""
+        """Return whether the peer is absent from this node's configured peers."""
         return not self._is_kept(peer)
 
     def forget(self, peer: ID) -> None:
-        """The peer's last connection is gone."""
+        """Drop the peer's state after its last connection has closed."""
         self._addresses.pop(peer, None)
         self._leaving.discard(peer)
 
     # Bans
 
     def dismiss(self, peer: ID) -> bool:
-        """Nothing more is taken from a connected peer, until it is gone and comes back; False if that is so already."""
+        """Ignore a connected peer's traffic until it reconnects. Return False if it is not connected or already ignored."""
         if peer in self._leaving or peer not in self._addresses:
             return False
         self._leaving.add(peer)
         return True
 
     def ban(self, peer: ID, seconds: float) -> bool:
-        """Refuse the peer for a while; False if it was refused already."""
+        """Ban the peer for `seconds`. Return False if it was already banned."""
         is_new = not self.is_banned(peer)
         self._banned.pop(peer, None)
         if len(self._banned) >= BANNED_PEERS_MAX:
@@ -93,31 +90,30 @@ class Guard:
         return is_new
 
     def pardon(self, peer: ID) -> None:
-        """Refuse the peer no more; nothing if it is not refused."""
+        """Lift the peer's ban, if it has one."""
         self._banned.pop(peer, None)
 
     def is_banned(self, peer: ID) -> bool:
-        """Whether the peer is refused now."""
         return self._banned.get(peer, 0.0) > trio.current_time()
 
     def is_unwelcome(self, peer: ID) -> bool:
-        """Whether nothing of what the peer sends is looked at: it is banned, on its way out, or has a key of another kind than nodes.
+        """Return whether to ignore all of a peer's traffic: it is banned, is being disconnected, or has no secp256k1 key.
 
-        Of a peer with another key nobody may be told, for all others would hold its name against whoever tells it.
+        A peer with another key type must never be advertised, because other nodes penalise whoever sends them such a peer id.
         """
         return peer in self._leaving or self.is_banned(peer) or not is_node_name(peer)
 
     def lift_bans(self) -> None:
-        """Forget the bans that are over."""
+        """Remove the bans that have expired."""
         now = trio.current_time()
         self._banned = {peer: until for peer, until in self._banned.items() if until > now}
 
     # Messages
 
     def allows(self, peer: ID, limit: MessageLimit, size_bytes: int, scope: str = "") -> bool:
-        """Whether the peer may send one more message of a kind; if not, it is counted and held against it.
+        """Charge one inbound message to the peer's rate limit. If it exceeds the limit, penalise the peer and return False.
 
-        A peer within its own allowance whose address has used up what its strangers share goes unblamed: it may be a neighbour.
+        A peer that exceeds only the limit shared by its IP address is not penalised, because another peer there may be the cause.
         """
         now, scope = trio.current_time(), scope or limit.name
         if not self._limiter.take(peer.to_base58(), scope, limit, size_bytes, now):
@@ -128,10 +124,10 @@ class Guard:
         return self._address_allows(peer, limit, size_bytes, scope)
 
     def hears(self, deliverer: ID, author: ID) -> bool:
-        """Whether a message of an author is worth checking: not of one who is banned, nor of one fresh key after the other.
+        """Return whether to validate a message from this author. Reject banned authors, and rate-limit new ones per forwarder.
 
-        A key costs nothing, and what a message says is held against its author; so a peer brings few authors nobody knows.
-        It is not blamed for more of them, for an honest one passes on what it is sent.
+        Invalid content is blamed on its author and keys are free, so an attacker could use a new key for each message. The forwarder is not
+        penalised for exceeding this limit, because honest peers relay what they receive.
         """
         if self.is_banned(author):
             return False
@@ -151,9 +147,9 @@ class Guard:
         return True
 
     def relays(self, deliverer: ID, limit: MessageLimit, size_bytes: int, topic: str) -> bool:
-        """Whether one more message is passed on: less than our peers take from us, so that no flooder sets them against us.
+        """Return whether to relay one more message. The budget is below our peers' limits, so a flood cannot get this node penalised.
 
-        What strangers bring has a small share of its own, so that it does not crowd out what the configured peers bring.
+        Messages from unconfigured peers have a small separate budget, so that they cannot crowd out those from configured peers.
         """
         share, factor = ("kept", RELAY_FACTOR) if self._is_kept(deliverer) else ("strangers", STRANGERS_RELAY_FACTOR)
         if self._limiter.take(f"relay/{share}", topic, limit, size_bytes, trio.current_time(), factor):
@@ -169,7 +165,7 @@ class Guard:
         return False
 
     def charge(self, peer: ID, limit: MessageLimit, size_bytes: int) -> None:
-        """The bytes of an answer count as the asker's."""
+        """Charge the bytes of our response to the rate limit of the peer that requested it."""
         now = trio.current_time()
         self._limiter.charge(peer.to_base58(), limit.name, limit, size_bytes, now)
         address = None if self._is_kept(peer) else self._addresses.get(peer)
@@ -177,13 +173,13 @@ class Guard:
             self._limiter.charge(address, limit.name, limit, size_bytes, now, ADDRESS_FACTOR)
 
     def says(self, limit: MessageLimit, size_bytes: int, topic: str) -> bool:
-        """Whether one more message of our own goes out now: so many that no user of ours sets our peers against us."""
+        """Return whether to publish one more message of our own now. Pacing keeps our users from pushing us over our peers' limits."""
         return not limit.is_paced or self._sent.take("", topic, limit, size_bytes, trio.current_time(), OWN_FACTOR)
 
     def asks(self, peer: ID, limit: MessageLimit, size_bytes: int) -> bool:
-        """Whether one more request goes to a peer: less than it takes from us, so that no need of ours is held against us.
+        """Return whether to send one more request to a peer. The budget is below the peer's limit, so that it never penalises us.
 
-        What is not blamed the peer may refuse itself.
+        Request types that carry no penalty are not paced. The peer can refuse those itself.
         """
         if not limit.is_blamed or self._sent.take(peer.to_base58(), limit.name, limit, size_bytes, trio.current_time(), ASK_FACTOR):
             return True
@@ -191,10 +187,10 @@ class Guard:
         return False
 
     def answered(self, peer: ID, limit: MessageLimit, size_bytes: int) -> None:
-        """The bytes of a peer's answer, which it counts as ours."""
+        """Charge the bytes of a peer's response to our request budget, as the peer does on its side."""
         if limit.is_blamed:
             self._sent.charge(peer.to_base58(), limit.name, limit, size_bytes, trio.current_time(), ASK_FACTOR)
 
     def blame(self, peer: ID, reason: Reason) -> None:
-        """Hold something against a peer."""
+        """Report a peer's violation for scoring."""
         self._report(peer_id_from(peer), reason)

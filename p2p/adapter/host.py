@@ -1,6 +1,6 @@
-"""The network as the node sees it, on top of libp2p.
+"""The libp2p host of a node: subscriptions, requests and connection management.
 
-Source: ARCHITECTURE, "Processes"; LIBP2P, all of it.
+Trap numbers refer to docs/decisions/0007-libp2p-hardening.md.
 """
 
 from __future__ import annotations
@@ -61,13 +61,13 @@ log = logging.getLogger(__name__)
 
 _CUT_SECONDS: Final = 2.0
 _CONNECTIONS_PER_KEPT_PEER: Final = 2
-"""Both ends may dial at the same time."""
+"""Connection slots reserved per configured peer. Both ends may dial at the same time."""
 
 
 class Network:
-    """One node's connections. Build it, subscribe and keep, then `await nursery.start(network.run)`.
+    """One node's connections. Create it, add topics and peers, then call `await nursery.start(network.run)`.
 
-    Everything but `run` and `request` is synchronous and never waits.
+    All methods except `run` and `request` are synchronous and never block.
     """
 
     def __init__(
@@ -82,13 +82,13 @@ class Network:
         report: Report = lambda peer, reason: None,
         limit_of: Callable[[bytes], MessageLimit] = request_limit,
     ) -> None:
-        """Nothing is opened yet; `port` 0 takes any free one, told by `port` once `run` is ready.
+        """Create the network without opening a socket. With `port` 0, `run` picks a free port and stores it in `self.port`.
 
-        `report` hears what peers are to blame for, `limit_of` tells what an encoded request may cost.
+        `report` receives peers' violations. `limit_of` returns the rate limit for an encoded request.
 
         Raises:
-            UnsupportedLibp2p: another libp2p is installed.
-            InvalidNodeKey: the file at `identity_path` holds something else.
+            UnsupportedLibp2p: another libp2p version is installed.
+            InvalidNodeKey: the file at `identity_path` is not a node key.
         """
         check_libp2p()
         install_patches()
@@ -114,26 +114,25 @@ class Network:
         self._requests: Requests | None = None
         self._closing = False
 
-    # What the node calls
+    # Interface for the node
 
     def subscribe(self, topic: str, limit: MessageLimit, decoder: Decoder) -> None:
-        """Take messages of `topic` within `limit` that `decoder` understands, before or during `run`."""
+        """Subscribe to `topic`, before or during `run`. Messages must stay within `limit` and pass `decoder`."""
         self._topics[topic] = (limit, decoder)
         if self._gossip is not None:
             self._gossip.add_topic(topic, limit, decoder)
             self._spawn(self._gossip.join_topic, topic)
 
     def unsubscribe(self, topic: str) -> None:
-        """Take no more messages of `topic`."""
         self._topics.pop(topic, None)
         if self._gossip is not None:
             self._spawn(self._gossip.leave_topic, topic)
 
     def publish(self, topic: str, payload: bytes) -> None:
-        """Gossip `payload`; it is held back for a while if nobody can take it yet. Not delivered to ourselves.
+        """Gossip `payload` to other nodes. It is queued for a while if the topic has no peers yet.
 
         Raises:
-            PayloadTooLarge: it is over the limit; announce it by hash instead.
+            PayloadTooLarge: it exceeds the size limit. Announce it by hash instead.
         """
         if self._gossip is None:
             self._observe("p2p_messages", {"topic": topic, "result": "dropped"}, 1)
@@ -141,10 +140,10 @@ class Network:
         self._gossip.publish_payload(topic, payload)
 
     async def request(self, peer: PeerId, payload: bytes, timeout_s: float) -> bytes:
-        """Ask a connected peer.
+        """Send a request to a connected peer and return its response.
 
         Raises:
-            RequestFailed: see `RequestFailure`; ask the next peer.
+            RequestFailed: see `RequestFailure`. Try the next peer.
         """
         identity = identity_of(peer)
         if self._requests is None or not self._connectivity.is_connected(identity):
@@ -153,7 +152,7 @@ class Network:
         return await self._requests.ask(identity, payload, timeout_s)
 
     def keep(self, addresses: Iterable[PeerAddress]) -> None:
-        """Stay connected to these peers as well, before or during `run`; our own address is passed over (trap 16)."""
+        """Add configured peers to stay connected to, before or during `run`. The node's own address is skipped (trap 16)."""
         for address in addresses:
             if address.peer_id == self.peer_id or address.peer_id in self._kept:
                 continue
@@ -165,9 +164,9 @@ class Network:
                 self._start_keeping(address)
 
     def learn(self, address: PeerAddress) -> bool:
-        """Stay connected to a peer that another one told of, until `unlearn`; it has not the standing of one to keep.
+        """Stay connected to a discovered peer until `unlearn`. It does not get the privileges of a configured peer.
 
-        False when `LEARNED_PEERS_MAX` are held, or the peer is kept already.
+        Return False if the peer is already known, or if `LEARNED_PEERS_MAX` is reached.
         """
         peer = address.peer_id
         if peer == self.peer_id or peer in self._kept or peer in self._learned:
@@ -185,17 +184,17 @@ class Network:
             await keep_connected(self._libp2p, address, self._connectivity, self._settings, self._observe, complaints)
 
     def unlearn(self, peer: PeerId) -> None:
-        """Dial a learned peer no more."""
+        """Stop redialling a discovered peer."""
         scope = self._learned.pop(peer, None)
         if scope is not None:
             scope.cancel()
 
     def address_of(self, peer: PeerId) -> str | None:
-        """The IP address a connected peer's connection comes from or goes to."""
+        """Return the IP address of a connected peer."""
         return self._guard.address_of(identity_of(peer))
 
     def disconnect(self, peer: PeerId) -> bool:
-        """Close every connection with the peer; a kept peer is dialled again. False if it is not connected, or leaving already."""
+        """Close all connections to the peer. A configured peer is redialled. Return False if it is not connected or already leaving."""
         identity = identity_of(peer)
         is_leaving = self._guard.dismiss(identity)
         if is_leaving:
@@ -203,31 +202,31 @@ class Network:
         return is_leaving
 
     def ban(self, peer: PeerId, seconds: float) -> bool:
-        """Disconnect the peer and refuse its connections for `seconds`, counted from now; False if it was banned already."""
+        """Disconnect the peer and refuse its connections for `seconds` from now. Return False if it was already banned."""
         identity = identity_of(peer)
         is_new = self._guard.ban(identity, seconds)
         self._spawn(self._cut_peer, identity)
         return is_new
 
     def is_banned(self, peer: PeerId) -> bool:
-        """Whether the peer is refused now, whoever else brings what it says; cheap."""
+        """Return whether the peer is banned. The check is cheap enough to run for every message's author."""
         return self._guard.is_banned(identity_of(peer))
 
     def pardon(self, peer: PeerId) -> None:
-        """Refuse a banned peer no more; a kept one is dialled again."""
+        """Lift a peer's ban. A configured peer is then redialled."""
         self._guard.pardon(identity_of(peer))
 
     def peers(self) -> list[PeerId]:
-        """The connected peers, sorted."""
+        """Return the connected peers, sorted."""
         return sorted(peer_id_from(peer) for peer in self._connectivity.peers())
 
     # Running
 
     async def run(self, *, task_status: Any = trio.TASK_STATUS_IGNORED) -> None:
-        """Listen, gossip, answer and keep connections until cancelled; started once it listens.
+        """Serve gossip and requests, and maintain connections, until cancelled. Signal `task_status` once the port is listening.
 
         Raises:
-            PortInUse: somebody else listens on the port.
+            PortInUse: another process listens on the port.
         """
         listening = bind_exclusively(self.host, self.port)
         transport = SocketTcp(listening, self._guard.accepts, self._settings)
@@ -257,7 +256,7 @@ class Network:
                         nursery.cancel_scope.cancel()
                     await self._close_sockets()
             except Exception as error:
-                # Tasks libp2p starts while its nursery closes (trap 17); before the shutdown it would be a real failure.
+                # libp2p starts tasks while its nursery closes (trap 17). Outside shutdown, this is a real failure.
                 if not self._closing:
                     raise
                 log.debug(LogEvent("shutdown_noise", error=repr(error)))
@@ -294,7 +293,7 @@ class Network:
             muxer_opt={TProtocol(YAMUX_PROTOCOL): BoundedYamux},
             transports=[transport],
             connection_config=ConnectionConfig(
-                # Places for our own dials alone would not do: a peer to keep must get in too. `_has_room` leaves it a place.
+                # Reserving slots for outbound dials is not enough: configured peers must also get in. See `_has_room`.
                 min_connections=0,
                 low_watermark=0,
                 high_watermark=CONNECTIONS_MAX,
@@ -312,18 +311,18 @@ class Network:
             disable_identify_address_discovery=True,
         )
         network = host.get_network()
-        # Its stream budget is shared by both directions, so that a peer could use up ours; we count streams a peer.
+        # libp2p's stream budget covers both directions, so one peer could exhaust ours. We count streams per peer.
         network.set_resource_manager(None)
         network.auto_connector = NoAutoConnector(network)
         network.retry_config = RetryConfig(max_retries=0)
-        # Nobody needs identify and its kin here, and what is not offered cannot be attacked.
+        # Identify and the other default protocols are unused. Removing them reduces the attack surface.
         for protocol in list(host.get_mux().get_protocols()):
             host.remove_stream_handler(protocol)
         network.set_stream_handler(self._guarded(host._swarm_stream_handler))
         return host
 
     def _guarded(self, handle: Callable[[INetStream], Any]) -> Callable[[INetStream], Any]:
-        """A stream handler out of which nothing escapes: what does ends the whole node (trap 2)."""
+        """Wrap a stream handler with stream limits, and catch its exceptions, which would otherwise stop the node (trap 2)."""
 
         async def guarded(stream: INetStream) -> None:
             peer = stream.muxed_conn.peer_id
@@ -332,7 +331,7 @@ class Network:
                 await stream.reset()
                 return
             if count >= INBOUND_STREAMS_PER_PEER_MAX:
-                # An honest peer has REQUESTS_PER_PEER_MAX open, and one for gossip.
+                # An honest peer opens at most REQUESTS_PER_PEER_MAX request streams and one gossip stream.
                 self._observe("p2p_limit_hits", {"limit": "inbound_streams"}, 1)
                 self._guard.blame(peer, PeerReason.OVER_RATE)
                 await stream.reset()
@@ -356,7 +355,7 @@ class Network:
         self._spawn(keep_connected, self._libp2p, address, self._connectivity, self._settings, self._observe, complaints)
 
     async def _upkeep(self) -> None:
-        """Ping peers that were silent for two rounds (trap 13), show that we live, lift bans, give up messages nobody takes."""
+        """Periodically ping peers that were silent for two intervals (trap 13), send keep-alives, and expire bans and queued messages."""
         misses: dict[ID, int] = {}
         heard: set[ID] = set()
         while True:
@@ -386,7 +385,7 @@ class Network:
         else:
             misses[peer] = 0
 
-    # What libp2p tells us
+    # Callbacks from libp2p
 
     def _on_connected(self, peer: ID, address: str) -> None:
         if self._is_unwelcome(peer) or not self._has_room(peer) or not self._guard.admits(peer, address):
@@ -397,7 +396,7 @@ class Network:
             self._observe("p2p_peers", {}, len(self._connectivity.peers()))
 
     def _has_room(self, peer: ID) -> bool:
-        """Whether a peer that has just connected leaves a place to each peer to keep."""
+        """Return whether a newly connected peer may stay without taking a connection slot reserved for configured peers."""
         if not self._guard.is_stranger(peer):
             return True
         connections = self._libp2p.get_network().get_connections()
@@ -439,7 +438,7 @@ class Network:
             await cut(connection, _CUT_SECONDS)
 
     async def _close_sockets(self) -> None:
-        """Close what libp2p, cancelled in the middle of its own closing, leaves open."""
+        """Close the sockets that libp2p leaves open when it is cancelled during its own shutdown."""
         for listener in list(self._libp2p.get_network().listeners.values()):
             await listener.close()
         async with trio.open_nursery() as nursery:
@@ -452,7 +451,7 @@ class Network:
 
 
 async def _set_when_cancelled(stop: trio.Event) -> None:
-    """Pass cancellation on to what is shielded from it, so that it can end in good order."""
+    """Set `stop` when this task is cancelled, so that a shielded task can shut down cleanly."""
     try:
         await trio.sleep_forever()
     finally:
@@ -460,7 +459,7 @@ async def _set_when_cancelled(stop: trio.Event) -> None:
 
 
 class _Notifee(INotifee):
-    """Passes connections and disconnections on."""
+    """Forwards libp2p's connect and disconnect notifications to `Network`."""
 
     def __init__(self, network: Network) -> None:
         self._network = network
@@ -474,14 +473,10 @@ class _Notifee(INotifee):
         peer = conn.muxed_conn.peer_id
         self._network._on_disconnected(peer, remaining=bool(network.get_connections(peer)))
 
-    async def opened_stream(self, network: INetwork, stream: INetStream) -> None:
-        """Nothing to do."""
+    async def opened_stream(self, network: INetwork, stream: INetStream) -> None: ...
 
-    async def closed_stream(self, network: INetwork, stream: INetStream) -> None:
-        """Nothing to do."""
+    async def closed_stream(self, network: INetwork, stream: INetStream) -> None: ...
 
-    async def listen(self, network: INetwork, multiaddr: Multiaddr) -> None:
-        """Nothing to do."""
+    async def listen(self, network: INetwork, multiaddr: Multiaddr) -> None: ...
 
-    async def listen_close(self, network: INetwork, multiaddr: Multiaddr) -> None:
-        """Nothing to do."""
+    async def listen_close(self, network: INetwork, multiaddr: Multiaddr) -> None: ...

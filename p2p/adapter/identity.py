@@ -1,7 +1,4 @@
-"""The node key: a secp256k1 key in a file only its owner can read.
-
-Source: LIBP2P, "Structure".
-"""
+"""The node key and its peer id. The key is secp256k1, stored in a file that only its owner can read."""
 
 from __future__ import annotations
 
@@ -18,15 +15,15 @@ from p2p.network import PEER_ID_CHARACTERS_MAX, InvalidNodeKey, PeerId
 from primitives.errors import EncodingReason, InvalidEncoding
 
 _ID_PREFIX = bytes.fromhex("002508021221")
-"""Of a name that holds a compressed secp256k1 key: identity hash, its length, kind of key, length of the key."""
+"""Prefix of a peer id that embeds a compressed secp256k1 key: identity hash code, its length, key type, key length."""
 _ID_BYTES = 39
 
 
 def load_or_create_identity(path: Path) -> PeerId:
-    """The name of the node whose key is at `path`; the key is made (mode 0600) if there is none yet.
+    """Return the peer id of the node key at `path`. Create the key, with mode 0600, if the file does not exist.
 
     Raises:
-        InvalidNodeKey: the file holds something else.
+        InvalidNodeKey: the file is not a node key.
     """
     path.parent.mkdir(parents=True, exist_ok=True)
     try:
@@ -41,19 +38,19 @@ def load_or_create_identity(path: Path) -> PeerId:
 
 
 def peer_id_of(path: Path) -> PeerId:
-    """The name of the node whose key is at `path`.
+    """Return the peer id of the node key at `path`.
 
     Raises:
-        InvalidNodeKey: there is no such file, or it holds something else.
+        InvalidNodeKey: the file is missing or is not a node key.
     """
     return peer_id_from(ID.from_pubkey(load_key_pair(path).public_key))
 
 
 def load_key_pair(path: Path) -> KeyPair:
-    """The key at `path`.
+    """Load the node key at `path`.
 
     Raises:
-        InvalidNodeKey: there is no such file, or it holds something else.
+        InvalidNodeKey: the file is missing or is not a node key.
     """
     try:
         pair = load_identity(path)
@@ -67,16 +64,16 @@ def load_key_pair(path: Path) -> KeyPair:
 
 
 def is_node_name(identity: ID) -> bool:
-    """Whether the key behind a name is of the kind that nodes have."""
+    """Return whether a libp2p peer id embeds a secp256k1 key, as those of shardnet nodes do."""
     name = identity.to_bytes()
     return len(name) == _ID_BYTES and name.startswith(_ID_PREFIX)
 
 
 def check_peer_id(text: str) -> PeerId:
-    """A name that a peer or an operator gave for a node.
+    """Validate a peer id that came from a peer or an operator.
 
     Raises:
-        InvalidEncoding: no node can have this name.
+        InvalidEncoding: it is not the peer id of a shardnet node.
     """
     try:
         identity = ID.from_base58(text) if len(text) <= PEER_ID_CHARACTERS_MAX else None
@@ -88,11 +85,11 @@ def check_peer_id(text: str) -> PeerId:
 
 
 def peer_id_from(identity: ID) -> PeerId:
-    """Our name for a libp2p identity."""
+    """Convert a libp2p `ID` to our `PeerId`."""
     return PeerId(identity.to_base58())
 
 
 @lru_cache(maxsize=1024)
 def identity_of(peer: PeerId) -> ID:
-    """libp2p's object for a peer's name."""
+    """Convert our `PeerId` to a libp2p `ID`."""
     return ID.from_base58(peer)

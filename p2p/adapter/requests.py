@@ -1,8 +1,7 @@
-"""Requests and responses, one stream each, always with an end.
+"""The request protocol. Each request uses its own stream, which is always closed or reset afterwards.
 
-On a stream: one frame with the request, then one with the response. The empty request is the liveness ping and is
-answered with an empty response without asking the node.
-Source: LIBP2P, "Structure" 2 and traps 2, 13, 20.
+A stream carries one request frame and then one response frame. An empty request is a liveness ping, and gets an empty response without
+involving the node. Trap numbers refer to docs/decisions/0007-libp2p-hardening.md.
 """
 
 from __future__ import annotations
@@ -38,7 +37,7 @@ _NEGOTIATION_SECONDS: Final = 10
 
 
 class Requests:
-    """Both sides of the request protocol of one host."""
+    """Sends requests to peers and serves theirs."""
 
     def __init__(
         self,
@@ -62,11 +61,11 @@ class Requests:
         host.set_stream_handler(SYNC_PROTOCOL, self.answer)
 
     def forget(self, peer: ID) -> None:
-        """Drop what is kept of a peer that is gone."""
+        """Drop the request limiter of a peer that has disconnected."""
         self._asking.pop(peer, None)
 
     async def ask(self, peer: ID, payload: bytes, timeout_seconds: float) -> bytes:
-        """Send a request and wait for the response, `timeout_seconds` in all.
+        """Send a request and return the response, within `timeout_seconds` in total.
 
         Raises:
             RequestFailed: see `RequestFailure`.
@@ -113,13 +112,13 @@ class Requests:
         return response
 
     async def _open(self, peer: ID) -> INetStream:
-        """Open a bare stream; not cancelled in the middle, for libp2p would keep the place of a stream half open (trap 20)."""
+        """Open a raw stream, shielded from cancellation, because libp2p would leak the slot of a half-open stream (trap 20)."""
         with trio.CancelScope(deadline=trio.current_time() + _OPEN_SECONDS_MAX, shield=True):
             return await self._host.get_network().new_stream(peer)
         raise RequestFailed(RequestFailure.TIMEOUT, "no stream could be opened")
 
     async def answer(self, stream: INetStream) -> None:
-        """Answer one request of a peer; whatever happens, the stream ends (trap 20) and nothing escapes (trap 2)."""
+        """Serve one request from a peer. The stream is always closed (trap 20), and no exception escapes (trap 2)."""
         peer = stream.muxed_conn.peer_id
         busy = self._answering.get(peer, 0)
         if busy >= REQUESTS_PER_PEER_MAX:
@@ -143,7 +142,7 @@ class Requests:
             request = await FrameReader(stream, REQUEST_BYTES_MAX).read_frame()
             limit = self._limit_of(request)
             if len(request) > limit.bytes_max + 1:
-                # The kind takes a byte of its own.
+                # The request type takes one extra byte.
                 self._guard.blame(peer, EncodingReason.TOO_LARGE)
                 return "too_large"
             if not self._guard.allows(peer, limit, len(request)):
@@ -164,14 +163,14 @@ class Requests:
         except (StreamEndedError, IOException):
             return "aborted"
         except Exception:
-            # The bug is ours, but a peer must not be able to end the node with it (trap 2).
+            # A bug in our handler must not let a peer stop the node (trap 2).
             log.exception(LogEvent("request_handler_failed", peer=peer))
             return "failed"
         return "ok"
 
 
 async def _end(stream: INetStream, *, politely: bool) -> None:
-    """Close the stream, or reset it; without either, 256 streams later no new one can be opened (trap 20)."""
+    """Close or reset the stream. After 256 leaked streams, libp2p could open no new one (trap 20)."""
     with trio.CancelScope(deadline=trio.current_time() + _WIND_UP_SECONDS, shield=True):
         if politely:
             try:

@@ -1,7 +1,4 @@
-"""GossipSub without the parts that block, leak or trust a peer.
-
-Source: LIBP2P, "Figures" and traps 4, 5, 8, 10, 11.
-"""
+"""GossipSub without the parts that block, leak memory or trust a peer. Trap numbers refer to docs/decisions/0007-libp2p-hardening.md."""
 
 from __future__ import annotations
 
@@ -22,19 +19,19 @@ from p2p.adapter.spared import Spared, is_name
 from p2p.network import NetworkSettings, Observe
 
 CACHE_BYTES_MAX: Final = 32 * 1024 * 1024
-"""Payload bytes kept to answer peers that missed a message."""
+"""Size of the cache of recent payloads, from which peers can fetch messages that they missed."""
 SEEN_MESSAGES_MAX: Final = 65_536
-"""Message ids remembered against duplicates; the oldest is forgotten first."""
+"""Number of message ids cached to detect duplicates. The oldest is evicted first."""
 ANNOUNCED_IDS_MAX: Final = 512
-"""Message ids told to, or taken from, a peer in one announcement."""
+"""Limit of message ids in one announcement, sent or received."""
 CONTROL_ENTRIES_MAX: Final = 256
-"""Entries of one kind taken from one control message."""
+"""Limit of entries of each kind that are processed from one control message."""
 WANTED_BYTES_MAX: Final = 4 * 1024 * 1024
-"""Payload bytes sent for one request of missed messages."""
+"""Limit of payload bytes sent in response to one IWANT request."""
 IDONTWANT_BYTES_MIN: Final = 8 * 1024
-"""Below this a duplicate is cheaper than the word that prevents it."""
+"""Smallest payload worth an IDONTWANT. Below this size, a duplicate costs less than the control message."""
 FEW_PEERS_MAX: Final = 32
-"""Subscribers to whom an author sends a small message itself. Larger ones go so to a mesh at most."""
+"""With at most this many subscribers, an author sends small messages directly to all. For large messages the limit is the mesh size."""
 _GOSSIP_HISTORY: Final = 6
 _GOSSIP_WINDOW: Final = 3
 _PRUNE_BACK_OFF_SECONDS: Final = 10
@@ -42,21 +39,20 @@ _LEAVE_BACK_OFF_SECONDS: Final = 2
 
 
 class SeenMessages:
-    """Message ids, newest last, with the two methods libp2p asks of its own cache (which is unbounded and owns a thread)."""
+    """Bounded cache of seen message ids. It replaces libp2p's cache, which is unbounded and runs a thread."""
 
     def __init__(self) -> None:
         self._ids: OrderedDict[bytes, bool] = OrderedDict()
 
     def has(self, key: bytes) -> bool:
-        """Whether the message was seen."""
         return key in self._ids
 
     def is_from_author(self, key: bytes) -> bool:
-        """Whether the author was the first to bring the message."""
+        """Return whether the message first arrived directly from its author."""
         return self._ids.get(key, False)
 
     def add(self, key: bytes, *, from_author: bool = False) -> bool:
-        """Remember the message; whether it is new."""
+        """Mark a message as seen. Return whether it is new."""
         if key in self._ids:
             return False
         self._ids[key] = from_author
@@ -65,11 +61,11 @@ class SeenMessages:
         return True
 
     def stop(self) -> None:
-        """Nothing to stop."""
+        """Do nothing. libp2p calls this to stop the thread of its own cache."""
 
 
 class _BoundedCache(MessageCache):  # type: ignore[misc,unused-ignore]
-    """The recent messages, bounded in bytes too."""
+    """libp2p's cache of recent messages, with an added limit in bytes."""
 
     def __init__(self, observe: Observe) -> None:
         super().__init__(_GOSSIP_WINDOW, _GOSSIP_HISTORY)
@@ -91,7 +87,7 @@ class _BoundedCache(MessageCache):  # type: ignore[misc,unused-ignore]
 
 
 class Router(GossipSub):  # type: ignore[misc,unused-ignore]
-    """The mesh. Everything it sends goes through the peers' outbound queues."""
+    """The GossipSub mesh router. Everything that it sends goes through the peers' outbound queues."""
 
     def __init__(self, settings: NetworkSettings, observe: Observe, on_mesh_change: Callable[[], None]) -> None:
         super().__init__(
@@ -110,18 +106,18 @@ class Router(GossipSub):  # type: ignore[misc,unused-ignore]
             eclipse_protection_enabled=False,
             max_idontwant_messages=ANNOUNCED_IDS_MAX,
         )
-        self.scorer = None  # the library would leave out peers for asking too early; p2p/scoring.py has the scores that count (trap 21)
+        self.scorer = None  # libp2p's scorer would exclude peers that graft too early (trap 21); we use p2p/scoring.py
         self.mcache = _BoundedCache(observe)
         self._observe = observe
         self._on_mesh_change = on_mesh_change
         self._spared = Spared()
 
     def get_protocols(self) -> list[TProtocol]:
-        """The one pubsub protocol spoken."""
+        """Return the only pubsub protocol that we support, GossipSub 1.2."""
         return [PROTOCOL_ID_V12]
 
     async def publish(self, msg_forwarder: ID, pubsub_msg: Any) -> None:
-        """Pass a validated message on, to nobody who has it."""
+        """Forward a validated message to the peers that do not have it yet."""
         pubsub = self.pubsub
         assert pubsub is not None, "the router is attached when pubsub is built"
         self.mcache.put(pubsub_msg)
@@ -141,18 +137,18 @@ class Router(GossipSub):  # type: ignore[misc,unused-ignore]
                 self._push(peer, frame, relayed_id=message_id)
 
     def reaches_all(self, topic: str, size_bytes: int) -> bool:
-        """Whether a message of ours goes to every subscriber: among few, the mesh may have gaps, and nobody else would bring it."""
+        """Return whether to send our message directly to every subscriber. With few peers, the mesh may have gaps that no relay covers."""
         assert self.pubsub is not None, "the router is attached when pubsub is built"
         subscribers: int = len(self.pubsub.peer_topics.get(topic, ()))
         return subscribers <= (self.degree_high if size_bytes >= IDONTWANT_BYTES_MIN else FEW_PEERS_MAX)
 
     def on_first(self, neighbour: ID, author: bytes) -> None:
-        """A message is new to us."""
+        """Handle a new message that arrived through a relay. Resume relaying of its author if the direct copy was expected first."""
         if self._spared.on_rescued(neighbour, author, trio.current_time()):
             self._ask_again(author)
 
     def on_repeated(self, neighbour: ID, author: bytes) -> None:
-        """A neighbour passed on what the author had brought itself."""
+        """Record that a neighbour relayed a message that had already arrived directly from its author."""
         self._spared.on_repeated(neighbour, author)
 
     def _ask_again(self, author: bytes) -> None:
@@ -161,44 +157,44 @@ class Router(GossipSub):  # type: ignore[misc,unused-ignore]
             self._push(neighbour, frame_of(rpc_pb2.RPC(control=wish).SerializeToString()), control=True)
 
     def remove_peer(self, peer_id: ID) -> None:
-        """Forget a peer; its neighbours pass its messages on again."""
+        """Remove a peer, and request that the other neighbours relay its messages again."""
         super().remove_peer(peer_id)
         self._spared.forget(peer_id)
         self._ask_again(peer_id.to_bytes())
 
     async def handle_idontwant(self, idontwant_msg: Any, sender_peer_id: ID) -> None:
-        """Spare a peer the messages that it has, or hears from their authors."""
+        """Stop relaying to a peer the messages that it already has, or receives directly from their authors."""
         for name in filter(is_name, idontwant_msg.messageIDs):
             self._spared.leave_out(sender_peer_id, name)
         ids = [message_id for message_id in idontwant_msg.messageIDs if not is_name(message_id)]
         await super().handle_idontwant(rpc_pb2.ControlIDontWant(messageIDs=ids), sender_peer_id)
 
     async def flush_pending_messages(self, peer_id: ID) -> None:
-        """Nothing is pending here: a second writer would break the frames (trap 4)."""
+        """Do nothing. libp2p's version would write beside the outbound queue and corrupt the frames (trap 4)."""
 
     async def send_recent_messages(self, peer_id: ID, topic: str) -> None:
-        """Late comers pull what they missed: a second writer would break the frames (trap 4)."""
+        """Do nothing: late joiners fetch what they missed. libp2p's version would write beside the outbound queue (trap 4)."""
 
     async def emit_control_message(self, control_msg: Any, to_peer: ID) -> None:
         """Queue a control message."""
         self._push(to_peer, frame_of(rpc_pb2.RPC(control=control_msg).SerializeToString()), control=True)
 
     async def handle_rpc(self, rpc: Any, sender_peer_id: ID) -> None:
-        """Act on a peer's control message, cut down to what we understand and can bound."""
+        """Handle a peer's control message, after removing unknown and excess entries."""
         bounded = rpc_pb2.RPC(control=bounded_control(rpc.control, self.mesh.keys()))
         await super().handle_rpc(bounded, sender_peer_id)
 
     async def handle_graft(self, graft_msg: Any, sender_peer_id: ID) -> None:
-        """Take a peer into the mesh; one that lacks members takes those too that it sent away (trap 21)."""
+        """Add a peer to the mesh. An undersized mesh also accepts peers that are still in back-off after a prune (trap 21)."""
         if len(self.mesh[graft_msg.topicID]) < self.degree_low:
             self.back_off.get(graft_msg.topicID, {}).pop(sender_peer_id, None)
         await super().handle_graft(graft_msg, sender_peer_id)
 
     def _check_graft_flood_protection(self, peer_id: ID, topic: str) -> bool:
-        return True  # back-off does the same, and ends on both sides (trap 21)
+        return True  # back-off serves the same purpose, and expires on both sides (trap 21)
 
     async def handle_iwant(self, iwant_msg: Any, sender_peer_id: ID) -> None:
-        """Send the messages a peer missed, each once, up to a bound."""
+        """Send a peer the messages that it missed, each once and up to `WANTED_BYTES_MAX`."""
         for name in filter(is_name, iwant_msg.messageIDs):
             self._spared.bring_again(sender_peer_id, name)
         if not self._check_iwant_rate_limit(sender_peer_id):
@@ -216,7 +212,7 @@ class Router(GossipSub):  # type: ignore[misc,unused-ignore]
             self._push(sender_peer_id, frame_of(rpc_pb2.RPC(publish=[message]).SerializeToString()))
 
     async def handle_ihave(self, ihave_msg: Any, sender_peer_id: ID) -> None:
-        """Ask for the announced messages not seen yet."""
+        """Request the announced messages that this node has not seen."""
         pubsub = self.pubsub
         assert pubsub is not None, "the router is attached when pubsub is built"
         if not self._check_ihave_rate_limit(sender_peer_id, ihave_msg.topicID):
@@ -227,7 +223,7 @@ class Router(GossipSub):  # type: ignore[misc,unused-ignore]
             await self.emit_iwant(wanted, sender_peer_id)
 
     async def heartbeat(self) -> None:
-        """Keep the mesh at its degree, announce recent messages, forget what is over."""
+        """Periodically maintain the mesh degree, announce recent messages and expire old state."""
         await trio.sleep(self.heartbeat_initial_delay)
         while True:
             grafts, prunes = self.mesh_heartbeat()
@@ -246,7 +242,7 @@ class Router(GossipSub):  # type: ignore[misc,unused-ignore]
     async def _emit_control_msgs(
         self, peers_to_graft: dict[ID, list[str]], peers_to_prune: dict[ID, list[str]], peers_to_gossip: dict[ID, dict[str, list[bytes]]]
     ) -> None:
-        # The library carries one peer's grafts over to the next; each peer gets its own here.
+        # libp2p's version carries one peer's grafts over to the next. Here each peer gets only its own.
         for peer in dict.fromkeys([*peers_to_graft, *peers_to_prune]):
             control = rpc_pb2.ControlMessage(
                 graft=[rpc_pb2.ControlGraft(topicID=topic) for topic in peers_to_graft.get(peer, ())],
@@ -278,10 +274,10 @@ class Router(GossipSub):  # type: ignore[misc,unused-ignore]
 
 
 def bounded_control(control: Any, topics: Any) -> Any:
-    """What is worth acting on in a peer's control message: known kinds, our topics, limited numbers.
+    """Return a copy of a peer's control message with only known kinds, our topics, and bounded numbers of entries.
 
-    Peers named in a prune are dropped: dialling whom a stranger names would turn us on others. Back-off is a second longer here than
-    there, because both count whole seconds.
+    Peers suggested in a prune are dropped, because a stranger could use them to make us dial third parties. Our back-off is one second
+    longer than the sender's, because both sides count whole seconds.
     """
 
     def ours(entries: Sequence[Any]) -> list[Any]:

@@ -1,11 +1,11 @@
-"""Which messages need not be passed on, because their authors bring them.
+"""Suppresses the relaying of messages that a neighbour already receives directly from their authors.
 
-Among few peers an author sends its messages to everybody itself. What neighbours pass on is then read for nothing, and reading is most of
-what gossip costs. So a node names to each neighbour the authors that it hears itself, once the neighbour has brought a message of theirs
-again. The neighbour only announces their messages from then on, late enough that it rarely has to send one.
+In a small network an author sends its messages to every peer. Relayed copies are then wasted, and reading them is most of gossip's cost.
+Once a neighbour relays such a duplicate, this node requests that it stop relaying that author. The neighbour then only announces the
+author's messages, late enough that it rarely has to send one.
 
-On the wire, an author's name in the place of a message's id stands for all its messages. `IDONTWANT` spares them, and `IWANT` asks for
-them again.
+On the wire, an author's peer id in place of a message id stands for all of its messages. `IDONTWANT` suppresses them, and `IWANT` resumes
+them.
 """
 
 from __future__ import annotations
@@ -16,47 +16,47 @@ from typing import Final
 from libp2p.peer.id import ID
 
 AUTHORS_MAX: Final = 64
-"""Authors that a neighbour may name."""
+"""Limit of authors whose relaying one neighbour may suppress."""
 OWED_IDS_MAX: Final = 512
-"""Messages announced to a neighbour at one heartbeat."""
+"""Limit of suppressed messages per topic that are announced to a neighbour at one heartbeat."""
 UNSTEADY_SECONDS: Final = 60.0
-"""How long neighbours pass on the messages of an author that has failed to bring one itself."""
+"""Time for which an author's messages are relayed again after one failed to arrive directly."""
 NAME_BYTES_MAX: Final = 42
-"""Longest name of a node. The id of a message has its author's name and eight bytes more."""
+"""Longest peer id. A message id is longer: its author's peer id plus eight bytes."""
 
 Ids = dict[str, list[bytes]]
 """Message ids by topic."""
 
 
 class Spared:
-    """What this node asked of its neighbours, and what they asked of it."""
+    """Tracks, per neighbour and in both directions, the authors whose messages are not relayed."""
 
     def __init__(self) -> None:
         self._asked: dict[ID, set[bytes]] = {}
-        """Authors that each neighbour leaves out for us."""
+        """Authors whose messages each neighbour does not relay to this node."""
         self._to_ask: dict[ID, set[bytes]] = {}
         self._left_out: dict[ID, set[bytes]] = {}
-        """Authors that we leave out for each neighbour."""
+        """Authors whose messages this node does not relay to each neighbour."""
         self._owed: dict[ID, Ids] = {}
         self._due: dict[ID, Ids] = {}
         self._unsteady: dict[bytes, float] = {}
 
-    # For us
+    # Our requests to neighbours
 
     def on_repeated(self, neighbour: ID, author: bytes) -> None:
-        """A neighbour passed on what the author had brought before."""
+        """Record that a neighbour relayed a duplicate, so that the next heartbeat suppresses this author there."""
         if neighbour.to_bytes() != author and author not in self._unsteady and author not in self._asked.get(neighbour, ()):
             self._to_ask.setdefault(neighbour, set()).add(author)
 
     def on_rescued(self, neighbour: ID, author: bytes, now_seconds: float) -> bool:
-        """A neighbour brought a message first; whether its author had been expected to do so, and is to be asked for again."""
+        """Record that a neighbour delivered a message before its author did. Return whether relaying of the author must resume."""
         if author not in self._asked.get(neighbour, ()):
             return False
         self._unsteady[author] = now_seconds + UNSTEADY_SECONDS
         return True
 
     def take_back(self, author: bytes) -> list[ID]:
-        """The neighbours that have to pass the author's messages on again."""
+        """End the suppression of an author. Return the neighbours to notify."""
         for wishes in self._to_ask.values():
             wishes.discard(author)
         neighbours = [neighbour for neighbour, authors in self._asked.items() if author in authors]
@@ -65,7 +65,7 @@ class Spared:
         return neighbours
 
     def wishes(self, now_seconds: float) -> Iterator[tuple[ID, list[bytes]]]:
-        """The authors to name to neighbours now."""
+        """Yield each neighbour with the authors that it should now stop relaying to this node."""
         self._unsteady = {author: until for author, until in self._unsteady.items() if until > now_seconds}
         wishes, self._to_ask = self._to_ask, {}
         for neighbour, authors in wishes.items():
@@ -75,20 +75,20 @@ class Spared:
             if new:
                 yield neighbour, new
 
-    # For neighbours
+    # Neighbours' requests to us
 
     def leave_out(self, neighbour: ID, author: bytes) -> None:
-        """A neighbour hears the author itself."""
+        """Stop relaying an author's messages to a neighbour that receives them directly."""
         authors = self._left_out.setdefault(neighbour, set())
         if len(authors) < AUTHORS_MAX:
             authors.add(author)
 
     def bring_again(self, neighbour: ID, author: bytes) -> None:
-        """A neighbour does not hear the author any more."""
+        """Resume relaying an author's messages to a neighbour."""
         self._left_out.get(neighbour, set()).discard(author)
 
     def is_spared(self, neighbour: ID, author: bytes, topic: str, message_id: bytes) -> bool:
-        """Whether the message need not be passed on to a neighbour. It is then announced later."""
+        """Return whether to skip relaying a message to a neighbour. If so, queue its id for a later announcement."""
         if author not in self._left_out.get(neighbour, ()):
             return False
         ids = self._owed.setdefault(neighbour, {}).setdefault(topic, [])
@@ -97,14 +97,14 @@ class Spared:
         return True
 
     def announcements(self) -> Iterator[tuple[ID, str, list[bytes]]]:
-        """What was left out before the last heartbeat. By now its author has brought it, or does not."""
+        """Yield the ids of messages that were not relayed before the previous heartbeat. Their direct copies should have arrived by now."""
         due, self._due, self._owed = self._due, self._owed, {}
         for neighbour, topics in due.items():
             for topic, ids in topics.items():
                 yield neighbour, topic, ids
 
     def forget(self, neighbour: ID) -> None:
-        """A neighbour has left."""
+        """Drop all state of a neighbour that has disconnected."""
         for authors in (self._asked, self._to_ask, self._left_out):
             authors.pop(neighbour, None)
         for ids in (self._owed, self._due):
@@ -112,5 +112,5 @@ class Spared:
 
 
 def is_name(message_id: bytes) -> bool:
-    """Whether an id names an author instead of a message."""
+    """Return whether an id in a control message is an author's peer id instead of a message id."""
     return len(message_id) <= NAME_BYTES_MAX

@@ -1,7 +1,4 @@
-"""Listening on a socket that is ours alone, and connections that cannot eat the memory.
-
-Source: LIBP2P, traps 15, 17 and "new_host must be given Noise and yamux explicitly".
-"""
+"""TCP transport with an exclusive listening socket and bounded buffers. Trap numbers refer to docs/decisions/0007-libp2p-hardening.md."""
 
 from __future__ import annotations
 
@@ -28,19 +25,19 @@ from primitives.log_events import LogEvent
 log = logging.getLogger(__name__)
 
 FRAME_WRITE_SECONDS_MAX: Final = 10.0
-"""How long the other end may take nothing in before its connection is given up."""
+"""Timeout for writing one frame. A peer that reads nothing for this long is disconnected."""
 CONNECTION_BUFFER_BYTES_MAX: Final = 64 * 1024 * 1024
-"""Received bytes a connection may hold unread; a peer that sends more ignores flow control and is cut off."""
+"""Limit of unread bytes per connection. A peer that sends more is ignoring flow control, and is disconnected."""
 _LISTEN_BACKLOG: Final = 128
 _TCP_RTO_MAX_MS: Final = 44
-"""Socket option of Linux that Python has no name for."""
+"""Number of the Linux socket option TCP_RTO_MAX_MS, which Python does not define."""
 
 
 def bind_exclusively(host: str, port: int) -> socket.socket:
-    """A listening socket nobody else shares; libp2p would let two processes bind one port (trap 15).
+    """Return a listening socket that no other process can share. libp2p would let two processes bind one port (trap 15).
 
     Raises:
-        PortInUse: somebody else listens there, or the address is not ours to listen on.
+        PortInUse: the port is taken, or the address is not local.
     """
     family = socket.AF_INET6 if ":" in host else socket.AF_INET
     listening = socket.socket(family, socket.SOCK_STREAM)
@@ -57,20 +54,20 @@ def bind_exclusively(host: str, port: int) -> socket.socket:
 
 
 def limit_silence(stream: trio.SocketStream, settings: NetworkSettings) -> None:
-    """Notice soon that the other end is gone, or is back.
+    """Shorten a socket's TCP timeouts, so that a lost or returning peer is noticed quickly.
 
-    The system by itself would try for a quarter of an hour, with pauses that double until they are longer than any partition.
+    By default the kernel retries for 15 minutes, with pauses that double until they outlast any partition.
     """
     stream.setsockopt(socket.IPPROTO_TCP, socket.TCP_USER_TIMEOUT, round(settings.unacknowledged_seconds_max * 1000))
     try:
         stream.setsockopt(socket.IPPROTO_TCP, _TCP_RTO_MAX_MS, round(settings.retransmit_seconds_max * 1000))
     except OSError as error:
-        # Linux has it since 6.15; on others a connection that is cut for long ends instead, and is dialled anew.
+        # The option needs Linux 6.15. Elsewhere a long outage closes the connection, and it is redialled.
         log.debug(LogEvent("retransmit_limit_unsupported", error=repr(error)))
 
 
 class SocketTcp(TCP):  # type: ignore[misc,unused-ignore]
-    """TCP that listens on a socket bound beforehand, and knows every socket it ever opened."""
+    """TCP transport that listens on an already bound socket and tracks the sockets that it dials."""
 
     def __init__(self, listening: socket.socket, accepts: Callable[[str], bool], settings: NetworkSettings) -> None:
         super().__init__()
@@ -80,10 +77,10 @@ class SocketTcp(TCP):  # type: ignore[misc,unused-ignore]
         self._dialled: set[trio.SocketStream] = set()
 
     async def dial(self, maddr: Multiaddr) -> RawConnection:
-        """Connect to an address with an IP in it.
+        """Connect to a multiaddress that contains an IP address.
 
         Raises:
-            OpenConnectionError: nobody answers there.
+            OpenConnectionError: the connection failed or timed out.
         """
         try:
             with trio.fail_after(self._settings.dial_timeout_seconds):
@@ -97,21 +94,21 @@ class SocketTcp(TCP):  # type: ignore[misc,unused-ignore]
         return connection  # type: ignore[no-any-return]
 
     def close_sockets(self) -> None:
-        """Close what is still open of the sockets dialled: libp2p, cancelled while it closes them, leaves some."""
+        """Close the listening socket and all dialled sockets. libp2p leaves some open if it is cancelled while closing them."""
         for stream in self._dialled:
             stream.socket.close()
         self._listening.close()
 
     def create_listener(self, handler_function: THandler) -> TCPListener:
-        """A listener on the socket."""
+        """Return a listener that serves the bound socket."""
         return _SocketListener(handler_function, self._listening, self._accepts, self._settings)
 
 
 class _SocketListener(TCPListener):  # type: ignore[misc,unused-ignore]
-    """Serves a socket bound beforehand, in a nursery of ours: the library's system task would take the process along."""
+    """Serves an already bound socket in our own nursery. An error in libp2p's system task would end the process."""
 
     background_nursery: trio.Nursery
-    """Set by libp2p before it calls `listen`."""
+    """The nursery for the accept loop. libp2p sets it before it calls `listen`."""
 
     def __init__(
         self, handler_function: THandler, listening: socket.socket, accepts: Callable[[str], bool], settings: NetworkSettings
@@ -122,7 +119,7 @@ class _SocketListener(TCPListener):  # type: ignore[misc,unused-ignore]
         self._settings = settings
 
     async def listen(self, maddr: Multiaddr) -> None:
-        """Start serving; `maddr` only names the socket."""
+        """Start accepting connections. `maddr` is ignored, because the socket is already bound."""
         listener = trio.SocketListener(trio.socket.from_stdlib_socket(self._listening))
         self.listeners.append(listener)
         self.background_nursery.start_soon(self._serve, listener)
@@ -131,11 +128,11 @@ class _SocketListener(TCPListener):  # type: ignore[misc,unused-ignore]
         try:
             await trio.serve_listeners(self._handle, [listener])
         except* trio.ClosedResourceError as error:
-            # Closing the listener is how it is told to stop.
+            # Closing the listener is the signal to stop.
             log.debug(LogEvent("listener_closed", error=repr(error)))
 
     async def _handle(self, socket_stream: trio.SocketStream) -> None:
-        """Run a connection; the library's handler would wait for the end of the process and hold a place until then."""
+        """Serve one inbound connection until it closes. libp2p's handler would hold its slot until the process exits."""
         try:
             address = socket_stream.socket.getpeername()[0]
         except OSError as error:
@@ -152,14 +149,14 @@ class _SocketListener(TCPListener):  # type: ignore[misc,unused-ignore]
                 await self.handler(stream)
                 nursery.cancel_scope.cancel()
         except Exception as error:
-            # A failed handshake is the dialler's trouble.
+            # A failed handshake concerns only the dialling peer.
             log.debug(LogEvent("inbound_failed", error=repr(error)))
         finally:
             await trio.aclose_forcefully(socket_stream)
 
 
 class _WatchedStream(TrioTCPStream):  # type: ignore[misc,unused-ignore]
-    """A TCP stream that tells when it was closed."""
+    """A TCP stream that sets an event when it is closed."""
 
     def __init__(self, stream: trio.SocketStream) -> None:
         super().__init__(stream)
@@ -176,10 +173,10 @@ async def _cancel_once_closed(stream: _WatchedStream, scope: trio.CancelScope) -
 
 
 class BoundedYamux(Yamux):  # type: ignore[misc,unused-ignore]
-    """Yamux that cuts off a peer which sends past its credit instead of buffering without end."""
+    """Yamux that disconnects a peer that exceeds its flow-control window, instead of buffering without limit."""
 
     async def _write_frame(self, data: bytes) -> None:
-        """Write a frame whole: one given up after it was encrypted would leave the two ends' ciphers out of step for good."""
+        """Write a whole frame, shielded from cancellation. Abandoning an encrypted frame would desynchronise the two ciphers for good."""
         async with self._write_lock:
             with trio.CancelScope(shield=True, deadline=trio.current_time() + FRAME_WRITE_SECONDS_MAX) as scope:
                 await self.secured_conn.write(data)
@@ -191,21 +188,21 @@ class BoundedYamux(Yamux):  # type: ignore[misc,unused-ignore]
     async def _read_data_body(self, length: int) -> bytes:
         held = sum(len(buffer) for buffer in self.stream_buffers.values())
         if held + length > CONNECTION_BUFFER_BYTES_MAX:
-            # The one exception the frame loop answers by closing the connection.
+            # This is the only exception on which yamux's frame loop closes the connection.
             raise trio.TooSlowError
         body: bytes = await super()._read_data_body(length)
         return body
 
 
 class NoAutoConnector(AutoConnector):  # type: ignore[misc,unused-ignore]
-    """Dials nobody: the library's own would dial whoever it ever heard of, the banned included."""
+    """Disables libp2p's automatic dialling, which would dial every peer it ever heard of, including banned ones."""
 
     async def maybe_connect(self) -> None:
-        """Leave it to `p2p.adapter.dialing`."""
+        """Do nothing, because `p2p.adapter.dialing` opens all connections."""
 
 
 async def cut(connection: Any, timeout_seconds: float) -> None:
-    """Close a connection, socket first: a polite good-bye would wait for a peer that no longer reads."""
+    """Close a connection, socket first. A graceful close would block on a peer that no longer reads."""
     with trio.CancelScope(deadline=trio.current_time() + timeout_seconds, shield=True):
         await connection.muxed_conn.secured_conn.close()
         await connection.close()

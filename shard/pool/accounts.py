@@ -1,6 +1,6 @@
-"""One sender's transactions, and the orders in which the transactions of all senders stand.
+"""The pool's per-sender transaction lists, and the heaps that order transactions across senders.
 
-A sender's *run* is what it could have executed now: its transactions from its next nonce without a gap. The rest queues.
+A sender's *run* is its executable transactions: those from its next nonce up to the first gap. The rest are *queued*.
 """
 
 from __future__ import annotations
@@ -12,19 +12,19 @@ from shard.pool.heap import Key, KeyedHeap
 from shard.pool.model import PoolTransaction
 
 Price = tuple[int, int]
-"""(max fee, tip), wei a gas."""
+"""A transaction's max fee and tip, in wei per gas."""
 
 MOVED_MAX = 4096
-"""Accounts noted before the order of eviction is brought up to date."""
+"""Number of changed accounts after which the eviction order is updated."""
 
 
 class Entry:
-    """A transaction's place in the pool."""
+    """A pooled transaction with the fields that the pool orders it by."""
 
     __slots__ = ("account", "cost", "nonce", "pooled", "price", "queued_since_ms", "run_price")
 
     def __init__(self, pooled: PoolTransaction, account: Account, cost: int) -> None:
-        """`cost`: wei that the transaction may cost."""
+        """`cost` is the most that the transaction can cost its sender, in wei."""
         transaction = pooled.transaction
         self.pooled = pooled
         self.account = account
@@ -32,12 +32,12 @@ class Entry:
         self.cost = cost
         self.price: Price = (transaction.max_fee_per_gas, transaction.max_priority_fee_per_gas)
         self.run_price: Price = self.price
-        """The lowest price of the run up to here: a dear tail cannot be executed before the cheap ones it stands behind."""
+        """Lowest price among this and the sender's earlier executable transactions, since it cannot execute before them."""
         self.queued_since_ms = pooled.arrived_ms
 
 
 class Account:
-    """A sender as the chain knows it, and its transactions."""
+    """A sender's on-chain nonce and balance, and its pooled transactions."""
 
     __slots__ = ("address", "balance", "cost_max", "cost_total", "end", "entries", "head", "nonce", "tail")
 
@@ -46,56 +46,56 @@ class Account:
         self.nonce = nonce
         self.balance = balance
         self.end = nonce
-        """First nonce after the run."""
+        """First nonce after the sender's executable transactions."""
         self.entries: dict[int, Entry] = {}
         self.cost_total = 0
-        """Wei all its transactions may cost."""
+        """Sum of the maximum costs of the sender's transactions, in wei."""
         self.cost_max = 0
-        """Wei; no transaction costs more."""
+        """Upper bound of the cost of any one of the sender's transactions, in wei."""
         self.head: Entry | None = None
         self.tail: Entry | None = None
 
     def run(self) -> Iterator[Entry]:
-        """The run, by rising nonce."""
+        """Yield the sender's executable transactions in nonce order."""
         return (self.entries[nonce] for nonce in range(self.nonce, self.end))
 
     def queue(self) -> list[Entry]:
-        """What waits behind a gap, by rising nonce."""
+        """Return the sender's transactions behind a nonce gap, in nonce order."""
         return [self.entries[nonce] for nonce in sorted(self.entries) if nonce >= self.end]
 
 
 class Ranks:
-    """The orders over all senders, kept in step with their runs."""
+    """Heaps that order all senders' transactions for selection, eviction and expiry."""
 
     __slots__ = ("_moved", "_protected", "_tails", "expiry", "head_fees", "queued")
 
     def __init__(self, protected: int) -> None:
-        """`protected`: see `PoolLimits.transactions_per_sender_protected`."""
+        """`protected` is `PoolLimits.transactions_per_sender_protected`."""
         self._protected = protected
         self.head_fees: KeyedHeap[Entry] = KeyedHeap()
-        """First of each run, highest max fee first."""
+        """Each sender's first executable transaction, highest max fee first."""
         self._tails: KeyedHeap[Entry] = KeyedHeap()
-        """Last of each run, in the order of eviction: unprotected ones, then lowest run price, then last come. See `_moved`."""
+        """Each sender's last executable transaction, in eviction order: unprotected first, then lowest run price, then newest."""
         self._moved: dict[Account, None] = {}
-        """Accounts whose run has changed since `_tails` was in order: runs grow all the time, and only a full pool evicts."""
+        """Accounts whose entry in `_tails` is stale. Updates are deferred, because runs grow constantly and only a full pool evicts."""
         self.queued: KeyedHeap[Entry] = KeyedHeap()
-        """Everything behind a gap, lowest price first, then last come: evicted before any tail."""
+        """Transactions behind a nonce gap, lowest price first, then newest. They are evicted before any executable one."""
         self.expiry: KeyedHeap[Entry] = KeyedHeap()
-        """Everything behind a gap, longest wait first."""
+        """Transactions behind a nonce gap, longest wait first."""
 
     def queue(self, entry: Entry) -> None:
-        """Notes that `entry` waits behind a gap."""
+        """Record that `entry` waits behind a nonce gap."""
         arrival = entry.pooled.arrival
         self.queued.set(entry, (*entry.price, -arrival))
         self.expiry.set(entry, (entry.queued_since_ms, arrival))
 
     def unqueue(self, entry: Entry) -> None:
-        """Notes that `entry` no longer waits behind a gap."""
+        """Record that `entry` no longer waits behind a nonce gap."""
         self.queued.discard(entry)
         self.expiry.discard(entry)
 
     def refresh(self, account: Account) -> None:
-        """Notes that the account's run has changed."""
+        """Update the heaps after the account's executable transactions have changed."""
         head = account.entries[account.nonce] if account.end > account.nonce else None
         if account.head is not head:
             if account.head is not None:
@@ -119,12 +119,12 @@ class Ranks:
         self._moved.clear()
 
     def worst_tail(self) -> tuple[Key, Entry] | None:
-        """The last of a run that is worth least; None when no run is left."""
+        """Return the executable transaction to evict first, or None if there is none."""
         self._order_tails()
         return self._tails.peek()
 
     def extend_run(self, account: Account) -> None:
-        """Takes into the run what has become executable."""
+        """Promote the account's queued transactions that have become executable."""
         entries = account.entries
         while (entry := entries.get(account.end)) is not None:
             self.unqueue(entry)
@@ -133,7 +133,7 @@ class Ranks:
         self.refresh(account)
 
     def cut_run(self, account: Account, nonce: int, now_ms: int) -> None:
-        """Ends the run before `nonce`; what followed queues from now on."""
+        """Demote the account's executable transactions from `nonce` onward to the queue."""
         for later in range(nonce, account.end):
             entry = account.entries.get(later)
             if entry is not None:
@@ -143,7 +143,7 @@ class Ranks:
         self.refresh(account)
 
     def reprice_run(self, account: Account, nonce: int) -> None:
-        """Corrects run prices from `nonce` on, as far as they change."""
+        """Recompute `Entry.run_price` from `nonce` onward, stopping at the first one that is unchanged."""
         for later in range(nonce, account.end):
             entry = account.entries[later]
             price = min(entry.price, account.entries[later - 1].run_price) if later > account.nonce else entry.price

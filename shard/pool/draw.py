@@ -1,4 +1,4 @@
-"""The order in which a pool's transactions go into one block, kept up while more arrive."""
+"""Selection of pool transactions for one block, which stays current while more transactions arrive."""
 
 from __future__ import annotations
 
@@ -11,16 +11,16 @@ from shard.pool.heap import Key
 from shard.pool.model import PoolTransaction
 
 TAKEN_BYTES_MAX = 2 * 1024 * 1024
-"""More would not fit a block."""
+"""Size limit of the transactions that one `Draw.take` returns. More would not fit in a block."""
 COMPARED_MIN = 1024
-"""Senders that a call of `Draw.take` compares, if there are more of them than transactions asked for."""
+"""Minimum number of senders that one `Draw.take` adds to the comparison."""
 
 
 class Draw:
-    """Gives executable transactions, best effective tip first, then first come; a sender's by rising nonce, and each once.
+    """Selects executable transactions for a block by effective tip, then by arrival. Each sender's come once, in nonce order.
 
-    The pool may have many more senders than a block has room for. So each call of `take` brings only some of them into the comparison: as
-    many as it is asked for transactions, but at least `COMPARED_MIN`. Those with the highest max fees come first.
+    The pool may have far more senders than a block has room for. So each `take` adds only some senders to the comparison: as many as the
+    transactions requested, but at least `COMPARED_MIN`. Senders with the highest max fees are added first.
     """
 
     def __init__(
@@ -31,35 +31,35 @@ class Draw:
         nonces: Mapping[Address, int],
         only: Address | None = None,
     ) -> None:
-        """Starts with what the accounts of a pool hold.
+        """Start a selection from the pool's current content.
 
         Args:
             accounts: the senders in the pool.
-            heads: a heap of their first executable transactions, highest max fee first, which becomes the draw's own. Some may be outdated.
-            base_fee: of the block, wei a gas; a transaction below it stops its sender.
-            nonces: first nonce to give of senders whose earlier ones are in blocks that are not final.
-            only: the one sender whose transactions are given; None: all.
+            heads: a heap of their first executable transactions, highest max fee first. The draw consumes it. Entries may be stale.
+            base_fee: the block's base fee in wei per gas. A transaction below it blocks its sender's later ones.
+            nonces: the first nonce to select for senders whose earlier transactions are in blocks that are not final.
+            only: the one sender to select from, or None for all.
         """
         self._only = only
         self._base_fee = base_fee
         self._next = dict(nonces)
         self._ready: list[tuple[int, int, Entry]] = []
-        """The next transaction of each sender that has one, by rising (-tip, arrival)."""
+        """Heap of each sender's next transaction, ordered by (-tip, arrival)."""
         self._standing: set[Address] = set()
-        """Senders with a place in `_ready`."""
+        """Senders that have an entry in `_ready`."""
         self._heads = heads if only is None else []
-        # The max fee that counts is not that of the first transaction if a block has it already.
+        # If a pending block already has a sender's first transaction, `heads` ranks that sender by the wrong max fee.
         for address in nonces if only is None else (only,):
             if address in accounts:
                 self.offer(accounts[address])
         self._compare(0)
 
     def __bool__(self) -> bool:
-        """Whether `take` may give something."""
+        """Return whether `take` may return a transaction."""
         return bool(self._ready)
 
     def _compare(self, count: int) -> None:
-        """Brings in so many more senders, and goes on until there is something to give."""
+        """Add `count` more senders to the comparison, and continue until a transaction is ready."""
         heads = self._heads
         while heads and (count > 0 or not self._ready):
             (negative_fee, _), entry = heapq.heappop(heads)
@@ -69,7 +69,7 @@ class Draw:
             count -= 1
 
     def offer(self, account: Account) -> None:
-        """Notes that what a sender can have executed has changed."""
+        """Add a sender's next executable transaction to the selection, after its transactions have changed."""
         address = account.address
         if address in self._standing or (self._only is not None and address != self._only):
             return
@@ -85,7 +85,7 @@ class Draw:
             self._standing.add(entry.account.address)
 
     def take(self, count_max: int) -> list[PoolTransaction]:
-        """The next transactions, at most so many, and none after `TAKEN_BYTES_MAX`."""
+        """Return up to `count_max` next transactions, stopping once they reach `TAKEN_BYTES_MAX`."""
         self._compare(max(count_max, COMPARED_MIN))
         ready = self._ready
         chosen: list[PoolTransaction] = []
@@ -98,7 +98,7 @@ class Draw:
                 chosen.append(entry.pooled)
                 size += len(entry.pooled.transaction.raw)
                 self._next[account.address] = nonce + 1
-            # what was replaced or has left makes room for what stands in its place
+            # If the entry was replaced or removed, this offers its successor.
             self.offer(account)
         self._compare(0)
         return chosen

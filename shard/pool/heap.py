@@ -1,4 +1,4 @@
-"""A heap whose items can be moved and removed."""
+"""A min-heap that supports changing keys and removing items."""
 
 from __future__ import annotations
 
@@ -11,10 +11,10 @@ _SLACK_ENTRIES = 64
 
 
 class KeyedHeap(Generic[Item]):
-    """Items by rising key; all operations O(log n) amortized.
+    """A min-heap of items with changeable keys. All operations take amortised O(log n).
 
-    Keys must be unique among the items held, so that two runs agree on the order. A moved or removed item's old entry
-    stays until it surfaces or outdated entries are the majority.
+    Keys must be unique, so that the order is deterministic. A changed or removed item's old entry stays in the heap until it reaches the
+    top or stale entries are the majority.
     """
 
     __slots__ = ("_heap", "_keys")
@@ -27,7 +27,7 @@ class KeyedHeap(Generic[Item]):
         return len(self._keys)
 
     def set(self, item: Item, key: Key) -> None:
-        """Adds `item`, or moves it to `key`."""
+        """Add `item`, or change its key."""
         if self._keys.get(item) == key:
             return
         self._keys[item] = key
@@ -37,11 +37,11 @@ class KeyedHeap(Generic[Item]):
             heapq.heapify(self._heap)
 
     def discard(self, item: Item) -> None:
-        """Removes `item` if it is there."""
+        """Remove `item` if it is present."""
         self._keys.pop(item, None)
 
     def peek(self) -> tuple[Key, Item] | None:
-        """The item with the lowest key; None when there is none."""
+        """Return the lowest key and its item, or None if the heap is empty."""
         while self._heap:
             key, item = self._heap[0]
             if self._keys.get(item) == key:
@@ -50,11 +50,11 @@ class KeyedHeap(Generic[Item]):
         return None
 
     def copy(self) -> list[tuple[Key, Item]]:
-        """The items as a heap, with outdated entries."""
+        """Return a copy of the underlying heap list, including stale entries."""
         return self._heap.copy()
 
     def pop(self) -> tuple[Key, Item] | None:
-        """Takes out the item with the lowest key; None when there is none."""
+        """Remove and return the lowest key and its item, or None if the heap is empty."""
         top = self.peek()
         if top is not None:
             heapq.heappop(self._heap)

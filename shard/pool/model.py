@@ -1,4 +1,4 @@
-"""What goes into the pool and what comes out."""
+"""Limits, inputs and results of the transaction pool."""
 
 from __future__ import annotations
 
@@ -19,34 +19,34 @@ class PoolLimits:
     transactions_max: int = 65_536
     transactions_per_sender_max: int = 2_048
     transactions_per_sender_protected: int = 16
-    """So many executable transactions of each sender stay before the later ones of others, whatever those pay."""
+    """Each sender's first this many executable transactions are evicted only after other senders' later ones, whatever those pay."""
     bytes_max: int = 64 * 1024 * 1024
-    """Sum of signed bytes; decoded, a transaction takes several times as much memory."""
+    """Limit of the total encoded size. A decoded transaction takes several times as much memory."""
     queued_lifetime_ms: int = 3 * 3_600_000
     """How long a transaction may wait behind a nonce gap."""
     price_bump_percent: int = 10
-    """By how much a replacement must raise both max fee and tip."""
+    """Percentage by which a replacement must raise both the max fee and the tip."""
     too_slow_hashes_max: int = 4_096
-    """Hashes remembered of transactions that overran the build budget alone."""
+    """Number of hashes cached of transactions that exceeded the build budget on their own."""
 
 
 class DropReason(Enum):
-    """Why a transaction left the pool; a metric label."""
+    """Reasons why a transaction left the pool. The values are metric labels."""
 
     NONCE_USED = "nonce_used"
-    """A block took it, or another one with its nonce."""
+    """A block included the transaction, or another one with the same nonce."""
     REPLACED = "replaced"
     EVICTED = "evicted"
-    """Room was needed for one worth more."""
+    """The pool was full, and a better transaction took its place."""
     EXPIRED = "expired"
-    """It waited behind a nonce gap for too long."""
+    """The transaction waited behind a nonce gap for too long."""
     UNAFFORDABLE = "unaffordable"
-    """Its sender's balance fell below what it may cost."""
+    """The sender's balance fell below the transaction's maximum cost."""
     INVALID = "invalid"
-    """A block builder found that it cannot be executed."""
+    """The block builder found that the transaction cannot be executed."""
     TOO_SLOW = "too_slow"
     DROPPED = "dropped"
-    """A developer wanted it out."""
+    """A development control removed the transaction."""
 
 
 class PoolTransaction(msgspec.Struct, frozen=True, gc=False):
@@ -55,32 +55,31 @@ class PoolTransaction(msgspec.Struct, frozen=True, gc=False):
     transaction: Transaction
     sender: Address
     arrival: int
-    """Counts additions to this pool; the tie-breaker among equal tips."""
+    """Sequence number of the addition to this pool. It breaks ties between equal tips."""
     arrived_ms: int
-    """When it was added, in the caller's time."""
+    """Time of the addition, on the caller's clock."""
 
     @property
     def hash(self) -> bytes:
-        """The transaction's hash."""
         return self.transaction.hash
 
 
 class Added(msgspec.Struct, frozen=True, gc=False):
-    """What an addition changed."""
+    """The result of adding a transaction to the pool."""
 
     is_pending: bool
-    """Executable: no nonce is missing before it."""
+    """True if the transaction is executable, with no nonce gap before it."""
     replaced: bytes | None
-    """Hash of the transaction with the same sender and nonce that it displaced."""
+    """Hash of the replaced transaction with the same sender and nonce, if any."""
     evicted: tuple[bytes, ...]
-    """Hashes of transactions that made room."""
+    """Hashes of the transactions that were evicted to make room."""
 
 
 @dataclass(frozen=True, slots=True)
 class PoolContent:
-    """The transactions of one or all senders, by rising nonce."""
+    """The pooled transactions of one or all senders, in nonce order."""
 
     pending: Mapping[Address, tuple[PoolTransaction, ...]]
-    """Executable: from the sender's next nonce without a gap."""
+    """Executable transactions by sender: those from its next nonce up to the first gap."""
     queued: Mapping[Address, tuple[PoolTransaction, ...]]
-    """Behind a nonce gap."""
+    """Transactions behind a nonce gap, by sender."""

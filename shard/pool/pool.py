@@ -1,6 +1,6 @@
-"""The pool of one shard. It knows no clock and no chain: time and accounts come as arguments (PROTOCOL 5).
+"""The transaction pool of one shard. It reads no clock and no chain: time and account state are arguments.
 
-A transaction is added after `check_stateless`, with its sender recovered and found to be no contract.
+Before adding a transaction, the caller runs `check_stateless`, recovers the sender and checks that it is not a contract.
 """
 
 from __future__ import annotations
@@ -17,14 +17,14 @@ from shard.transactions.checks import insufficient_funds, nonce_too_low
 
 
 class Pool:
-    """Transactions waiting for a block, bounded in number and bytes; single operations are O(log n)."""
+    """Transactions waiting for a block, bounded in number and bytes. Single operations take O(log n)."""
 
     def __init__(self, limits: PoolLimits) -> None:
         self.limits = limits
         self.drops: dict[DropReason, int] = dict.fromkeys(DropReason, 0)
-        """Transactions that left, by reason."""
+        """Number of transactions that left the pool, by reason."""
         self.refusals: dict[Reason, int] = {}
-        """Additions refused, by reason."""
+        """Number of rejected additions, by reason."""
         self._accounts: dict[Address, Account] = {}
         self._entries: dict[bytes, Entry] = {}
         self._too_slow: dict[bytes, None] = {}
@@ -40,42 +40,42 @@ class Pool:
 
     @property
     def size_bytes(self) -> int:
-        """Sum of the signed bytes held."""
+        """Total encoded size of the pooled transactions."""
         return self._bytes
 
     def counts(self) -> tuple[int, int]:
-        """(pending, queued): executable transactions, and those behind a nonce gap."""
+        """Return the numbers of executable transactions and of those behind a nonce gap."""
         queued = len(self._ranks.queued)
         return len(self._entries) - queued, queued
 
     def get(self, transaction_hash: bytes) -> PoolTransaction | None:
-        """The transaction with this hash; None when it is not here."""
+        """Return the pooled transaction with this hash, or None."""
         entry = self._entries.get(transaction_hash)
         return entry.pooled if entry is not None else None
 
     def by_arrival(self) -> Iterator[PoolTransaction]:
-        """All transactions in the order in which they came. The pool must not change meanwhile."""
+        """Yield all transactions in order of arrival. The pool must not change during the iteration."""
         return (entry.pooled for entry in self._entries.values())
 
     def pending_nonce(self, sender: Address, nonce: int) -> int:
-        """The first nonce, from the sender's next one on the chain on, that no transaction here has taken."""
+        """Return the first nonce, starting at the sender's on-chain `nonce`, that no pooled transaction uses."""
         account = self._accounts.get(sender)
         if account is None:
             return nonce
         if account.nonce <= nonce <= account.end:
             return account.end
-        # the chain has moved the nonce by other means than the sender's transactions (EIP-7702)
+        # An EIP-7702 authorization has advanced the nonce without a transaction from this sender.
         while nonce in account.entries:
             nonce += 1
         return nonce
 
     def has_executable(self, base_fee: int) -> bool:
-        """Whether a draw at this base fee could give anything."""
+        """Return whether any executable transaction pays this base fee."""
         top = self._ranks.head_fees.peek()
         return top is not None and -top[0][0] >= base_fee
 
     def content(self, sender: Address | None = None) -> PoolContent:
-        """All transactions, or those of one sender."""
+        """Return all pooled transactions, or those of one sender."""
         if sender is None:
             accounts = [self._accounts[address] for address in sorted(self._accounts)]
         else:
@@ -85,31 +85,31 @@ class Pool:
         return PoolContent({a: t for a, t in pending.items() if t}, {a: t for a, t in queued.items() if t})
 
     def draw(self, base_fee: int, nonces: Mapping[Address, int] | None = None, only: Address | None = None) -> Draw:
-        """Begins to give transactions for a block; see `Draw`. It hears of what arrives until `end_draw` or the next one."""
+        """Start selecting transactions for a block. The `Draw` sees new arrivals until `end_draw` or the next `draw`."""
         self._draw = Draw(self._accounts, self._ranks.head_fees.copy(), base_fee, nonces or {}, only)
         return self._draw
 
     def end_draw(self) -> None:
-        """Ends the draw that was begun last."""
+        """Stop notifying the current `Draw` of new transactions."""
         self._draw = None
 
     # adding
 
     def add(self, transaction: Transaction, sender: Address, nonce: int, balance: int, now_ms: int, *, is_delegated: bool = False) -> Added:
-        """Takes a transaction in.
+        """Add a transaction to the pool.
 
         Args:
-            transaction: past `check_stateless`.
+            transaction: one that has passed `check_stateless`.
             sender: recovered from its signature.
-            nonce: the sender's next one at the final head of now: that of another head would move the sender there.
-            balance: the sender's at that head, wei.
-            now_ms: any clock that does not go back.
-            is_delegated: whether the sender has an EIP-7702 delegation. One transaction of a stranger can empty many such accounts, and
-                with them the pool. So only their next transaction is taken, as in geth.
+            nonce: the sender's next nonce at the current final head. The pool adopts it, so it must not come from another head.
+            balance: the sender's balance at that head, in wei.
+            now_ms: time on any monotonic clock.
+            is_delegated: whether the sender has an EIP-7702 delegation. One transaction from anybody can drain many such accounts and
+                invalidate the pool's content. So only their next transaction is accepted, as in geth.
 
         Raises:
-            InvalidTransaction: TOO_SLOW, ALREADY_KNOWN, NONCE_TOO_LOW, INSUFFICIENT_FUNDS (with what the sender's other
-                transactions may cost), REPLACEMENT_UNDERPRICED, SENDER_LIMIT, UNDERPRICED or POOL_FULL.
+            InvalidTransaction: TOO_SLOW, ALREADY_KNOWN, NONCE_TOO_LOW, INSUFFICIENT_FUNDS (counting the sender's other transactions),
+                REPLACEMENT_UNDERPRICED, SENDER_LIMIT, UNDERPRICED or POOL_FULL.
         """
         try:
             if is_delegated and transaction.nonce > nonce:
@@ -179,7 +179,7 @@ class Pool:
                 raise InvalidTransaction(TransactionReason.REPLACEMENT_UNDERPRICED, "replacement transaction underpriced")
 
     def _make_room(self, entry: Entry, replaced: Entry | None, now_ms: int) -> tuple[bytes, ...]:
-        """Evicts what is worth less than `entry`, or, where that is not enough, restores everything and refuses."""
+        """Evict worse transactions until `entry` fits, and return their hashes. If that is not enough, restore them and reject `entry`."""
         count, size = (0, -len(replaced.pooled.transaction.raw)) if replaced is not None else (1, 0)
         size += len(entry.pooled.transaction.raw)
         victims: list[Entry] = []
@@ -200,7 +200,7 @@ class Pool:
         is_pending = account.nonce <= entry.nonce <= account.end
         top = self._ranks.queued.peek()
         if top is not None and top[1] is not replaced:
-            # What cannot be executed never keeps out what can.
+            # An executable transaction always displaces a queued one.
             if is_pending or entry.price > top[1].price:
                 return top[1]
             raise InvalidTransaction(TransactionReason.UNDERPRICED, "transaction underpriced")
@@ -217,15 +217,15 @@ class Pool:
     # leaving
 
     def update(self, sender: Address, nonce: int, balance: int, now_ms: int) -> None:
-        """Notes a sender's account; drops what its nonce has passed or its balance cannot pay any more.
+        """Update a sender's nonce and balance, and drop its transactions that are now outdated or unaffordable.
 
-        A nonce may go back, when a forced close voids blocks (PROTOCOL 3).
+        The nonce may decrease when a forced committee change undoes blocks (docs/reference/protocol/beacon.md#epochs-and-committees).
         """
         account = self._accounts.get(sender)
         if account is None:
             return
         account.balance = balance
-        # Before the nonce moves, so that nothing joins a run only to be cut off again.
+        # Drop these before the nonce changes, so that no transaction is promoted and then demoted again.
         if balance < account.cost_max:
             for entry in [entry for entry in account.entries.values() if entry.cost > balance and entry.nonce >= nonce]:
                 self._drop(entry, DropReason.UNAFFORDABLE, now_ms)
@@ -235,11 +235,7 @@ class Pool:
             account.cost_max = max((entry.cost for entry in account.entries.values()), default=0)
 
     def on_block(self, accounts: Mapping[Address, tuple[int, int]], now_ms: int) -> tuple[bytes, ...]:
-        """Notes the accounts (nonce, balance) a block changed, and drops what has waited behind a gap for too long.
-
-        Returns:
-            Hashes of the expired transactions.
-        """
+        """Apply the (nonce, balance) of each account that a block changed. Drop expired queued transactions, and return their hashes."""
         for sender, (nonce, balance) in accounts.items():
             self.update(sender, nonce, balance, now_ms)
         expired = []
@@ -249,7 +245,7 @@ class Pool:
         return tuple(expired)
 
     def discard(self, transaction_hash: bytes, reason: DropReason, now_ms: int) -> bool:
-        """Drops a transaction if it is here; those of its sender that follow it queue. Returns whether it was here."""
+        """Drop a transaction, and demote its sender's later ones to the queue. Return whether it was in the pool."""
         entry = self._entries.get(transaction_hash)
         if entry is None:
             return False
@@ -257,7 +253,10 @@ class Pool:
         return True
 
     def reject_too_slow(self, transaction_hash: bytes, now_ms: int) -> None:
-        """Drops a transaction that overran the build budget alone, and refuses it from now on (PROTOCOL 5)."""
+        """Drop a transaction that exceeded the build budget on its own, and reject it from now on.
+
+        See docs/reference/protocol/shards.md#no-transaction-can-stop-a-chain.
+        """
         self.discard(transaction_hash, DropReason.TOO_SLOW, now_ms)
         self._too_slow[transaction_hash] = None
         if len(self._too_slow) > self.limits.too_slow_hashes_max:

@@ -1,4 +1,8 @@
-"""User transactions: decoding, senders, and the one set of checks that pool, block building and block import share."""
+"""User transactions: decoding, sender recovery and validation.
+
+A transaction passes `decode_transaction`, `check_stateless`, `recover_sender` and `check_against_account`, in that order. The pool, block
+building and block import share these checks, so they agree on validity. Only the canonical encoding is accepted.
+"""
 
 from shard.transactions.checks import check_against_account, check_stateless
 from shard.transactions.decoding import decode_transaction, read_transaction

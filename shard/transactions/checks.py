@@ -1,7 +1,8 @@
-"""The rules a transaction must meet, in geth's words; pool, block building and block import all come through here.
+"""Validity rules of transactions, with geth's error messages (docs/reference/json-rpc.md#errors).
 
-The EVM library accepts several transactions a block must not hold, so nothing reaches it that did not pass both checks.
-Source: EIP-155, EIP-1559, EIP-3607, EIP-3860, EIP-7623, EIP-7702; PROTOCOL 1 for chain ids; docs/reference/json-rpc.md for the words.
+py-evm accepts several transactions that a block must not contain, so each one must pass `check_stateless` and `check_against_account`
+first. The pool, block building and block import all use them.
+Source: EIP-155, EIP-1559, EIP-3607, EIP-3860, EIP-7623, EIP-7702.
 """
 
 from __future__ import annotations
@@ -19,19 +20,18 @@ def check_stateless(
     block_gas_limit: int,
     presigned: frozenset[bytes] = frozenset(),
 ) -> None:
-    """Checks everything that needs no account and no base fee.
+    """Check the rules that depend on neither an account nor the base fee.
 
     Args:
-        transaction: as decoded, so its field bounds and size hold already.
-        chain_id: of the shard it was sent to.
-        chain_id_base: chain id of shard 0; with `shard_count`, tells a user which other shard a transaction was signed for.
-        shard_count: shards of the network.
-        block_gas_limit: gas.
+        transaction: a decoded transaction, whose field bounds and size are already checked.
+        chain_id: chain id of the shard that it was sent to.
+        chain_id_base: chain id of shard 0. With `shard_count`, it lets the error name the shard that the user signed for.
+        shard_count: number of shards in the network.
+        block_gas_limit: gas limit of a block.
         presigned: hashes of transactions that need no chain id (`primitives.rules`).
 
     Raises:
-        InvalidTransaction: WRONG_CHAIN_ID, INIT_CODE_SIZE, GAS_LIMIT, TIP_ABOVE_FEE, FEE_OVERFLOW, INTRINSIC_GAS or
-            AUTHORIZATION_LIST.
+        InvalidTransaction: WRONG_CHAIN_ID, INIT_CODE_SIZE, GAS_LIMIT, TIP_ABOVE_FEE, FEE_OVERFLOW, INTRINSIC_GAS or AUTHORIZATION_LIST.
     """
     if transaction.chain_id != chain_id and transaction.hash not in presigned:
         raise _wrong_chain(transaction.chain_id, chain_id, chain_id_base, shard_count)
@@ -45,7 +45,7 @@ def check_stateless(
             max_priority_fee_per_gas=tip,
             max_fee_per_gas=fee,
         )
-    # With the value it may exceed 256 bits all the same: no balance can pay that, so it fails for want of funds.
+    # Adding the value may still exceed 256 bits. No balance covers that, so it fails as insufficient funds.
     if transaction.gas_limit * fee >= 2**256:
         raise InvalidTransaction(TransactionReason.FEE_OVERFLOW, "gas limit * max fee per gas exceeds 256 bits")
     _check_contents(transaction)
@@ -85,7 +85,7 @@ def _check_contents(transaction: Transaction) -> None:
 
 
 def check_intrinsic_gas(transaction: Transaction) -> None:
-    """Whether the gas limit pays for what is due before any code runs.
+    """Check that the gas limit covers the intrinsic gas and the EIP-7623 floor.
 
     Raises:
         InvalidTransaction: INTRINSIC_GAS.
@@ -101,7 +101,7 @@ def check_intrinsic_gas(transaction: Transaction) -> None:
 
 
 def check_fee(fee: int, base_fee: int) -> None:
-    """Whether a max fee pays a block's base fee, both wei a gas.
+    """Check that a max fee covers a block's base fee, both in wei per gas.
 
     Raises:
         InvalidTransaction: FEE_BELOW_BASE.
@@ -116,7 +116,7 @@ def check_fee(fee: int, base_fee: int) -> None:
 
 
 def check_funds(transaction: Transaction, balance: int) -> None:
-    """Whether a balance (wei) covers all that a transaction may cost.
+    """Check that a balance in wei covers the transaction's maximum cost.
 
     Raises:
         InvalidTransaction: INSUFFICIENT_FUNDS.
@@ -135,16 +135,16 @@ def check_against_account(
     allow_nonce_gap: bool = False,
     allow_fee_below_base: bool = False,
 ) -> None:
-    """Checks a transaction against its sender's account and a block's base fee.
+    """Check a transaction against its sender's account and a block's base fee.
 
     Args:
-        transaction: past `check_stateless`.
+        transaction: one that has passed `check_stateless`.
         nonce: the sender's next nonce.
-        balance: the sender's, wei.
-        sender_has_code: code other than an EIP-7702 delegation.
-        base_fee: of the block it would be in, wei a gas.
-        allow_nonce_gap: a nonce above the next one waits (the pool) instead of being refused (a block).
-        allow_fee_below_base: a max fee below the base fee waits (the pool) instead of being refused (a block).
+        balance: the sender's balance in wei.
+        sender_has_code: whether the sender has code other than an EIP-7702 delegation.
+        base_fee: base fee of the block that would include it, in wei per gas.
+        allow_nonce_gap: accept a nonce above the next one. The pool does; a block does not.
+        allow_fee_below_base: accept a max fee below the base fee. The pool does; a block does not.
 
     Raises:
         InvalidTransaction: NONCE_TOO_LOW, NONCE_TOO_HIGH, SENDER_HAS_CODE, FEE_BELOW_BASE or INSUFFICIENT_FUNDS.
@@ -166,7 +166,7 @@ def check_against_account(
 
 
 def nonce_too_low(transaction: Transaction, nonce: int) -> InvalidTransaction:
-    """The error for a nonce below the sender's next one."""
+    """Return the error for a nonce below the sender's next one."""
     return InvalidTransaction(
         TransactionReason.NONCE_TOO_LOW,
         f"nonce too low: next nonce {nonce}, tx nonce {transaction.nonce}",
@@ -176,7 +176,7 @@ def nonce_too_low(transaction: Transaction, nonce: int) -> InvalidTransaction:
 
 
 def insufficient_funds(transaction: Transaction, balance: int) -> InvalidTransaction:
-    """The error for a balance (wei) below what the transaction may cost."""
+    """Return the error for a balance below the transaction's maximum cost."""
     cost = transaction.cost
     return InvalidTransaction(
         TransactionReason.INSUFFICIENT_FUNDS,

@@ -1,7 +1,7 @@
-"""Decodes the most common transactions in one pass: types 2 and 0, signed, to an account, without an access list.
+"""Fast decoder for the most common transactions: types 2 and 0, signed, with a recipient and no access list.
 
-Patterns describe the canonical RLP of each field, so a transaction that matches them is well formed. Everything else, unusual or
-malformed, is left to `shard.transactions.decoding`, which words all rejections.
+Regular expressions describe the canonical RLP of each field, so a transaction that matches is well formed. Everything else falls back to
+`shard.transactions.decoding`, which produces all error messages.
 """
 
 from __future__ import annotations
@@ -13,11 +13,11 @@ from shard.transactions.model import REPLAY_PROTECTED_V, SECP256K1_ORDER, TRANSA
 
 _INTEGER_BYTES_MAX = 32
 _PAYLOAD_MASKS = (0, 0x7F, *[(1 << 8 * size) - 1 for size in range(1, _INTEGER_BYTES_MAX + 1)])
-"""What removes the RLP prefix from an encoded integer, by the encoding's length. A single byte is its own value, or 0x80 for 0."""
+"""Masks that remove the RLP prefix from an encoded integer, by encoded length. A single byte is its own value, or 0x80 for 0."""
 
 
 def _integer(size: int) -> bytes:
-    """Pattern of an unsigned integer of at most `size` bytes."""
+    """Return a regular expression for the RLP of an unsigned integer of at most `size` bytes."""
     encodings = [rb"[\x01-\x80]", rb"\x81[\x80-\xff]"]
     encodings += [b"\\x%02x[^\\x00].{%d}" % (0x80 + count, count - 1) for count in range(2, size + 1)]
     return b"(" + b"|".join(encodings) + b")"
@@ -31,7 +31,7 @@ _LIST = rb"(?:\xf8[\x38-\xff]|\xf9[^\x00].)"
 _ADDRESS = rb"\x94(.{20})"
 _DATA_PREFIX = rb"([\x80\x82-\xb7]|\xb8[\x38-\xff]|\xb9[^\x00].)"
 _POINT = rb"\xa0([^\x00].{31})"
-# 7 bytes of nonce stay below the highest one that is allowed.
+# A nonce of 7 bytes is always below NONCE_MAX.
 _NONCE, _GAS, _WORD = _integer(7), _integer(8), _integer(_INTEGER_BYTES_MAX)
 
 _match_type_2 = _pattern(rb"\x02", _LIST, _WORD, _NONCE, _WORD, _WORD, _GAS, _ADDRESS, _WORD, _DATA_PREFIX).match
@@ -41,7 +41,7 @@ _match_legacy_end = _pattern(_WORD, _POINT, _POINT).fullmatch
 
 
 def decode_common(raw: bytes) -> Transaction | None:
-    """The transaction that `raw` encodes; None if it is not of a common form, or not valid."""
+    """Decode `raw` on the fast path. Return None if it has an uncommon form or is invalid."""
     is_legacy = raw[:1] != b"\x02"
     found = _match_legacy(raw) if is_legacy else _match_type_2(raw)
     if found is None:
@@ -76,7 +76,7 @@ def decode_common(raw: bytes) -> Transaction | None:
 
 
 def _is_whole(raw: bytes, start: int) -> bool:
-    """Whether the list header at `start` spans the rest of `raw`."""
+    """Return whether the RLP list header at `start` spans exactly the rest of `raw`."""
     if raw[start] == 0xF8:
         return raw[start + 1] == len(raw) - start - 2
     return int.from_bytes(raw[start + 1 : start + 3]) == len(raw) - start - 3

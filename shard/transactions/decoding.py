@@ -1,4 +1,4 @@
-"""From signed bytes to a `Transaction`: form and field bounds, no rule that depends on the chain or its state."""
+"""Decodes signed bytes into a `Transaction`. It checks the encoding and field bounds, but no rule that depends on the chain."""
 
 from __future__ import annotations
 
@@ -25,21 +25,21 @@ _FIELD_COUNTS = {0: 9, 1: 11, 2: 12, 4: 13}
 
 
 def read_transaction(raw: bytes) -> Transaction:
-    """A transaction that was checked when it came into the pool or the block that holds it."""
+    """Decode a transaction that was already validated when it entered the pool or a block. Unsigned ones are accepted."""
     return decode_transaction(raw, impersonation=True)
 
 
 def decode_transaction(raw: bytes, *, impersonation: bool = False) -> Transaction:
-    """The user transaction that `raw` encodes, of type 0, 1, 2 or 4.
+    """Decode a user transaction of type 0, 1, 2 or 4.
 
     Args:
-        raw: signed bytes.
-        impersonation: whether one without a signature is taken, which names its sender in place of r: where genesis grants
-            `developer_controls` (docs/decisions/0015), and nowhere else.
+        raw: the signed bytes.
+        impersonation: accept an unsigned transaction that has its sender in place of r. Set it only on networks with `developer_controls`
+            (docs/decisions/0015-developer-controls.md).
 
     Raises:
-        InvalidTransaction: MALFORMED, TOO_LARGE, UNSUPPORTED_TYPE, BAD_SIGNATURE (values out of range), NONCE_MAX,
-            or AUTHORIZATION_LIST (a field out of its bounds).
+        InvalidTransaction: MALFORMED, TOO_LARGE, UNSUPPORTED_TYPE, BAD_SIGNATURE (values out of range), NONCE_MAX, or AUTHORIZATION_LIST (a
+            field out of bounds).
 
     Source: EIP-155, EIP-2718, EIP-2930, EIP-1559, EIP-7702; low s by EIP-2.
     """
@@ -47,7 +47,7 @@ def decode_transaction(raw: bytes, *, impersonation: bool = False) -> Transactio
 
 
 def decode_any(raw: bytes, *, impersonation: bool = False) -> Transaction:
-    """As `decode_transaction`, field by field: the decoder for every form, and the source of all rejections."""
+    """Decode a transaction of any form field by field. This is the slow path of `decode_transaction`, and raises all of its errors."""
     if len(raw) > TRANSACTION_BYTES_MAX:
         raise InvalidTransaction(
             TransactionReason.TOO_LARGE,

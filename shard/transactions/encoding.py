@@ -1,4 +1,4 @@
-"""Transactions without a signature, as a developer's network takes them (docs/decisions/0015)."""
+"""Encodes unsigned transactions from impersonated accounts, for development chains (docs/decisions/0015-developer-controls.md)."""
 
 from __future__ import annotations
 
@@ -10,19 +10,10 @@ def encode_impersonated(
     *, chain_id: int, sender: bytes, nonce: int, fee: int, tip: int | None, gas: int, to: bytes | None, value: int, data: bytes,
     access_list: AccessList = (),
 ) -> bytes:  # fmt: skip
-    """A transaction that names its sender in place of r, with s and the parity 0.
+    """Encode an unsigned transaction that has its sender in place of r, and zero for s and the parity.
 
-    Args:
-        chain_id: of the shard.
-        sender: who it is from.
-        nonce: the sender's.
-        fee: wei a gas at most; with `tip` None the gas price.
-        tip: wei a gas of it for the proposer (type 2); None: type 1 with an access list, else type 0.
-        gas: limit.
-        to: None creates a contract.
-        value: wei.
-        data: call data, or init code.
-        access_list: EIP-2930.
+    `fee` is the max fee and `tip` the priority fee, in wei per gas. With a `tip` the transaction has type 2. Without one, `fee` is the gas
+    price, and the type is 1 if there is an access list and 0 otherwise. `to` None creates a contract from the init code in `data`.
     """
     number = int.from_bytes(sender, "big")
     common = encode_number(gas) + encode_text(to or b"") + encode_number(value) + encode_text(data)

@@ -1,6 +1,6 @@
-"""RLP as spans into the wire bytes: strict, canonical, nothing copied that is not asked for.
+"""Strict RLP decoding into spans of the input, which copies only the fields that are read, and RLP encoding.
 
-A transaction's bytes are hashed as they came, so they must be the one encoding of their value.
+A transaction is hashed as received, so only the canonical encoding is accepted.
 Source: Ethereum yellow paper, appendix B.
 """
 
@@ -10,19 +10,19 @@ from primitives.errors import InvalidTransaction, TransactionReason
 from primitives.hashing import keccak256
 
 Span = tuple[int, int, bool]
-"""Where an item's payload starts and ends, and whether the item is a list."""
+"""Start and end offsets of an RLP item's payload, and whether the item is a list."""
 
 
 def malformed(message: str) -> InvalidTransaction:
-    """The error for bytes that are not a transaction."""
+    """Return the error for bytes that are not a transaction."""
     return InvalidTransaction(TransactionReason.MALFORMED, message)
 
 
 def split(data: bytes, start: int, end: int) -> list[Span]:
-    """The items encoded in `data[start:end]`, one after another.
+    """Return the spans of the consecutive RLP items in `data[start:end]`.
 
     Raises:
-        InvalidTransaction: MALFORMED when an item is cut short or not in canonical form.
+        InvalidTransaction: MALFORMED when an item is truncated or not canonical.
     """
     spans: list[Span] = []
     while start < end:
@@ -52,10 +52,10 @@ def split(data: bytes, start: int, end: int) -> list[Span]:
 
 
 def outer_list(data: bytes, start: int) -> Span:
-    """The list that `data[start:]` is.
+    """Return the span of the single RLP list that fills `data[start:]`.
 
     Raises:
-        InvalidTransaction: MALFORMED when it is anything else, or bytes follow it.
+        InvalidTransaction: MALFORMED when it is not a list, or bytes follow it.
     """
     spans = split(data, start, len(data))
     if len(spans) != 1 or not spans[0][2]:
@@ -64,10 +64,10 @@ def outer_list(data: bytes, start: int) -> Span:
 
 
 def text(data: bytes, span: Span, name: str) -> bytes:
-    """The byte string at `span`.
+    """Return the byte string at `span`.
 
     Raises:
-        InvalidTransaction: MALFORMED when it is a list.
+        InvalidTransaction: MALFORMED when the item is a list.
     """
     if span[2]:
         raise malformed(f"{name}: a list where bytes belong")
@@ -75,10 +75,10 @@ def text(data: bytes, span: Span, name: str) -> bytes:
 
 
 def number(data: bytes, span: Span, name: str, bits: int) -> int:
-    """The unsigned integer of at most `bits` bits at `span`.
+    """Return the unsigned integer of at most `bits` bits at `span`.
 
     Raises:
-        InvalidTransaction: MALFORMED when it is a list, has leading zeros or is too large.
+        InvalidTransaction: MALFORMED when the item is a list, has leading zeros or is too large.
     """
     begin, end, is_list = span
     if is_list:
@@ -93,10 +93,10 @@ def number(data: bytes, span: Span, name: str, bits: int) -> int:
 
 
 def items(data: bytes, span: Span, name: str, count: int | None = None) -> list[Span]:
-    """The items of the list at `span`, exactly `count` of them unless None.
+    """Return the spans of the items in the list at `span`. Require exactly `count` of them, unless it is None.
 
     Raises:
-        InvalidTransaction: MALFORMED when it is no list or has another number of items.
+        InvalidTransaction: MALFORMED when the item is not a list or has the wrong length.
     """
     if not span[2]:
         raise malformed(f"{name}: bytes where a list belongs")
@@ -107,7 +107,7 @@ def items(data: bytes, span: Span, name: str, count: int | None = None) -> list[
 
 
 def _prefix(size: int, offset: int) -> bytes:
-    """What stands before `size` bytes; `offset` is 0x80 for a string and 0xc0 for a list."""
+    """Return the RLP prefix for a payload of `size` bytes. `offset` is 0x80 for a string and 0xc0 for a list."""
     if size <= 55:
         return bytes((offset + size,))
     length = size.to_bytes((size.bit_length() + 7) // 8, "big")
@@ -121,7 +121,7 @@ _SINGLE_BYTES = [bytes((value,)) for value in range(0x80)]
 
 
 def encode_text(value: bytes) -> bytes:
-    """RLP of a byte string."""
+    """Return the RLP of a byte string."""
     size = len(value)
     if size == 1 and value[0] < 0x80:
         return value
@@ -129,7 +129,7 @@ def encode_text(value: bytes) -> bytes:
 
 
 def encode_number(value: int) -> bytes:
-    """RLP of an unsigned integer."""
+    """Return the RLP of an unsigned integer."""
     if 0 < value < 0x80:
         return _SINGLE_BYTES[value]
     size = (value.bit_length() + 7) // 8
@@ -137,11 +137,11 @@ def encode_number(value: int) -> bytes:
 
 
 def encode_list(payload: bytes) -> bytes:
-    """RLP of a list whose items' encodings are `payload`."""
+    """Return the RLP of a list, given the concatenated encodings of its items."""
     size = len(payload)
     return (_LIST_PREFIXES[size] if size < _COMMON_SIZES else _prefix(size, 0xC0)) + payload
 
 
 def creation_address(sender: bytes, nonce: int) -> bytes:
-    """Address of the contract that a creation by `sender` at `nonce` makes."""
+    """Return the address of the contract that `sender` creates at `nonce`."""
     return keccak256(encode_list(encode_text(sender) + encode_number(nonce)))[12:]

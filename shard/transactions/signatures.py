@@ -1,6 +1,6 @@
-"""Who signed: senders of transactions and authorities of EIP-7702 authorizations.
+"""Recovers the senders of transactions and the signers of EIP-7702 authorizations.
 
-Recovery runs in libsecp256k1 with the interpreter lock released, so callers may spread it over threads.
+Recovery runs in libsecp256k1 with the interpreter lock released, so callers may use several threads.
 """
 
 from __future__ import annotations
@@ -15,12 +15,12 @@ from shard.transactions import rlp
 from shard.transactions.model import NONCE_MAX, SECP256K1_ORDER, Authorization, Transaction
 
 UNIMPERSONATED = PROTECTED - {DEVELOPER}
-"""Accounts that no transaction comes from, with a signature or without."""
+"""System accounts that can never be a transaction's sender, even by impersonation."""
 AUTHORIZATION_DOMAIN = b"\x05"
 
 
 def signing_hash(transaction: Transaction) -> Root:
-    """What the sender signed: the wire bytes up to the signature, under a list header of their own (EIP-155, EIP-2718)."""
+    """Return the hash that the sender signed: that of the fields before the signature, as an RLP list (EIP-155, EIP-2718)."""
     raw, kind = transaction.raw, transaction.type
     start = _payload_start(raw, 1 if kind else 0)
     payload = raw[start : transaction.signature_offset]
@@ -36,12 +36,10 @@ def _payload_start(raw: bytes, at: int) -> int:
 
 
 def recover_sender(transaction: Transaction) -> Address:
-    """The account that signed `transaction`; about 45 us, mostly without the interpreter lock.
-
-    Of a transaction without a signature it is the account it names (`Transaction.is_impersonated`).
+    """Return the transaction's signer, or the named sender of an impersonated one. This takes about 45 us, mostly without the GIL.
 
     Raises:
-        InvalidTransaction: BAD_SIGNATURE when no key gives this signature, or the account named stands for the protocol.
+        InvalidTransaction: BAD_SIGNATURE when no key matches the signature, or the named sender is a system account.
     """
     if transaction.is_impersonated:
         named = Address(transaction.signature.r.to_bytes(20, "big"))
@@ -55,12 +53,12 @@ def recover_sender(transaction: Transaction) -> Address:
 
 
 def unsigned() -> InvalidTransaction:
-    """Why a transaction is refused whose signature no key gives."""
+    """Return the error for a signature from which no public key can be recovered."""
     return InvalidTransaction(TransactionReason.BAD_SIGNATURE, "invalid sender: no key gives this signature")
 
 
 def recover_authority(authorization: Authorization) -> Address | None:
-    """The account that signed `authorization`; None when the signature or the nonce makes it void (EIP-7702, behaviour 3)."""
+    """Return the signer of `authorization`, or None if its signature or nonce is invalid (EIP-7702)."""
     signature = authorization.signature
     if signature.y_parity > 1 or not 0 < signature.r < SECP256K1_ORDER or not 0 < signature.s <= SECP256K1_ORDER // 2:
         return None
