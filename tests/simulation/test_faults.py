@@ -45,8 +45,8 @@ def test_a_node_crashes_at_the_effect_it_was_told_to(effects_kept: int | None) -
     cluster = Cluster(nodes=4, shards=1).run_until_finalized(2)
     node = cluster.node(1)
     carried_out = []
-    plain = node._carry_out_one
-    node._carry_out_one = lambda effect: (carried_out.append(effect), plain(effect))[1]  # type: ignore[method-assign]
+    plain = node._apply_effect
+    node._apply_effect = lambda effect: (carried_out.append(effect), plain(effect))[1]  # type: ignore[method-assign]
     boot = node.boot
     kept = []
     crash = node.store.database.crash

@@ -14,7 +14,7 @@ def test_a_node_with_a_wrong_balance_casts_no_vote_and_follows_and_votes_again_o
     cluster = Cluster(nodes=4, shards=2).with_users().run_until_finalized(3)
     node, said = cluster.node(1), []
     cluster.world.checks.tampered.add(1)
-    executor, carry_out = node.executors[0], node._carry_out_one
+    executor, carry_out = node.executors[0], node._apply_effect
     execute, build = executor.execute, executor.build
 
     def wrong(result):
@@ -25,7 +25,7 @@ def test_a_node_with_a_wrong_balance_casts_no_vote_and_follows_and_votes_again_o
             said.extend((*effect.message.votes, *effect.message.proposals))
         carry_out(effect)
 
-    node._carry_out_one = note  # type: ignore[method-assign]
+    node._apply_effect = note  # type: ignore[method-assign]
     cluster.run_until_grown(2)
     assert said
     executor.execute = lambda *arguments: wrong(execute(*arguments))  # type: ignore[method-assign]
