@@ -16,7 +16,7 @@ from node.rpc.contracts import read_code
 from node.rpc.errors import RpcError
 from node.rpc.shard_reads import read, view
 from shard.contracts import MOVER, MOVER_CONTRACT
-from shard.contracts.artefacts import kind_of
+from shard.contracts.artefacts import abi_type
 from shard.moving.records import Stage
 from shard.transactions.rlp import creation_address
 from shard.views import LogFilter, LogView
@@ -52,7 +52,7 @@ class Record:
 @cache
 def _record_type() -> str:
     abi: tuple[dict[str, Any], ...] = MOVER_CONTRACT.abi
-    return next(kind_of(entry["outputs"][0]) for entry in abi if entry.get("name") == "moveOf")
+    return next(abi_type(entry["outputs"][0]) for entry in abi if entry.get("name") == "moveOf")
 
 
 async def read_record(context: Context, shard: int, move_id: bytes) -> Record | None:

@@ -2,15 +2,8 @@
 
 from __future__ import annotations
 
-import json
-from dataclasses import dataclass
-from pathlib import Path
-
-from eth_abi import encode as abi_encode
-
-from primitives.economy import STAKING
-from primitives.hashing import keccak256
 from primitives.types import Address
+from shard.contracts.artefacts import artefact
 
 SYSTEM_ADDRESS = Address(bytes.fromhex("fffffffffffffffffffffffffffffffffffffffe"))
 """Caller of system calls (EIP-4788); it has no account."""
@@ -43,49 +36,12 @@ BLOCK_HASHES_CODE = bytes.fromhex(
 )
 """EIP-2935, section "Bytecode"."""
 
-
-@dataclass(frozen=True, slots=True)
-class Contract:
-    """A compiled system contract."""
-
-    address: Address
-    code: bytes
-    """Runtime code."""
-    slots: dict[str, int]
-    """First storage slot of each variable."""
-    abi: tuple[dict[str, object], ...]
-    methods: dict[str, tuple[bytes, tuple[str, ...]]]
-    """Selector and argument types by name."""
-    topics: dict[str, bytes]
-    """First topic of each event by name."""
-
-    def encode_call(self, name: str, *arguments: object) -> bytes:
-        """Call data of a method."""
-        selector, kinds = self.methods[name]
-        return selector + abi_encode(kinds, arguments)
-
-
-def _load(name: str, address: Address) -> Contract:
-    artefact = json.loads((Path(__file__).parent / f"{name}.json").read_text())
-    methods: dict[str, tuple[bytes, tuple[str, ...]]] = {}
-    topics: dict[str, bytes] = {}
-    for entry in artefact["abi"]:
-        kinds = tuple(argument["type"] for argument in entry["inputs"])
-        digest = keccak256(f"{entry['name']}({','.join(kinds)})".encode())
-        if entry["type"] == "function":
-            methods[entry["name"]] = (digest[:4], kinds)
-        elif entry["type"] == "event":
-            topics[entry["name"]] = digest
-    code = bytes.fromhex(artefact["runtime_code"].removeprefix("0x"))
-    return Contract(address, code, artefact["slots"], tuple(artefact["abi"]), methods, topics)
-
-
-OUTBOX_CONTRACT = _load("outbox", OUTBOX)
+OUTBOX_CONTRACT = artefact("outbox")
 """Its interface and storage are those of all versions of the rules; its code is that of the newest."""
-OUTBOX_CODES = {1: _load("outbox_v1", OUTBOX).code, 2: OUTBOX_CONTRACT.code}
+OUTBOX_CODES = {1: artefact("outbox_v1").code, 2: OUTBOX_CONTRACT.code}
 """By version of the rules."""
-INBOX_CONTRACT = _load("inbox", INBOX)
-STAKING_CONTRACT = _load("staking", STAKING)
+INBOX_CONTRACT = artefact("inbox")
+STAKING_CONTRACT = artefact("staking")
 """From version 2 of the rules on."""
-MOVER_CONTRACT = _load("mover", MOVER)
+MOVER_CONTRACT = artefact("mover")
 """Likewise."""

@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 import json
+from collections.abc import Sequence
 from functools import cache
 from pathlib import Path
-from typing import Any
+from typing import Any, NamedTuple
 
 from eth_abi import decode, encode
 
@@ -15,59 +16,74 @@ DEPLOYER = "0x4e59b44847b379578588920ca78fbf26c0b4956c"
 """Creates a contract at an address that follows from its code alone. Every network has it on each shard."""
 
 
-def kind_of(entry: dict[str, Any]) -> str:
-    """A type as signatures have it."""
-    if not entry["type"].startswith("tuple"):
-        return str(entry["type"])
-    return f"({','.join(map(kind_of, entry['components']))}){entry['type'][5:]}"
+def abi_type(parameter: dict[str, Any]) -> str:
+    """Return the type of an ABI parameter as it appears in a signature, with tuples expanded."""
+    if not parameter["type"].startswith("tuple"):
+        return str(parameter["type"])
+    return f"({','.join(map(abi_type, parameter['components']))}){parameter['type'][5:]}"
+
+
+class _Entry(NamedTuple):
+    """A function or event of an ABI: the keccak of its signature, its input types and its JSON description."""
+
+    digest: bytes
+    types: tuple[str, ...]
+    json: dict[str, Any]
 
 
 class Artefact:
-    """A compiled contract."""
+    """A compiled contract: its code, and the ABI that encodes its calls and decodes its results and events."""
 
     def __init__(self, name: str) -> None:
-        found = json.loads((Path(__file__).parent / f"{name}.json").read_text())
-        self.bytecode = bytes.fromhex(found["bytecode"][2:])
-        self._entries = found["abi"]
-
-    def _entry(self, kind: str, name: str | None = None, count: int | None = None) -> dict[str, Any]:
-        for entry in self._entries:
-            if entry["type"] == kind and entry.get("name") == name and count in (None, len(entry["inputs"])):
-                found: dict[str, Any] = entry
-                return found
-        raise AssertionError(f"there is no {kind} {name} with {count} arguments")
-
-    def has(self, name: str) -> bool:
-        """Whether there is a function of this name."""
-        return any(entry["type"] == "function" and entry["name"] == name for entry in self._entries)
-
-    def topic(self, name: str) -> bytes:
-        """First topic of an event."""
-        return keccak256(f"{name}({','.join(map(kind_of, self._entry('event', name)['inputs']))})".encode())
-
-    def event(self, name: str, data: bytes) -> tuple[Any, ...]:
-        """The values of an event that are not topics."""
-        return tuple(decode([kind_of(each) for each in self._entry("event", name)["inputs"] if not each["indexed"]], data))
+        compiled = json.loads((Path(__file__).parent / f"{name}.json").read_text())
+        self.abi: tuple[dict[str, Any], ...] = tuple(compiled["abi"])
+        self.bytecode = bytes.fromhex(compiled.get("bytecode", "").removeprefix("0x"))
+        """Creation code. Empty for system contracts, which are never deployed."""
+        self.code = bytes.fromhex(compiled.get("runtime_code", "").removeprefix("0x"))
+        """Runtime code. Only system contracts have it."""
+        self.slots: dict[str, int] = compiled.get("slots", {})
+        """First storage slot of each variable. Only system contracts have them."""
+        self._functions = {(entry["name"], len(entry["inputs"])): _parse(entry) for entry in self.abi if entry["type"] == "function"}
+        self._events = {entry["name"]: _parse(entry) for entry in self.abi if entry["type"] == "event"}
+        self.methods = {method: (entry.digest[:4], entry.types) for (method, _), entry in self._functions.items()}
+        """Selector and argument types of each function by name. For an overloaded name, the last variant in the ABI."""
+        self.topics = {event: entry.digest for event, entry in self._events.items()}
+        """First topic of each event by name."""
 
     def creation(self, arguments: tuple[object, ...]) -> bytes:
-        """Code and arguments of a deployment."""
+        """Return the data of a deployment: the creation code followed by the encoded constructor arguments."""
         if not arguments:
             return self.bytecode
-        return self.bytecode + encode([kind_of(each) for each in self._entry("constructor")["inputs"]], arguments)
+        constructor = next(entry for entry in self.abi if entry["type"] == "constructor")
+        return self.bytecode + encode([abi_type(each) for each in constructor["inputs"]], arguments)
 
-    def call(self, name: str, arguments: tuple[object, ...]) -> bytes:
-        """Data of a call."""
-        kinds = [kind_of(each) for each in self._entry("function", name, len(arguments))["inputs"]]
-        return keccak256(f"{name}({','.join(kinds)})".encode())[:4] + encode(kinds, arguments)
+    def call(self, name: str, arguments: Sequence[object]) -> bytes:
+        """Return the call data for function `name`. The number of arguments selects among overloads."""
+        function = self._functions[name, len(arguments)]
+        return function.digest[:4] + encode(function.types, arguments)
 
-    def arguments(self, name: str, data: bytes) -> tuple[Any, ...]:
-        """The arguments of a call, from its data."""
-        return tuple(decode([kind_of(each) for each in self._entry("function", name)["inputs"]], data[4:]))
+    def encode_call(self, name: str, *arguments: object) -> bytes:
+        """Return the call data for function `name`, with the arguments passed one by one."""
+        return self.call(name, arguments)
 
-    def answer(self, name: str, count: int, data: bytes) -> Any:
-        """What a function with so many arguments returned: one value, or a tuple."""
-        values = decode([kind_of(each) for each in self._entry("function", name, count)["outputs"]], data)
+    def decode_arguments(self, name: str, data: bytes) -> tuple[Any, ...]:
+        """Decode the arguments from the call data of function `name`."""
+        return tuple(decode(self.methods[name][1], data[4:]))
+
+    def decode_result(self, name: str, count: int, data: bytes) -> Any:
+        """Decode the return data of the function `name` that takes `count` arguments. Return one value, or a tuple of several."""
+        values = decode([abi_type(each) for each in self._functions[name, count].json["outputs"]], data)
         return values[0] if len(values) == 1 else values
+
+    def decode_event(self, name: str, data: bytes) -> tuple[Any, ...]:
+        """Decode the non-indexed values of event `name` from a log's data."""
+        return tuple(decode([abi_type(each) for each in self._events[name].json["inputs"] if not each["indexed"]], data))
+
+
+def _parse(entry: dict[str, Any]) -> _Entry:
+    # The selector functions of eth_utils load a second keccak library, which would add about 45 ms to the start of a command.
+    types = tuple(map(abi_type, entry["inputs"]))
+    return _Entry(keccak256(f"{entry['name']}({','.join(types)})".encode()), types, entry)
 
 
 @cache

@@ -45,9 +45,9 @@ class SourceTransaction:
 
 def transfer(shard: int, to: str, value: int) -> SourceTransaction:
     """Sends wei to an account of another shard."""
-    from shard.contracts import OUTBOX_CONTRACT
+    from shard.contracts import OUTBOX, OUTBOX_CONTRACT
 
-    return SourceTransaction(OUTBOX_CONTRACT.address, value, OUTBOX_CONTRACT.encode_call("transfer", shard, to))
+    return SourceTransaction(OUTBOX, value, OUTBOX_CONTRACT.encode_call("transfer", shard, to))
 
 
 def call(client: Client, path: str, shard: int, to: str, value: int, wanted: Call) -> SourceTransaction:
@@ -56,10 +56,10 @@ def call(client: Client, path: str, shard: int, to: str, value: int, wanted: Cal
     Raises:
         UserError: Outbox would refuse it.
     """
-    from shard.contracts import OUTBOX_CONTRACT
+    from shard.contracts import OUTBOX, OUTBOX_CONTRACT
     from shard.system import call_with_callback
 
-    outbox = "0x" + OUTBOX_CONTRACT.address.hex()
+    outbox = "0x" + OUTBOX.hex()
     has_callback = wanted.callback_gas is not None
     asked = ("quoteWithCallback", shard, wanted.gas, wanted.callback_gas) if has_callback else ("quote", shard, wanted.gas)
     quote = {"to": outbox, "data": "0x" + OUTBOX_CONTRACT.encode_call(*asked).hex()}
@@ -77,10 +77,10 @@ def call(client: Client, path: str, shard: int, to: str, value: int, wanted: Cal
         attached = value + int(quoted, 16) * CALLBACK_QUOTE_PERCENT // 100
         rules = VERSIONS.get(int(parameters.get("rulesVersion", "0x1"), 16), VERSIONS[NEWEST])
         details = (shard, to, value, wanted.gas, wanted.callback_gas, wanted.refund_to, wanted.data)
-        return SourceTransaction(OUTBOX_CONTRACT.address, attached, call_with_callback(rules, *details))
+        return SourceTransaction(OUTBOX, attached, call_with_callback(rules, *details))
     fee = FEE_MULTIPLE * int(quoted, 16)
     arguments = (shard, to, value, wanted.gas, wanted.refund_to, wanted.data)
-    return SourceTransaction(OUTBOX_CONTRACT.address, value + fee, OUTBOX_CONTRACT.encode_call("send", *arguments))
+    return SourceTransaction(OUTBOX, value + fee, OUTBOX_CONTRACT.encode_call("send", *arguments))
 
 
 def _check(limits: int, terms: int, shard: int, wanted: Call) -> None:

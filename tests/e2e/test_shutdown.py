@@ -15,6 +15,7 @@ from websockets.exceptions import ConnectionClosed
 from websockets.sync.client import connect
 
 from node.monitoring.logs import rotated
+from shard.contracts import OUTBOX as OUTBOX_ADDRESS
 from shard.contracts import OUTBOX_CONTRACT
 from shardnet.client.rpc import CallRefused, Client, Unreachable
 from shardnet.cluster.files import write_network
@@ -26,7 +27,7 @@ from tests.e2e.harness import ROOT, make_options, wait_for
 STOP_SECONDS_MAX = 10.0
 READY_SECONDS_MAX = 90.0
 CALLS = 8
-OUTBOX = "0x" + OUTBOX_CONTRACT.address.hex()
+OUTBOX = "0x" + OUTBOX_ADDRESS.hex()
 Final = dict[int, tuple[int, str]]
 """Height and hash by shard."""
 

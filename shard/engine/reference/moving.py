@@ -23,8 +23,6 @@ CHANGE_GAS = 30_000
 """Of each change. The longest code is written in less time than this gas takes elsewhere."""
 SLOT_GAS = 200
 """For each slot that the block has changed in a contract that leaves, because its storage root is needed at once."""
-WholeStorage = Callable[[bytes, bytes], bool]
-"""(storage root, code hash) -> whether all of both is here."""
 
 
 def work_for_mover(computation: ComputationAPI) -> None:

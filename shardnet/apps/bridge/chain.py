@@ -76,7 +76,7 @@ class Chain:
             if error.code in ADVICE:
                 raise  # the node is busy
             raise Reverted(f"{address} on {self.name} does not answer {method}: {error.message}") from error
-        return None if answer == "0x" else code.answer(method, len(arguments), bytes.fromhex(answer[2:]))
+        return None if answer == "0x" else code.decode_result(method, len(arguments), bytes.fromhex(answer[2:]))
 
     def act(self, key: str, contract: str, address: str, method: str, *arguments: object, value: int = 0) -> dict[str, Any]:
         """Calls a function in a transaction. Returns the receipt.

@@ -59,7 +59,7 @@ def cross(source: Side, destination: Side, key: str, transfer: Transfer, seconds
         chain.act(key, MODEL, token, "approve", source.lockbox, amount)
     start = int(destination.chain.ask("eth_blockNumber"), 16)
     sent = chain.act(key, LOCKBOX, source.lockbox, "send", token, transfer.to, amount, value=amount if token == COINS else 0)
-    topic, name = "0x" + artefact(LOCKBOX).topic("Sent").hex(), sent["transactionHash"]
+    topic, name = "0x" + artefact(LOCKBOX).topics["Sent"].hex(), sent["transactionHash"]
     id = next(log["topics"][1] for log in sent["logs"] if (log["address"].lower(), log["topics"][0]) == (source.lockbox, topic))
     what = "coins" if transfer.token == COINS else "tokens"
     yield Step("sent", f"sent {show_coins(transfer.amount)} {what} from {chain.name}: {name}", {"hash": name, "id": id})
@@ -98,15 +98,15 @@ def _units(side: Side, token: str, amount: int) -> int:
 
 def _arrival(destination: Side, id: str, start: int, transfer: Transfer, seconds_max: float) -> Step:
     chain = destination.chain
-    topics = [artefact(GATEWAY).topic("Received"), bytes.fromhex(id[2:])]
+    topics = [artefact(GATEWAY).topics["Received"], bytes.fromhex(id[2:])]
     lack = f"the message waits for {own_command('bridge up --to URL')}, and has not arrived on {chain.name}"
     log = wait_for_value(lambda: chain.logs(destination.gateway, topics, start) or None, lack, seconds_max)[0]
-    number, success = artefact(GATEWAY).event("Received", bytes.fromhex(log["data"][2:]))
+    number, success = artefact(GATEWAY).decode_event("Received", bytes.fromhex(log["data"][2:]))
     if not success:
         raise NotCompleted(
             f"the call failed on {chain.name}, and the gateway keeps it: {retry_command(number, transfer.is_back)} repeats it"
         )
-    arrived = "0x" + artefact(LOCKBOX).topic("Arrived").hex()
+    arrived = "0x" + artefact(LOCKBOX).topics["Arrived"].hex()
     receipt = chain.ask("eth_getTransactionReceipt", log["transactionHash"])
     if not any((each["address"].lower(), *each["topics"][:2]) == (destination.lockbox, arrived, id) for each in receipt["logs"]):
         raise NotCompleted(f"{transfer.to} does not take it on {chain.name}: it returns to its sender")

@@ -79,9 +79,9 @@ class Route:
         batch = [(message.sender, message.recipient, message.payload) for message in self.source.messages(first, last)]
         receipt = self.destination.chain.act(key, GATEWAY, self.destination.gateway, "receive", batch)
         yield f"{len(batch)} message{'s' if len(batch) > 1 else ''} from {here} to {there}"
-        topic = "0x" + artefact(GATEWAY).topic("Received").hex()
+        topic = "0x" + artefact(GATEWAY).topics["Received"].hex()
         for log in receipt["logs"]:
             if log["address"].lower() == self.destination.gateway and log["topics"][0] == topic:
-                number, success = artefact(GATEWAY).event("Received", bytes.fromhex(log["data"][2:]))
+                number, success = artefact(GATEWAY).decode_event("Received", bytes.fromhex(log["data"][2:]))
                 if not success:
                     yield f"the call of message {number} failed on {there}: {retry_command(number, self._is_back)} repeats it"

@@ -99,7 +99,7 @@ class Side:
 
     def _sent_in(self, block: int) -> list[tuple[bytes, Message]]:
         found = list[tuple[bytes, Message]]()
-        for log in self.chain.logs(self.gateway, [artefact(GATEWAY).topic("MessageSent")], block, block):
-            sender, recipient, payload, _, _ = artefact(GATEWAY).event("MessageSent", bytes.fromhex(log["data"][2:]))
+        for log in self.chain.logs(self.gateway, [artefact(GATEWAY).topics["MessageSent"]], block, block):
+            sender, recipient, payload, _, _ = artefact(GATEWAY).decode_event("MessageSent", bytes.fromhex(log["data"][2:]))
             found.append((bytes.fromhex(log["topics"][1][2:]), Message(sender[-20:], recipient[-20:], payload)))
         return found

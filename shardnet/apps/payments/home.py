@@ -70,7 +70,7 @@ class Home:
         answer = self.ask("eth_call", {"to": self._to, "data": "0x" + code.call("channel", (id,)).hex()}, tag)
         if answer == "0x":  # no contract yet
             return State((0, 0), (0, 0), 0, 0, False)
-        (one, other), until, until_block, is_over = code.answer("channel", 1, bytes.fromhex(answer[2:]))
+        (one, other), until, until_block, is_over = code.decode_result("channel", 1, bytes.fromhex(answer[2:]))
         return State((one[0], other[0]), (one[1], other[1]), until, until_block, is_over)
 
     def deposit(self, key: str, terms: Terms, party: int, value: int, from_shard: int) -> Iterator[Step]:
@@ -109,7 +109,7 @@ class Home:
         began, head = self.state(terms.id).until_block - PERIOD_BLOCKS, int(self.ask("eth_blockNumber"), 16)
         for first in range(max(0, began), head + 1, LOG_BLOCKS_MAX):
             for log in self._logs("Claimed", terms.id, first, head):
-                payer, _, _, found = artefact(CONTRACT).event("Claimed", bytes.fromhex(log["data"][2:]))
+                payer, _, _, found = artefact(CONTRACT).decode_event("Claimed", bytes.fromhex(log["data"][2:]))
                 locks[payer] = [tuple(lock) for lock in found]
         yield from self._call(key, "settle", terms.as_arguments(), *locks)
 
@@ -158,7 +158,7 @@ class Home:
         return int(answer, 16) if answer != "0x" else 0
 
     def _logs(self, event: str, topic: bytes, first: int, head: int) -> list[dict[str, Any]]:
-        topics = ["0x" + artefact(CONTRACT).topic(event).hex(), "0x" + topic.hex()]
+        topics = ["0x" + artefact(CONTRACT).topics[event].hex(), "0x" + topic.hex()]
         blocks = {"fromBlock": hex(max(0, first)), "toBlock": hex(min(head, first + LOG_BLOCKS_MAX - 1))}
         found: list[dict[str, Any]] = self.ask("eth_getLogs", {"address": self._to, "topics": topics, **blocks})
         return found

@@ -81,7 +81,7 @@ class Settlement:
         answers = self.client.batch([("eth_call", (call, "latest")) for call in calls], f"/shard/{self.shard}")
         if "0x" in answers:
             raise UserError(f"there is no rollup at {self.address} on shard {self.shard}: copy its address from rollup start")
-        return [artefact(NAME).answer(name, 0, bytes.fromhex(answer[2:])) for name, answer in zip(names, answers, strict=True)]
+        return [artefact(NAME).decode_result(name, 0, bytes.fromhex(answer[2:])) for name, answer in zip(names, answers, strict=True)]
 
     def read(self, name: str, *arguments: object) -> str:
         """What a view of the contract returns, as hexadecimal text."""
@@ -114,12 +114,12 @@ class Settlement:
 
     def is_over(self, batch: int) -> bool:
         """Whether the window of a batch is over."""
-        (_, until, until_block) = artefact(NAME).answer("window", 1, bytes.fromhex(self.read("window", batch)[2:]))
+        (_, until, until_block) = artefact(NAME).decode_result("window", 1, bytes.fromhex(self.read("window", batch)[2:]))
         head = self.ask("eth_getBlockByNumber", "latest", False)
         return bool(int(head["timestamp"], 16) >= until and int(head["number"], 16) >= until_block)
 
     def _logs(self, event: str, first: int, last: int) -> Iterator[dict[str, Any]]:
-        topic = "0x" + artefact(NAME).topic(event).hex()
+        topic = "0x" + artefact(NAME).topics[event].hex()
         size = LOG_BLOCKS
         while first <= last:
             end = min(last, first + size - 1)
@@ -143,7 +143,7 @@ class Settlement:
             self._deposits_from = int(log["blockNumber"], 16)
             if nonce < first or (self._deposits and nonce <= self._deposits[-1].nonce):
                 continue
-            kind, sender, to, amount, gas, fee, refund_to, data = artefact(NAME).event("Deposited", bytes.fromhex(log["data"][2:]))
+            kind, sender, to, amount, gas, fee, refund_to, data = artefact(NAME).decode_event("Deposited", bytes.fromhex(log["data"][2:]))
             sender, to, refund_to = (bytes.fromhex(address[2:]) for address in (sender, to, refund_to))
             self._deposits.append(CrossShardReceipt(CONTRACT, ROLLUP, nonce, kind, sender, to, amount, gas, fee, refund_to, data))
         self._deposits_from = last + 1

@@ -45,7 +45,7 @@ def _shards(stage: Stage) -> list[int]:
 
 def _earnings(stage: Stage, hand: Actor, monies: tuple[str | Contract, ...]) -> Iterator[Order]:
     """What contracts keep for those who earned it."""
-    for contract in (contract for contract in stage.contracts if contract.artefact.has("owed")):
+    for contract in (contract for contract in stage.contracts if "owed" in contract.artefact.methods):
         for shard in _shards(stage):
             for payee in stage.parties:
                 for money in monies:

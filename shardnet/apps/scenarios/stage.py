@@ -34,7 +34,7 @@ class Contract:
         """What a view answers on a shard."""
         data = "0x" + self.artefact.call(method, plain(arguments)).hex()
         answer = self.stage.chain(shard).ask("eth_call", {"to": self.address, "data": data}, "latest")
-        return self.artefact.answer(method, len(arguments), bytes.fromhex(answer[2:]))
+        return self.artefact.decode_result(method, len(arguments), bytes.fromhex(answer[2:]))
 
 
 @dataclass(slots=True, eq=False)

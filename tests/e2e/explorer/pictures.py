@@ -11,6 +11,8 @@ from coincurve import PrivateKey
 from benchmarks.load.profiles import Profile, play
 from benchmarks.load.target import running_network
 from primitives.dev_accounts import COIN, FAUCET_ACCOUNT
+from primitives.economy import STAKING
+from shard.contracts import OUTBOX as OUTBOX_ADDRESS
 from shard.contracts import OUTBOX_CONTRACT, STAKING_CONTRACT
 from shardnet.client.rpc import Client
 from tests.e2e.accounts import known_account, next_nonce, sign
@@ -21,7 +23,7 @@ from tests.e2e.harness import Cluster, make_options, running, wait_for
 IMAGES = Path(__file__).parents[3] / "docs" / "images"
 TRAFFIC_SECONDS = 40
 DESKTOP, PHONE = (1440, 900), (390, 844)
-OUTBOX = "0x" + OUTBOX_CONTRACT.address.hex()
+OUTBOX = "0x" + OUTBOX_ADDRESS.hex()
 
 
 class Sender:
@@ -94,7 +96,7 @@ def main() -> None:
     options = make_options(block_time_ms=1000, epoch_length=10)
     with tempfile.TemporaryDirectory() as name, running(Path(name) / "network", options) as cluster:
         data = "0x" + STAKING_CONTRACT.encode_call("delegate", 1).hex()
-        Sender(cluster, 8, 0).send(to="0x" + STAKING_CONTRACT.address.hex(), value=500 * COIN, gas=300_000, data=data)
+        Sender(cluster, 8, 0).send(to="0x" + STAKING.hex(), value=500 * COIN, gas=300_000, data=data)
         refunded = make_traffic(cluster)
         client = cluster.client()
         logs = client.call("eth_getLogs", {"address": OUTBOX, "fromBlock": "0x1", "topics": ["0x" + OUTBOX_CONTRACT.topics["Sent"].hex()]})

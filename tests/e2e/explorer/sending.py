@@ -6,11 +6,12 @@ from typing import Any
 
 from eth_abi import encode
 
-from shard.contracts import INBOX, OUTBOX_CONTRACT
+from shard.contracts import INBOX
+from shard.contracts import OUTBOX as OUTBOX_ADDRESS
 from tests.e2e.accounts import known_account, next_nonce, sign
 from tests.e2e.harness import SHARDS, Cluster, wait_for
 
-OUTBOX = "0x" + OUTBOX_CONTRACT.address.hex()
+OUTBOX = "0x" + OUTBOX_ADDRESS.hex()
 CHAIN_IDS = [735_700 + shard for shard in range(SHARDS)]
 LATE = "too late for this"
 
@@ -33,7 +34,7 @@ def late_contract() -> str:
     """Creates a contract that passes calls on to Outbox, with their value, and reverts with `LATE` when Inbox calls it back."""
     error = bytes.fromhex("08c379a0") + encode(("string",), (LATE,))
     is_inbox = bytes.fromhex("3361") + INBOX[-2:] + bytes.fromhex("14601757")  # CALLER, PUSH2, EQ, PUSH1 0x17, JUMPI
-    pass_on = bytes.fromhex("365f5f375f5f365f3461") + OUTBOX_CONTRACT.address[-2:] + bytes.fromhex("5af100")  # CALLDATACOPY, CALL, STOP
+    pass_on = bytes.fromhex("365f5f375f5f365f3461") + OUTBOX_ADDRESS[-2:] + bytes.fromhex("5af100")  # CALLDATACOPY, CALL, STOP
     size = bytes([len(error)])
     revert = bytes.fromhex("5b60") + size + bytes.fromhex("60225f3960") + size + bytes.fromhex("5ffd")  # at 0x17; the error is at 0x22
     return creation_of(is_inbox + pass_on + revert + error)

@@ -13,13 +13,14 @@ from primitives.hashing import keccak256
 from primitives.receipts import alias_of
 from shard import system
 from shard.contracts import INBOX, OUTBOX_CONTRACT
+from shard.contracts import OUTBOX as OUTBOX_ADDRESS
 from shard.engine.interface import Log
 from shardnet.client.format import show_coins
 from shardnet.client.rpc import Client
 from tests.e2e.accounts import GWEI, KEEPER_INIT, known_account, new_account, next_nonce, sign
 from tests.e2e.harness import ROOT, Cluster, balance, lines_of, wait_for
 
-OUTBOX = "0x" + OUTBOX_CONTRACT.address.hex()
+OUTBOX = "0x" + OUTBOX_ADDRESS.hex()
 REVERTER_INIT = "0x625f5ffd5f526003601df3"
 """PUSH0 PUSH0 REVERT."""
 SLOW_INIT = "0x615ff380600a5f395ff3" + "5b" + "5f5f5f37" * 6140 + "5f56"

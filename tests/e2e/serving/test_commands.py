@@ -5,12 +5,13 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 
 from primitives.dev_accounts import COIN
+from shard.contracts import OUTBOX as OUTBOX_ADDRESS
 from shard.contracts import OUTBOX_CONTRACT
 from tests.e2e.accounts import known_account, new_account, next_nonce, sign
 from tests.e2e.harness import SHARDS, Cluster, balance, lines_of, wait_for
 
 CROSSING_STEPS = ["sent", "included", "safe", "crosslinked", "received", "credited", "finalized"]
-OUTBOX = "0x" + OUTBOX_CONTRACT.address.hex()
+OUTBOX = "0x" + OUTBOX_ADDRESS.hex()
 
 
 def test_a_crossing_is_told_step_by_step_and_credits_exactly_what_was_sent(cluster: Cluster) -> None:

@@ -7,12 +7,11 @@ import pytest
 from eth_utils.address import to_checksum_address
 
 from primitives.dev_accounts import COIN
-from shard.contracts import OUTBOX_CONTRACT
+from shard.contracts import OUTBOX
 from tests.e2e.accounts import known_account, new_account
 from tests.e2e.harness import ROOT, SHARDS, Cluster, command_line, lines_of
 
 SUPPLY = 1000 * COIN
-OUTBOX = OUTBOX_CONTRACT.address
 STEPS = ["sent", "included", "safe", "crosslinked", "received", "called", "finalized", "crosslinked", "received", "callback", "finalized"]
 
 

@@ -227,7 +227,7 @@ def test_a_receiver_that_makes_batches_fail_holds_up_nobody():
 
     def fail(what, data):
         # as if the first receiver took all the gas or time
-        if what == "receive" and len(artefact(GATEWAY).arguments("receive", data)[0]) > 1 and bridge.out.counts()[1] == 0:
+        if what == "receive" and len(artefact(GATEWAY).decode_arguments("receive", data)[0]) > 1 and bridge.out.counts()[1] == 0:
             raise NotCompleted("too little gas")
 
     bridge.away.chain.before = fail
