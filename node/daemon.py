@@ -25,14 +25,14 @@ from node.config import NodeConfig
 from node.core.core import Core
 from node.core.records import CLOCK_KEY
 from node.developer.controls import Controls
-from node.developer.snapshot_service import STORE, Past
+from node.developer.snapshot_service import STORE, SnapshotService
 from node.developer.snapshots import Snapshots
-from node.driver.asking import Asker
+from node.driver.peer_client import PeerClient
 from node.driver.clock import Clock
 from node.driver.loop import CoreLoop
-from node.driver.shard_rotation import Follower, Moves
-from node.driver.state_sync import Joiner
-from node.driver.storage_sync import Carrier
+from node.driver.shard_rotation import ShardListener, ShardRotation
+from node.driver.state_sync import StateSync
+from node.driver.storage_sync import StorageSync
 from node.driver.store import NodeStore
 from node.executors.executor import Executor
 from node.executors.link import ExecutorLink
@@ -40,7 +40,7 @@ from node.executors.links import Links
 from node.faults import chaos
 from node.faults.bundle_gate import BundleGate
 from node.monitoring.explorer.site import Site
-from node.monitoring.flights import Flights
+from node.monitoring.pending_receipts import PendingReceipts
 from node.monitoring.health import health_fields
 from node.monitoring.http_metrics import serve_metrics
 from node.monitoring.logs import QueuedLines, logging_to
@@ -64,7 +64,7 @@ from primitives.log_events import LogEvent
 from shard.pool import Pool
 from shard.results import HeadInfo
 
-SHUTDOWN_SECONDS_MAX = 4.5
+SHUTDOWN_TIMEOUT_SECONDS = 4.5
 """For the executors to finish what they are at; what is left then is cut off, so that the whole stop stays within ten seconds."""
 _LOG = logging.getLogger("shardnet.node")
 
@@ -121,17 +121,17 @@ async def _run_node(config: NodeConfig, log: QueuedLines, serving: trio.CancelSc
     """Runs a node until `serving` is cancelled."""
     identity = wiring.load_identity(config)
     genesis, persona_type = identity.genesis, wiring.persona_type(config, identity)
-    snapshots = wiring.settled_snapshots(config, identity)
+    snapshots = wiring.recover_snapshots(config, identity)
     store = NodeStore.open(config.data_dir / STORE, genesis.root)
     links = Links({shard: wiring.make_link(config, genesis, shard) for shard in sorted(wiring.shards_at_start(config, identity, store))})
-    made: list[Core] = []  # a node may be stopped before it has a core
+    cores: list[Core] = []  # a node may be stopped before it has a core
     try:
         # The executors outlive all that asks them, and end in order.
         async with trio.open_nursery() as executors, _stopping(links), _nursery_within(serving) as nursery:
             heads = await _start_all(links, executors)
             clock = Clock(store.read(CLOCK_KEY))
             core = wiring.make_core(config, identity, heads, store, clock())
-            made.append(core)
+            cores.append(core)
             persona = None if persona_type is None else persona_type(core, Random())
             metrics = NodeMetrics(core)
             log.on_drop = metrics.limit_hit
@@ -148,7 +148,7 @@ async def _run_node(config: NodeConfig, log: QueuedLines, serving: trio.CancelSc
                 metrics.observe,
                 report=lambda peer, reason: loop.penalize(peer, reason),
             )
-            running = _Running(network, genesis, links, metrics)
+            subscriptions = _ChainSubscriptions(network, genesis, links, metrics)
             book = _make_book(config, network)
             metrics.peers = lambda: len(network.peers())
             feed = Feed(core, identity.shards)
@@ -161,18 +161,18 @@ async def _run_node(config: NodeConfig, log: QueuedLines, serving: trio.CancelSc
                 wiring.topic_names(genesis),
                 metrics.observe,
                 lambda admit: admission.enqueue(admit),
-                after_turn=lambda: _after_turn(backend, moves, carrier),
+                after_turn=lambda: _after_turn(backend, rotation, storage_sync),
                 persona=persona,
                 gate=gate,
                 now=clock,
-                bring_storage=lambda shard, parent, seconds_max: carrier.bring(shard, parent, seconds_max),
+                bring_storage=lambda shard, parent, seconds_max: storage_sync.bring(shard, parent, seconds_max),
             )
             impersonated = Impersonated(genesis.parameters.rules)
             admission = Admission(core, links, clock, loop.perform_soon, metrics.observe, loop.penalize, feed.pooled, impersonated)
-            asker = Asker(lambda shard: core.context.fetcher.followers(shard), network.request, metrics.observe, loop.penalize)
-            joiner = Joiner(core, asker, metrics.observe, loop.penalize, admission.enqueue)
-            past, door = _make_past(config, snapshots, store, links, loop, core, clock, metrics, feed, lambda: backend)
-            controls = Controls(core, clock, feed, loop.tell, loop.perform_soon, lambda shard: backend.shard(shard), past, impersonated)
+            peer_client = PeerClient(lambda shard: core.context.fetcher.followers(shard), network.request, metrics.observe, loop.penalize)
+            state_sync = StateSync(core, peer_client, metrics.observe, loop.penalize, admission.enqueue)
+            snapshot_service, door = _make_snapshot_service(config, snapshots, store, links, loop, core, clock, metrics, feed, lambda: backend)
+            controls = Controls(core, clock, feed, loop.tell, loop.perform_soon, lambda shard: backend.shard(shard), snapshot_service, impersonated)
             backend = NodeBackend(
                 core=core,
                 links=links,
@@ -183,12 +183,12 @@ async def _run_node(config: NodeConfig, log: QueuedLines, serving: trio.CancelSc
                 now=clock,
                 controls=controls,
                 kept=frozenset(identity.shards),
-                joining=joiner.progress,
+                joining=state_sync.progress,
                 perform=loop.perform_soon,
             )
-            moves = _make_moves(config, identity, core, links, loop, clock, (running, admission, backend), joiner)
+            rotation = _make_rotation(config, identity, core, links, loop, clock, (subscriptions, admission, backend), state_sync)
             forwarder = Forwarder(network, core, metrics.observe, loop.penalize)
-            carrier = Carrier(core, links, asker, metrics.observe, loop.penalize, functools.partial(fetch_leaving, forwarder))
+            storage_sync = StorageSync(core, links, peer_client, metrics.observe, loop.penalize, functools.partial(fetch_leaving, forwarder))
             app = Application(
                 backend,
                 version=f"shardnet/v{version('shardnet')}",
@@ -199,24 +199,24 @@ async def _run_node(config: NodeConfig, log: QueuedLines, serving: trio.CancelSc
             )
             server = Server(core, store, links, book, PeerRpc(app, metrics.observe).answer, loop.hear, gate)
             await nursery.start(network.run)
-            suffered = await _take_orders(nursery, config, network, loop, gate)
-            more = functools.partial(health_fields, core, gate, suffered, joiner.progress)
-            await _open_doors(nursery, config, genesis, app, backend, metrics, more)
+            active_chaos = await _start_chaos(nursery, config, network, loop, gate)
+            more = functools.partial(health_fields, core, gate, active_chaos, state_sync.progress)
+            await _start_servers(nursery, config, genesis, app, backend, metrics, more)
             nursery.start_soon(admission.run, restart.take(config.data_dir, genesis.root))
             _LOG.info(LogEvent("started", peer_id=network.peer_id, validators=list(identity.local), rpc_port=config.rpc_port))
-            _settle()
+            _freeze_heap()
             if not genesis.parameters.developer_controls:
-                nursery.start_soon(moves.run, executors)
-            for part in (loop, carrier, past, Discovery(network, book, store, metrics.observe, loop.penalize)):
+                nursery.start_soon(rotation.run, executors)
+            for part in (loop, storage_sync, snapshot_service, Discovery(network, book, store, metrics.observe, loop.penalize)):
                 nursery.start_soon(part.run)
-        await trio.to_thread.run_sync(_save_pools, config, genesis, made)
+        await trio.to_thread.run_sync(_save_pools, config, genesis, cores)
     finally:
         store.close()
     _LOG.info(LogEvent("stopped"))
 
 
-def _save_pools(config: NodeConfig, genesis: Genesis, made: Sequence[Core]) -> None:
-    for core in made:
+def _save_pools(config: NodeConfig, genesis: Genesis, cores: Sequence[Core]) -> None:
+    for core in cores:
         restart.save(config.data_dir, genesis.root, core.pools)
 
 
@@ -226,58 +226,58 @@ def _make_book(config: NodeConfig, network: Network) -> AddressBook:
     return AddressBook(network, kept, check_peer_id)
 
 
-async def _take_orders(
+async def _start_chaos(
     nursery: trio.Nursery, config: NodeConfig, network: Network, loop: CoreLoop, gate: BundleGate | None
-) -> chaos.Suffered:
+) -> chaos.ActiveChaos:
     """Before the doors open: a node that answers takes the orders of `shardnet chaos` and `shardnet fault`."""
-    suffered = chaos.Suffered()
+    active_chaos = chaos.ActiveChaos()
     if gate is not None:
-        await nursery.start(functools.partial(chaos.obey, config.data_dir, network, loop, gate, suffered))
-    return suffered
+        await nursery.start(functools.partial(chaos.serve_commands, config.data_dir, network, loop, gate, active_chaos))
+    return active_chaos
 
 
-def _settle() -> None:
+def _freeze_heap() -> None:
     """What a node is made of lives as long as it does: a full collection need not look through it again, for a tenth of a second."""
     gc.collect()
     gc.freeze()
 
 
-def _after_turn(*parts: NodeBackend | Moves | Carrier) -> None:
+def _after_turn(*parts: NodeBackend | ShardRotation | StorageSync) -> None:
     for part in parts:
         part.after_turn()
 
 
-def _make_moves(
-    config: NodeConfig, identity: wiring.Identity, core: Core, links: Links, loop: CoreLoop, clock: Clock, followers: tuple[Follower, ...],
-    joiner: Joiner,
-) -> Moves:  # fmt: skip
-    return Moves(
-        core, links, loop, clock, followers, joiner, kept=frozenset(identity.shards),
+def _make_rotation(
+    config: NodeConfig, identity: wiring.Identity, core: Core, links: Links, loop: CoreLoop, clock: Clock, listeners: tuple[ShardListener, ...],
+    state_sync: StateSync,
+) -> ShardRotation:  # fmt: skip
+    return ShardRotation(
+        core, links, loop, clock, listeners, state_sync, kept=frozenset(identity.shards),
         replay_blocks_max=wiring.replay_blocks_max(config, identity.genesis),
         make_link=lambda shard: wiring.make_link(config, identity.genesis, shard), make_pool=lambda: Pool(config.pool_limits()),
         folder_of=lambda shard: config.data_dir / wiring.store_of(shard),
     )  # fmt: skip
 
 
-def _make_past(
+def _make_snapshot_service(
     config: NodeConfig, snapshots: Snapshots, store: NodeStore, links: Mapping[int, Executor], loop: CoreLoop, core: Core, clock: Clock,
     metrics: NodeMetrics, feed: Feed, backend: Callable[[], NodeBackend],
-) -> tuple[Past, CallGate]:  # fmt: skip
+) -> tuple[SnapshotService, CallGate]:  # fmt: skip
     """What goes back to snapshots, and the door that calls wait at meanwhile."""
 
-    def go_back(heads: Mapping[int, HeadInfo]) -> None:
+    def on_restore(heads: Mapping[int, HeadInfo]) -> None:
         clock.restore(store.read(CLOCK_KEY))
         core.begin(heads, wiring.make_pools(heads, config.pool_limits()), clock())
-        backend().went_back()
-        metrics.flights = Flights()
+        backend().on_revert()
+        metrics.pending_receipts = PendingReceipts()
         metrics.observe("went_back", {}, 1)
-        feed.went_back()
+        feed.on_revert()
 
     door = CallGate()
-    return Past(snapshots, store, links, loop, door, go_back, lambda: core.context.incarnation), door
+    return SnapshotService(snapshots, store, links, loop, door, on_restore, lambda: core.context.incarnation), door
 
 
-class _Running:
+class _ChainSubscriptions:
     """What the network and the metrics have for each chain that runs here."""
 
     def __init__(self, network: Network, genesis: Genesis, links: Mapping[int, Executor], metrics: NodeMetrics) -> None:
@@ -301,7 +301,7 @@ class _Running:
         self._metrics.usage.executors = {shard: link for shard, link in self._links.items() if isinstance(link, ExecutorLink)}
 
 
-async def _open_doors(
+async def _start_servers(
     nursery: trio.Nursery, config: NodeConfig, genesis: Genesis, app: Application, backend: NodeBackend, metrics: NodeMetrics,
     more: Callable[[], dict[str, Any]],
 ) -> None:  # fmt: skip
@@ -340,7 +340,7 @@ async def _stopping(links: Mapping[int, Executor]) -> AsyncIterator[None]:
     try:
         yield
     finally:
-        with trio.CancelScope(shield=True, deadline=trio.current_time() + SHUTDOWN_SECONDS_MAX):
+        with trio.CancelScope(shield=True, deadline=trio.current_time() + SHUTDOWN_TIMEOUT_SECONDS):
             async with trio.open_nursery() as nursery:
                 for link in links.values():
                     nursery.start_soon(link.stop)

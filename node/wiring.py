@@ -101,7 +101,7 @@ def shards_at_start(config: NodeConfig, identity: Identity, store: NodeStore) ->
     else:
         seated = seated_shards(StakedState.decode(stored), identity.local)
     had = frozenset(shard for shard in every if store.read(head_key(shard)) is not None)
-    folders.remove_rest(config.data_dir)
+    folders.remove_leftovers(config.data_dir)
     for shard in every - kept - seated - had:
         folders.remove(config.data_dir / store_of(shard))
     return kept | seated | had
@@ -120,7 +120,7 @@ def store_of(shard: int) -> str:
     return f"shard-{shard}"
 
 
-def settled_snapshots(config: NodeConfig, identity: Identity) -> Snapshots:
+def recover_snapshots(config: NodeConfig, identity: Identity) -> Snapshots:
     """The snapshots in a node's data folder, which is made; what was left of going back to one is done before anything is opened.
 
     Raises:

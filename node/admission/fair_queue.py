@@ -23,31 +23,31 @@ class FairQueue(Generic[Item]):
     """
 
     def __init__(self) -> None:
-        self._lines: dict[Hashable, deque[tuple[Item, int]]] = {}
+        self._queues: dict[Hashable, deque[tuple[Item, int]]] = {}
         """Items with their costs, by source."""
         self._clocks: list[tuple[int, int, Hashable]] = []
         """A heap: the clock of each source after its next item, and a number that decides between equal clocks."""
-        self._held: dict[Hashable, int] = {}
+        self._queued_cost: dict[Hashable, int] = {}
         """Cost of all items of a source."""
         self._now = self._started = self._count = 0
 
     def __len__(self) -> int:
         return self._count
 
-    def held(self, source: Hashable) -> int:
+    def queued_cost(self, source: Hashable) -> int:
         """Returns the cost of the items of a source that wait."""
-        return self._held.get(source, 0)
+        return self._queued_cost.get(source, 0)
 
     def put(self, source: Hashable, item: Item, cost: int) -> None:
         """Adds an item behind those of the same source."""
-        line = self._lines.get(source)
-        if line is None:
-            line = self._lines[source] = deque()
-            self._held[source] = 0
+        queue = self._queues.get(source)
+        if queue is None:
+            queue = self._queues[source] = deque()
+            self._queued_cost[source] = 0
             self._started += 1
             heapq.heappush(self._clocks, (self._now + cost, self._started, source))
-        line.append((item, cost))
-        self._held[source] += cost
+        queue.append((item, cost))
+        self._queued_cost[source] += cost
         self._count += 1
 
     def take(self, cost_max: int) -> list[Item]:
@@ -55,14 +55,14 @@ class FairQueue(Generic[Item]):
         taken: list[Item] = []
         while self._clocks and cost_max > 0:
             self._now, number, source = self._clocks[0]
-            line = self._lines[source]
-            item, cost = line.popleft()
-            if line:
-                heapq.heapreplace(self._clocks, (self._now + line[0][1], number, source))
-                self._held[source] -= cost
+            queue = self._queues[source]
+            item, cost = queue.popleft()
+            if queue:
+                heapq.heapreplace(self._clocks, (self._now + queue[0][1], number, source))
+                self._queued_cost[source] -= cost
             else:
                 heapq.heappop(self._clocks)
-                del self._lines[source], self._held[source]
+                del self._queues[source], self._queued_cost[source]
             taken.append(item)
             cost_max -= cost
         self._count -= len(taken)

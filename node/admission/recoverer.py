@@ -18,13 +18,13 @@ COUNT_BYTES = 4
 HASH_BYTES = 32
 SIGNED_BYTES = HASH_BYTES + 65
 ADDRESS_BYTES = 20
-NOBODY = bytes(ADDRESS_BYTES)
+NO_SIGNER = bytes(ADDRESS_BYTES)
 
 
 def recover_all(signed: bytes) -> bytes:
     """The signers, one after another."""
     return b"".join(
-        recover(signed[at : at + HASH_BYTES], signed[at + HASH_BYTES : at + SIGNED_BYTES]) or NOBODY
+        recover(signed[at : at + HASH_BYTES], signed[at + HASH_BYTES : at + SIGNED_BYTES]) or NO_SIGNER
         for at in range(0, len(signed), SIGNED_BYTES)
     )
 

@@ -13,21 +13,21 @@ from collections.abc import Callable, Mapping, Sequence
 
 import trio
 
-from node.admission.recoverer import ADDRESS_BYTES, COUNT_BYTES, NOBODY, SIGNED_BYTES, recover_all
+from node.admission.recoverer import ADDRESS_BYTES, COUNT_BYTES, NO_SIGNER, SIGNED_BYTES, recover_all
 from node.executors.connection import environment
 from primitives.log_events import LogEvent
 from primitives.types import Address
 
 _LOG = logging.getLogger(__name__)
-RECOVERY_SECONDS_MAX = 5.0
+RECOVERY_TIMEOUT_SECONDS = 5.0
 """For one answer of the process, which takes milliseconds. It is killed then, and the senders are recovered in a thread."""
-RECOVERY_START_SECONDS_MAX = 30.0
+RECOVERY_START_TIMEOUT_SECONDS = 30.0
 """For the first answer, which includes the start of an interpreter."""
-KILLED_SECONDS_MAX = 1.0
+KILL_TIMEOUT_SECONDS = 1.0
 """For a killed process to end; it is left to itself then."""
 
 
-class Recovery:
+class SenderRecovery:
     """Starts the process when it is first needed. While it works on one question, the next waits in its input."""
 
     def __init__(self, observe: Callable[[str, Mapping[str, str], float], None]) -> None:
@@ -44,7 +44,7 @@ class Recovery:
         """Who signed each, in order. An item is a hash and its signature; None stands for a signature that no key gives."""
         joined = b"".join(signed)
         try:
-            found = await self._ask(joined)
+            found = await self._request(joined)
         except (OSError, trio.BrokenResourceError, trio.ClosedResourceError, trio.TooSlowError) as error:
             reason = str(error) or type(error).__name__
             if isinstance(error, trio.TooSlowError):
@@ -57,15 +57,15 @@ class Recovery:
             )
             found = await trio.to_thread.run_sync(recover_all, joined)
         return [
-            None if (signer := found[at : at + ADDRESS_BYTES]) == NOBODY else Address(signer) for at in range(0, len(found), ADDRESS_BYTES)
+            None if (signer := found[at : at + ADDRESS_BYTES]) == NO_SIGNER else Address(signer) for at in range(0, len(found), ADDRESS_BYTES)
         ]
 
-    async def _ask(self, joined: bytes) -> bytes:
+    async def _request(self, joined: bytes) -> bytes:
         count = len(joined) // SIGNED_BYTES
         process = None
         try:
             async with self._sending:
-                seconds = RECOVERY_SECONDS_MAX if self._process else RECOVERY_START_SECONDS_MAX
+                seconds = RECOVERY_TIMEOUT_SECONDS if self._process else RECOVERY_START_TIMEOUT_SECONDS
                 process = self._process = self._process or await _start()
                 assert process.stdin is not None
                 with trio.fail_after(seconds):
@@ -94,7 +94,7 @@ class Recovery:
                 for stream in (process.stdin, process.stdout):
                     assert stream is not None
                     await stream.aclose()
-                with trio.move_on_after(KILLED_SECONDS_MAX):
+                with trio.move_on_after(KILL_TIMEOUT_SECONDS):
                     await process.wait()
 
 
@@ -105,10 +105,10 @@ async def _start() -> trio.Process:
 
 async def _read(process: trio.Process, size: int) -> bytes:
     assert process.stdout is not None
-    answer = bytearray()
-    while len(answer) < size:
-        part = await process.stdout.receive_some(size - len(answer))
+    response = bytearray()
+    while len(response) < size:
+        part = await process.stdout.receive_some(size - len(response))
         if not part:
             raise trio.BrokenResourceError("its output ended")
-        answer += part
-    return bytes(answer)
+        response += part
+    return bytes(response)

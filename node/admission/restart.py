@@ -20,7 +20,7 @@ FILE = "waiting-transactions"
 _LOG = logging.getLogger("shardnet.node")
 
 
-class Kept(msgspec.Struct, frozen=True, array_like=True):
+class SavedPools(msgspec.Struct, frozen=True, array_like=True):
     """What the file holds."""
 
     genesis_root: bytes
@@ -36,7 +36,7 @@ def save(folder: Path, genesis_root: Root, pools: Mapping[int, Pool]) -> None:
         return
     draft = folder / f"{FILE}.new"
     try:
-        draft.write_bytes(msgspec.msgpack.encode(Kept(genesis_root, transactions)))
+        draft.write_bytes(msgspec.msgpack.encode(SavedPools(genesis_root, transactions)))
         draft.replace(folder / FILE)
     except OSError as error:
         _LOG.warning(LogEvent("waiting_transactions_lost", count=count, error=error))
@@ -48,10 +48,10 @@ def take(folder: Path, genesis_root: Root) -> dict[int, tuple[bytes, ...]]:
     try:
         data = path.read_bytes()
         path.unlink()
-        kept = msgspec.msgpack.decode(data, type=Kept)
+        saved = msgspec.msgpack.decode(data, type=SavedPools)
     except FileNotFoundError:
         return {}
     except (OSError, msgspec.DecodeError) as error:
         _LOG.warning(LogEvent("waiting_transactions_unreadable", file=path, error=error))
         return {}
-    return kept.transactions if kept.genesis_root == genesis_root else {}
+    return saved.transactions if saved.genesis_root == genesis_root else {}

@@ -13,10 +13,10 @@ from types import MappingProxyType
 import trio
 
 from node.admission.accounts import SenderAccounts
-from node.admission.examining import Examination, Examined, Examiner
+from node.admission.stateless import ValidationJob, ValidationResult, StatelessValidator
 from node.admission.impersonated import Impersonated
 from node.admission.known_senders import KnownSenders
-from node.admission.waiting import Outcome, Sent, Waiting
+from node.admission.queue import Outcome, SubmittedBatch, AdmissionQueue
 from node.core.chains.shard_chain import ShardChain
 from node.core.core import Core
 from node.core.effects import Admit, Effect, Now
@@ -28,10 +28,10 @@ from primitives.types import Address
 from shard.transactions import Transaction, check_against_account
 from shard.views import AccountView, small
 
-RESTORED_TOGETHER = 512
+RESTORE_BATCH_MAX = 512
 """Transactions of before a restart that wait to be checked at the same time."""
 
-_Batch = tuple[Sequence[tuple[Sent, int]], Mapping[bytes, Examination]]
+_Batch = tuple[Sequence[tuple[SubmittedBatch, int]], Mapping[bytes, ValidationJob]]
 """Places in what was sent together, and where the transactions there are examined."""
 
 
@@ -53,13 +53,13 @@ class Admission:
         self._impersonated = impersonated or Impersonated()
         self._core, self._now, self._perform, self._observe, self._penalize = core, now, perform, observe, penalize
         self._pooled = pooled
-        self._examiner = Examiner(core.context.parameters, observe)
+        self._validator = StatelessValidator(core.context.parameters, observe)
         self._links = links
-        self._waiting: dict[int, Waiting] = {}
+        self._waiting: dict[int, AdmissionQueue] = {}
         self._accounts: dict[int, SenderAccounts] = {}
         self._known_senders: dict[int, KnownSenders] = {}
         """By shard, where other nodes make blocks too."""
-        self._clients: dict[int, set[Sent]] = {}
+        self._clients: dict[int, set[SubmittedBatch]] = {}
         """What clients of a shard wait for."""
         self._running: dict[int, tuple[trio.CancelScope, trio.Event]] = {}
         self._nursery: trio.Nursery | None = None
@@ -69,7 +69,7 @@ class Admission:
     def host(self, shard: int) -> None:
         """Takes transactions of a shard from now on; its executor is there."""
         link = self._links[shard]
-        self._waiting[shard], self._clients[shard] = Waiting(), set()
+        self._waiting[shard], self._clients[shard] = AdmissionQueue(), set()
         self._accounts[shard] = SenderAccounts(partial(self._chain, shard), link)
         if len(self._core.context.local) < len(self._core.context.genesis.validators):
             self._known_senders[shard] = KnownSenders(link, self._observe)
@@ -83,8 +83,8 @@ class Admission:
             scope.cancel()
             await ended.wait()
             del self._running[shard]
-        for sent in self._clients.pop(shard):
-            sent.give_up(_given_up(shard))
+        for submitted in self._clients.pop(shard):
+            submitted.fail_remaining(_not_hosted(shard))
         del self._waiting[shard], self._accounts[shard]
         self._known_senders.pop(shard, None)
 
@@ -101,96 +101,96 @@ class Admission:
             ExecutorLost: the node has given the shard up.
         """
         if shard not in self._waiting:
-            raise _given_up(shard)
-        sent = Sent(raws)
-        self._waiting[shard].put_submitted(sent)
-        assert sent.done is not None
+            raise _not_hosted(shard)
+        submitted = SubmittedBatch(raws)
+        self._waiting[shard].put_submitted(submitted)
+        assert submitted.done is not None
         clients = self._clients[shard]
-        clients.add(sent)
+        clients.add(submitted)
         try:
-            await sent.done.wait()
+            await submitted.done.wait()
         finally:
-            sent.is_abandoned = True
-            clients.discard(sent)
-        return [outcome for outcome in sent.outcomes if outcome is not None]
+            submitted.is_abandoned = True
+            clients.discard(submitted)
+        return [outcome for outcome in submitted.outcomes if outcome is not None]
 
-    async def _restore(self, kept: Mapping[int, Sequence[bytes]]) -> None:
+    async def _restore(self, saved: Mapping[int, Sequence[bytes]]) -> None:
         """Takes in transactions that are not gossiped: the other nodes have them already, or had."""
-        for shard in kept.keys() & self._waiting.keys():
-            for first in range(0, len(kept[shard]), RESTORED_TOGETHER):
-                sent = Sent(kept[shard][first : first + RESTORED_TOGETHER])
-                sent.is_local = False
+        for shard in saved.keys() & self._waiting.keys():
+            for first in range(0, len(saved[shard]), RESTORE_BATCH_MAX):
+                submitted = SubmittedBatch(saved[shard][first : first + RESTORE_BATCH_MAX])
+                submitted.is_local = False
                 if shard not in self._waiting:
                     break
-                self._clients[shard].add(sent)
+                self._clients[shard].add(submitted)
                 try:
-                    self._waiting[shard].put_submitted(sent)
+                    self._waiting[shard].put_submitted(submitted)
                 except Busy as error:
                     self._observe("limit_hits", {"limit": error.limit}, 1)
                     break
-                assert sent.done is not None
-                await sent.done.wait()
-                self._clients.get(shard, set()).discard(sent)
+                assert submitted.done is not None
+                await submitted.done.wait()
+                self._clients.get(shard, set()).discard(submitted)
 
     def enqueue(self, admit: Admit) -> None:
         """Takes in what a peer gossiped, or what undone blocks held, which is gossiped again; what finds no room is dropped and counted."""
-        waiting, sent = self._waiting.get(admit.shard), Sent(admit.transactions, admit.peer, is_gossiped=True)
-        sent.is_local = admit.peer is None
-        if waiting is not None and not waiting.put_gossiped(sent):
+        waiting, submitted = self._waiting.get(admit.shard), SubmittedBatch(admit.transactions, admit.peer, is_gossiped=True)
+        submitted.is_local = admit.peer is None
+        if waiting is not None and not waiting.put_gossiped(submitted):
             self._observe("limit_hits", {"limit": "gossiped_transactions_max"}, 1)
 
-    async def run(self, kept: Mapping[int, Sequence[bytes]] = MappingProxyType({})) -> None:
+    async def run(self, saved: Mapping[int, Sequence[bytes]] = MappingProxyType({})) -> None:
         """Admits what comes until cancelled, `kept` first: what waited in the pools before a restart, by shard."""
         try:
             async with trio.open_nursery() as nursery:
                 self._nursery = nursery
-                nursery.start_soon(self._restore, kept)
+                nursery.start_soon(self._restore, saved)
                 for shard in self._waiting:
                     nursery.start_soon(self._run_shard, shard, nursery)
                 await trio.sleep_forever()  # there may be no shard for a while
         finally:
-            await self._examiner.close()
+            await self._validator.close()
 
-    async def _run_shard(self, shard: int, examining: trio.Nursery) -> None:
+    async def _run_shard(self, shard: int, validating: trio.Nursery) -> None:
         """Examines the next batch while the one before goes into the pool. An examination ends, even if the shard is given up."""
         send, receive = trio.open_memory_channel[_Batch](0)
-        examined: dict[bytes, Examination] = {}
+        validated: dict[bytes, ValidationJob] = {}
         scope, ended = self._running[shard] = trio.CancelScope(), trio.Event()
         known = self._known_senders.get(shard)
         with scope:
             async with trio.open_nursery() as nursery:
-                nursery.start_soon(self._examine, shard, examining, examined, send)
-                nursery.start_soon(self._admit_all, shard, examined, receive)
+                nursery.start_soon(self._validate_batches, shard, validating, validated, send)
+                nursery.start_soon(self._admit_all, shard, validated, receive)
                 if known is not None:
                     nursery.start_soon(known.run)
         ended.set()
 
-    async def _examine(
-        self, shard: int, nursery: trio.Nursery, examined: dict[bytes, Examination], send: trio.MemorySendChannel[_Batch]
+    async def _validate_batches(
+        self, shard: int, nursery: trio.Nursery, validated: dict[bytes, ValidationJob], send: trio.MemorySendChannel[_Batch]
     ) -> None:
         """Begins to examine what waits; `examined` has what is on its way into the pool, which is not examined twice."""
         while True:
             places = await self._waiting[shard].take()
             pool = self._chain(shard).pool
-            raws = dict.fromkeys(sent.raws[index] for sent, index in places)
-            examination = Examination([raw for raw in raws if raw not in examined and pool.get(keccak256(raw)) is None])
-            examined.update(dict.fromkeys(examination.raws, examination))
-            nursery.start_soon(self._examiner.run, shard, examination)
-            await send.send((places, {raw: examined[raw] for raw in raws if raw in examined}))
+            raws = dict.fromkeys(submitted.raws[index] for submitted, index in places)
+            job = ValidationJob([raw for raw in raws if raw not in validated and pool.get(keccak256(raw)) is None])
+            validated.update(dict.fromkeys(job.raws, job))
+            nursery.start_soon(self._validator.run, shard, job)
+            await send.send((places, {raw: validated[raw] for raw in raws if raw in validated}))
 
-    async def _admit_all(self, shard: int, examined: dict[bytes, Examination], receive: trio.MemoryReceiveChannel[_Batch]) -> None:
-        async for places, examinations in receive:
-            for examination in set(examinations.values()):
-                await examination.done.wait()
-            outcomes = {raw: examination.outcomes[raw] for raw, examination in examinations.items()}
-            for (sent, index), outcome in zip(places, await self._admit(shard, places, outcomes), strict=True):
-                if sent.done is None:
-                    self._judge(sent.peer, outcome)
-                sent.settle(index, outcome)
+    async def _admit_all(self, shard: int, validated: dict[bytes, ValidationJob], receive: trio.MemoryReceiveChannel[_Batch]) -> None:
+        async for places, jobs in receive:
+            for job in set(jobs.values()):
+                await job.done.wait()
+            outcomes = {raw: job.outcomes[raw] for raw, job in jobs.items()}
+            for (submitted, index), outcome in zip(places, await self._admit(shard, places, outcomes), strict=True):
+                if submitted.done is None:
+                    self._score_gossip(submitted.peer, outcome)
+                submitted.settle(index, outcome)
             for raw in outcomes:
-                examined.pop(raw, None)
+                validated.pop(raw, None)
 
-    def _judge(self, peer: str | None, outcome: Outcome) -> None:
+    def _score_gossip(self, peer: str | None, outcome: Outcome) -> None:
         """Holds a gossiped transaction against its peer if it could have known better."""
         match outcome:
             case InvalidTransaction():
@@ -201,32 +201,32 @@ class Admission:
             case Exception():
                 raise outcome
 
-    async def _admit(self, shard: int, places: Sequence[tuple[Sent, int]], examined: Mapping[bytes, Examined]) -> list[Outcome]:
+    async def _admit(self, shard: int, places: Sequence[tuple[SubmittedBatch, int]], validated: Mapping[bytes, ValidationResult]) -> list[Outcome]:
         """Returns what became of each transaction, in order. What is not in `examined` was in the pool already."""
         while True:
-            senders = {found[1] for found in examined.values() if not isinstance(found, Exception)}
+            senders = {found[1] for found in validated.values() if not isinstance(found, Exception)}
             accounts, failure = await self._accounts[shard].at_head(senders)
-            known = {raw for sent, index in places if (raw := sent.raws[index]) not in examined}
+            known = {raw for submitted, index in places if (raw := submitted.raws[index]) not in validated}
             gone = [raw for raw in known if self._chain(shard).pool.get(keccak256(raw)) is None]
             if not gone:
                 break
             # they have left the pool since
-            examined = {**examined, **dict(zip(gone, await self._examiner.examine(shard, gone), strict=True))}
+            validated = {**validated, **dict(zip(gone, await self._validator.validate(shard, gone), strict=True))}
         # from here to the pool nothing waits: the accounts are those of the head of now
         head = self._chain(shard).tree.head
         assert head.outcome is not None
         base_fee = small(head.outcome.result.next_base_fee)
 
         def check(raw: bytes, is_local: bool) -> Submission | Exception:
-            found = examined.get(raw) or InvalidTransaction(TransactionReason.ALREADY_KNOWN, "already known")
+            found = validated.get(raw) or InvalidTransaction(TransactionReason.ALREADY_KNOWN, "already known")
             if isinstance(found, Exception):
                 return found
             account = accounts.get(found[1]) or failure
             assert account is not None, "an account is known, or there is a reason why not"
             return account if isinstance(account, Exception) else self._checked(*found, account, base_fee, is_local=is_local)
 
-        checked = [check(sent.raws[index], sent.is_local) for sent, index in places]
-        results = iter(self._hand_over(shard, head.info.root, [each for each in checked if isinstance(each, Submission)]))
+        checked = [check(submitted.raws[index], submitted.is_local) for submitted, index in places]
+        results = iter(self._add_to_pool(shard, head.info.root, [each for each in checked if isinstance(each, Submission)]))
         return [next(results) if isinstance(each, Submission) else each for each in checked]
 
     def _checked(
@@ -249,7 +249,7 @@ class Admission:
             return error
         return Submission(transaction, sender, account.nonce, balance, is_local and not is_impersonated, account.is_delegated)
 
-    def _hand_over(self, shard: int, root: bytes, submissions: Sequence[Submission]) -> list[Outcome]:
+    def _add_to_pool(self, shard: int, root: bytes, submissions: Sequence[Submission]) -> list[Outcome]:
         if not submissions:
             return []
         results, effects = self._core.submit(shard, root, submissions, self._now())
@@ -268,5 +268,5 @@ class Admission:
         return outcomes
 
 
-def _given_up(shard: int) -> ExecutorLost:
+def _not_hosted(shard: int) -> ExecutorLost:
     return ExecutorLost(f"this node has given shard {shard} up: send it again, and another node takes it")

@@ -105,7 +105,7 @@ class NodeBackend:
         """See `NetworkBackend`."""
         return self._shards.get(shard)
 
-    def went_back(self) -> None:
+    def on_revert(self) -> None:
         """The core was made anew from a snapshot."""
         self._vigil = Vigil(self._core, self._now())
         self._beacon = BeaconReads(self._core.beacon, self._store.read)

@@ -9,7 +9,7 @@ import trio
 
 from primitives.errors import Busy
 
-DOOR_SECONDS_MAX = 30.0
+GATE_TIMEOUT_SECONDS = 30.0
 """How long a call waits at the closed gate, and how long closing it waits for those within."""
 
 
@@ -21,7 +21,7 @@ class CallGate:
         self._closed = False
         self._changed = trio.Event()
 
-    def _tell(self) -> None:
+    def _notify(self) -> None:
         self._changed.set()
         self._changed = trio.Event()
 
@@ -33,7 +33,7 @@ class CallGate:
             Busy: door_seconds_max.
         """
         if self._closed:
-            with trio.move_on_after(DOOR_SECONDS_MAX):
+            with trio.move_on_after(GATE_TIMEOUT_SECONDS):
                 while self._closed:
                     await self._changed.wait()
         if self._closed:
@@ -43,7 +43,7 @@ class CallGate:
             yield
         finally:
             self._within -= 1
-            self._tell()
+            self._notify()
 
     @asynccontextmanager
     async def closed(self) -> AsyncIterator[None]:
@@ -55,7 +55,7 @@ class CallGate:
         assert not self._closed, "one at a time"
         self._closed = True
         try:
-            with trio.move_on_after(DOOR_SECONDS_MAX):
+            with trio.move_on_after(GATE_TIMEOUT_SECONDS):
                 while self._within:
                     await self._changed.wait()
             if self._within:
@@ -63,4 +63,4 @@ class CallGate:
             yield
         finally:
             self._closed = False
-            self._tell()
+            self._notify()

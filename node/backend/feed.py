@@ -42,7 +42,7 @@ class Feed:
             newest = self._newest(number)
             if newest.number > highest:
                 self._highest[number] = newest.number
-                self._tell(HeadMoved(number, newest.number, newest.hash, b""))
+                self._notify(HeadMoved(number, newest.number, newest.hash, b""))
         for chain in self._core.chains:
             head = chain.tree.head
             is_told = chain.number in self._kept or chain is self._core.beacon
@@ -55,7 +55,7 @@ class Feed:
                 outcome = shard.tree.head.outcome
                 assert outcome is not None, "a final block is executed"
                 header = outcome.result.header
-            self._tell(HeadMoved(chain.number, head.info.height, head.info.root, header))
+            self._notify(HeadMoved(chain.number, head.info.height, head.info.root, header))
 
     def _newest(self, shard: int) -> BlockRef:
         """The highest of the heads that the beacon chain records, that a peer gossiped, and that the shard has here, if it runs here."""
@@ -69,16 +69,16 @@ class Feed:
             found = BlockRef(chain.tree.head.info.height, chain.tree.head.info.root)
         return found
 
-    def went_back(self) -> None:
+    def on_revert(self) -> None:
         """Every chain is where it was at a snapshot."""
         self._heads = {chain.number: chain.tree.head.info.root for chain in self._core.chains}
-        self._tell(WentBack())
+        self._notify(WentBack())
 
     def pooled(self, shard: int, transaction: Transaction, sender: Address) -> None:
         """A transaction was taken into a shard's pool."""
-        self._tell(TransactionPooled(shard, transaction.hash, PooledTransaction(transaction.raw, sender)))
+        self._notify(TransactionPooled(shard, transaction.hash, PooledTransaction(transaction.raw, sender)))
 
-    def _tell(self, event: FeedEvent) -> None:
+    def _notify(self, event: FeedEvent) -> None:
         for listener in self._listeners:
             listener(event)
 

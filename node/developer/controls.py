@@ -18,7 +18,7 @@ from node.core.building.times import HELD_MS
 from node.core.chains.chain import Chain
 from node.core.core import Core
 from node.core.effects import AwaitWork, DropTransaction, Effect, Event, Mine, SetMining, SetTimestamp
-from node.developer.snapshot_service import Past
+from node.developer.snapshot_service import SnapshotService
 from node.driver.clock import Clock
 from node.executors.requests.reads import Account, BlockReceipts
 from primitives.errors import ControlReason, Interrupted, InvalidControl
@@ -29,7 +29,7 @@ from shard.transactions import encode_impersonated
 from shard.transactions.model import intrinsic_gas_of
 from shard.views import AccountView, small
 
-ORDER_SECONDS_MAX = 120.0
+COMMAND_TIMEOUT_SECONDS = 120.0
 """For one order, waiting for those before it included."""
 MINED_BLOCKS_MAX = 1000
 """Blocks of one order to mine."""
@@ -53,11 +53,11 @@ class Controls:
 
     def __init__(
         self, core: Core, clock: Clock, feed: Feed, tell: Callable[[Event], Awaitable[None]], perform: Callable[[list[Effect]], None],
-        shard: Callable[[int], ShardBackend | None], past: Past, impersonated: Impersonated | None = None,
+        shard: Callable[[int], ShardBackend | None], snapshots: SnapshotService, impersonated: Impersonated | None = None,
     ) -> None:  # fmt: skip
         """`tell` has the core handle an event, `perform` the loop carry out effects; `shard` is the way to a shard's chain and pool."""
         self._core, self._clock, self._tell, self._perform, self._shard = core, clock, tell, perform, shard
-        self._past = past
+        self._snapshots = snapshots
         self.impersonated = impersonated or Impersonated()
         self._sending: dict[int, trio.Lock] = {}
         """By shard: one transaction at a time reads the next nonce and takes it."""
@@ -70,31 +70,31 @@ class Controls:
         self._moved = trio.Event()
 
     @asynccontextmanager
-    async def _order(self) -> AsyncIterator[None]:
+    async def _command(self) -> AsyncIterator[None]:
         """The turn of one order, and its time."""
-        with trio.move_on_after(ORDER_SECONDS_MAX) as scope:
+        with trio.move_on_after(COMMAND_TIMEOUT_SECONDS) as scope:
             async with self._lock:
                 yield
         if scope.cancelled_caught:
-            raise Interrupted("order_seconds_max", f"the request was not finished within {ORDER_SECONDS_MAX:g} s")
+            raise Interrupted("order_seconds_max", f"the request was not finished within {COMMAND_TIMEOUT_SECONDS:g} s")
 
     async def mine(self, chain: int, count: int, interval_s: int) -> int:
         """See `ControlsBackend`."""
         if count > MINED_BLOCKS_MAX:
             raise InvalidControl(ControlReason.TOO_MANY_BLOCKS, f"{count} blocks are too many for one request: at most {MINED_BLOCKS_MAX}")
-        async with self._order():
+        async with self._command():
             self._check_time(self._wall_s() + count * interval_s)
             height = await self._mine(chain, self._begun(chain) + count, interval_s)
         return height
 
     async def set_mining(self, mining: Mining) -> None:
         """See `ControlsBackend`."""
-        async with self._order():
+        async with self._command():
             await self._tell(SetMining(mining is Mining.AT_ONCE, HELD_MS if mining is Mining.HELD else None))
 
     async def set_interval(self, interval_ms: int) -> None:
         """See `ControlsBackend`."""
-        async with self._order():
+        async with self._command():
             if interval_ms:
                 await self._tell(SetMining(automine=False, interval_ms=interval_ms))
             elif self.interval_s is not None:
@@ -114,7 +114,7 @@ class Controls:
 
     async def drop_transaction(self, shard: int, transaction_hash: bytes) -> bool:
         """See `ControlsBackend`."""
-        async with self._order():
+        async with self._command():
             is_pooled = self._core.shards[shard].pool.get(transaction_hash) is not None
             await self._tell(DropTransaction(shard, transaction_hash))
         return is_pooled
@@ -122,7 +122,7 @@ class Controls:
     async def jump_epoch(self) -> int:
         """See `ControlsBackend`."""
         beacon, length = self._core.beacon.number, self._core.context.parameters.epoch_length
-        async with self._order():
+        async with self._command():
             epoch = compute_epoch(self._height(beacon) + 1, length) + 1
             first = epoch * length + 1
             if (left := first - self._height(beacon)) > MINED_BLOCKS_MAX:
@@ -162,27 +162,27 @@ class Controls:
 
     async def snapshot(self) -> int:
         """See `ControlsBackend`."""
-        async with self._order():
-            id = await self._past.take()
+        async with self._command():
+            id = await self._snapshots.take()
         return id
 
     async def revert(self, id: int) -> bool:
         """See `ControlsBackend`."""
-        async with self._order():
-            is_back = await self._past.revert(id)
+        async with self._command():
+            is_back = await self._snapshots.revert(id)
         return is_back
 
     async def reset(self) -> None:
         """See `ControlsBackend`."""
-        async with self._order():
-            await self._past.reset()
+        async with self._command():
+            await self._snapshots.reset()
 
     # -- accounts
 
     async def operate(self, shard: int, operation: Operation) -> None:
         """See `ControlsBackend`."""
         backend = self._backend(shard)
-        async with self._order():
+        async with self._command():
             base_fee, is_awaited = backend.heads().next_base_fee, self._chain(shard).idle_on == self._height(shard)
             account, bank = await self._account(backend, operation.address), await self._account(backend, DEVELOPER)
             is_empty = not account.nonce and not small(account.balance) and account.code_hash == _EMPTY_CODE
@@ -207,7 +207,7 @@ class Controls:
     async def load(self, shard: int, operations: Sequence[Operation]) -> None:
         """See `ControlsBackend`."""
         backend = self._backend(shard)
-        async with self._order():
+        async with self._command():
             for start in range(0, len(operations), OPERATIONS_AT_ONCE_MAX):
                 await self._operate_together(shard, backend, operations[start : start + OPERATIONS_AT_ONCE_MAX])
 
@@ -293,14 +293,14 @@ class Controls:
 
     async def increase_time(self, seconds: int) -> int:
         """See `ControlsBackend`."""
-        async with self._order():
+        async with self._command():
             self._check_time(self._wall_s() + seconds)
             self._move_clock(self._clock().wall_ms + seconds * 1000)
         return self._clock.offset_ms // 1000
 
     async def set_next_timestamp(self, shard: int | None, timestamp: int) -> None:
         """See `ControlsBackend`."""
-        async with self._order():
+        async with self._command():
             self._check_time(timestamp)
             newest = self._core.beacon.tree.head.outcome.timestamp if shard is None else self._newest_timestamp(shard)  # type: ignore[union-attr]
             if timestamp <= newest:

@@ -12,7 +12,7 @@ import trio
 
 from node.backend.call_gate import CallGate
 from node.core.records import INCARNATION_KEY
-from node.developer.snapshots import BEGINNING, Snapshots
+from node.developer.snapshots import GENESIS_ID, Snapshots
 from node.driver.loop import CoreLoop
 from node.driver.store import NodeStore
 from node.executors.executor import Executor
@@ -29,7 +29,7 @@ _INCARNATION_BYTES = 8
 
 
 @dataclass(slots=True)
-class _Wish:
+class _SnapshotRequest:
     """What somebody waits for."""
 
     revert_to: int | None
@@ -38,26 +38,26 @@ class _Wish:
     outcome: int | InvalidControl | Busy = 0
 
 
-class Past:
+class SnapshotService:
     """Takes snapshots and goes back to them, in a task of its own: whoever asked may go, and what fails half way ends the node."""
 
     def __init__(
-        self, snapshots: Snapshots, store: NodeStore, links: Mapping[int, Executor], loop: CoreLoop, door: CallGate,
-        renew: Callable[[Mapping[int, HeadInfo]], None], incarnation: Callable[[], int],
+        self, snapshots: Snapshots, store: NodeStore, links: Mapping[int, Executor], loop: CoreLoop, call_gate: CallGate,
+        on_restore: Callable[[Mapping[int, HeadInfo]], None], incarnation: Callable[[], int],
     ) -> None:  # fmt: skip
         """`renew` makes everything anew that knew of what is no more; `incarnation` is how often that has been so."""
-        self._snapshots, self._store, self._links, self._loop, self._door = snapshots, store, links, loop, door
-        self._renew, self._incarnation = renew, incarnation
-        self._send, self._receive = trio.open_memory_channel[_Wish](0)
+        self._snapshots, self._store, self._links, self._loop, self._call_gate = snapshots, store, links, loop, call_gate
+        self._on_restore, self._incarnation = on_restore, incarnation
+        self._send, self._receive = trio.open_memory_channel[_SnapshotRequest](0)
 
     async def run(self) -> None:
         """Serves until cancelled."""
-        async for wish in self._receive:
+        async for request in self._receive:
             try:
-                wish.outcome = await (self._take() if wish.revert_to is None else self._revert(wish.revert_to))
+                request.outcome = await (self._take() if request.revert_to is None else self._revert(request.revert_to))
             except (InvalidControl, Busy) as error:
-                wish.outcome = error
-            wish.done.set()
+                request.outcome = error
+            request.done.set()
 
     async def take(self) -> int:
         """Keeps all chains as they are now; the id to go back by.
@@ -66,7 +66,7 @@ class Past:
             InvalidControl: TOO_MANY_SNAPSHOTS, SNAPSHOTS_TOO_LARGE.
             Busy: calls that came before are still being answered.
         """
-        return await self._ask(_Wish(None))
+        return await self._submit_request(_SnapshotRequest(None))
 
     async def revert(self, id: int) -> bool:
         """Goes back to a snapshot, which is gone then, and so are later ones; False if there is none of that id.
@@ -74,7 +74,7 @@ class Past:
         Raises:
             Busy: calls that came before are still being answered.
         """
-        return id != BEGINNING and bool(await self._ask(_Wish(id)))
+        return id != GENESIS_ID and bool(await self._submit_request(_SnapshotRequest(id)))
 
     async def reset(self) -> None:
         """Goes back to genesis; all snapshots are gone then.
@@ -82,18 +82,18 @@ class Past:
         Raises:
             Busy: calls that came before are still being answered.
         """
-        await self._ask(_Wish(BEGINNING))
+        await self._submit_request(_SnapshotRequest(GENESIS_ID))
 
-    async def _ask(self, wish: _Wish) -> int:
-        await self._send.send(wish)
-        await wish.done.wait()
-        if isinstance(wish.outcome, InvalidControl | Busy):
-            raise wish.outcome
-        return wish.outcome
+    async def _submit_request(self, request: _SnapshotRequest) -> int:
+        await self._send.send(request)
+        await request.done.wait()
+        if isinstance(request.outcome, InvalidControl | Busy):
+            raise request.outcome
+        return request.outcome
 
     async def _take(self) -> int:
         await trio.to_thread.run_sync(self._snapshots.check_room)
-        async with self._door.closed(), self._loop.standing_still(is_end=False):
+        async with self._call_gate.closed(), self._loop.paused(restart=False):
             await self._close()
             try:
                 id = await trio.to_thread.run_sync(self._snapshots.take)
@@ -106,7 +106,7 @@ class Past:
         return id
 
     async def _revert(self, id: int) -> int:
-        if id != BEGINNING and id not in await trio.to_thread.run_sync(self._snapshots.ids):
+        if id != GENESIS_ID and id not in await trio.to_thread.run_sync(self._snapshots.ids):
             return False
         incarnation = self._incarnation() + 1
 
@@ -115,7 +115,7 @@ class Past:
             database.write_batch([(INCARNATION_KEY, incarnation.to_bytes(_INCARNATION_BYTES, "big"))], sync=True)
             database.close()
 
-        async with self._door.closed(), self._loop.standing_still(is_end=True):
+        async with self._call_gate.closed(), self._loop.paused(restart=True):
             await self._close()
             try:
                 await trio.to_thread.run_sync(self._snapshots.revert, id, prepare)
@@ -123,7 +123,7 @@ class Past:
                 raise StorageFailed(
                     f"the snapshot {id} cannot be restored ({error.strerror}): make room on the disk and start the node again"
                 ) from error
-            self._renew(await self._open())
+            self._on_restore(await self._open())
         _LOG.info(LogEvent("reverted", id=id, incarnation=incarnation))
         return True
 

@@ -22,7 +22,7 @@ SNAPSHOTS_MAX = 256
 """Kept at a time."""
 SNAPSHOTS_BYTES_MAX = 16 * 1024 * 1024 * 1024
 """Of all snapshots together, what they share with one another counted each time."""
-BEGINNING = 0
+GENESIS_ID = 0
 """Stands for a snapshot of what no store has written yet; ids begin above it."""
 _LINKED = (".ldb", ".sst")
 _LEFT_OUT = ("LOCK", "LOG", "LOG.old")
@@ -95,7 +95,7 @@ class Snapshots:
         """
         draft = self.folder / f"revert{_NEW}"
         _remove(draft)
-        if id == BEGINNING:
+        if id == GENESIS_ID:
             for name in self.stores:
                 (draft / name).mkdir(parents=True)
         else:

@@ -41,11 +41,11 @@ Work = Execute | Build | BuildBoth | Finalize | Truncate | ReadOutgoing
 
 BringStorage = Callable[[int, bytes, float], Awaitable[None]]
 """Takes a shard, the parent of the block, and how long to wait."""
-STORAGE_SECONDS_MAX = 0.5
+STORAGE_TIMEOUT_SECONDS = 0.5
 """Until the executor may do other work. The block is tried again as long as somebody needs it."""
 
 
-class Asked(Protocol):
+class ExecutorClient(Protocol):
     """Whoever answers for a shard's executor."""
 
     async def ask(self, request: Request[Result]) -> Result:
@@ -57,7 +57,7 @@ class BlockWork:
     """Carries out block work on the executors of one node."""
 
     def __init__(
-        self, executors: Mapping[int, Asked], observe: Callable[[str, Mapping[str, str], float], None],
+        self, executors: Mapping[int, ExecutorClient], observe: Callable[[str, Mapping[str, str], float], None],
         bring_storage: BringStorage | None = None,
     ) -> None:  # fmt: skip
         """`bring_storage` waits for storage that a block lacks. Without it, the block is tried again at once."""
@@ -110,7 +110,7 @@ class BlockWork:
                 return BlockExecuted(shard, root, error)
             if self._bring_storage is not None:
                 parent = ShardHeader.decode(ShardBlock.decode(effect.block).header).parent_hash
-                await self._bring_storage(shard, parent, STORAGE_SECONDS_MAX)
+                await self._bring_storage(shard, parent, STORAGE_TIMEOUT_SECONDS)
             return ExecutionWithdrawn(shard, root, lacks_storage=True)
         except Unavailable:
             return BlockExecuted(shard, root, None)

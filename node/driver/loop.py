@@ -39,7 +39,7 @@ from node.driver.store import NodeStore
 from node.executors.executor import Executor
 from node.executors.requests import work
 from node.faults.bundle_gate import BundleGate
-from node.faults.lagging import LateHearing
+from node.faults.lagging import DelayedGossip
 from node.faults.personas.persona import Action, Persona, Send
 from p2p import network as net
 from p2p.adapter.host import Network
@@ -64,11 +64,11 @@ def clocks() -> Now:
     return Now(time.monotonic_ns() // 1_000_000, time.time_ns() // 1_000_000)
 
 
-class _Stop:
+class _PauseRequest:
     """A wish that no turn runs."""
 
-    def __init__(self, *, is_end: bool) -> None:
-        self.is_end = is_end
+    def __init__(self, *, restart: bool) -> None:
+        self.restart = restart
         """All that is under way is given up, and the core started anew."""
         self.reached, self.over = trio.Event(), trio.Event()
 
@@ -98,7 +98,7 @@ class CoreLoop:
         self._observe, self._admit, self._after_turn = observe, admit, after_turn
         self._block_work = BlockWork(links, observe, bring_storage)
         self._persona, self._gate = persona, gate
-        self._late = LateHearing(self._hear_late, observe)
+        self._late = DelayedGossip(self._receive_delayed, observe)
         self._delay_seconds, self._delay_until, self._delayed = 0.0, 0.0, 0
         self._scores = PeerScores()
         self._send, self._receive = trio.open_memory_channel[Event | None](INBOX_EVENTS_MAX)
@@ -109,7 +109,7 @@ class CoreLoop:
         """By shard, the block given to its executor last, and the number of that execution."""
         self._executed = 0
         self._nursery: trio.Nursery | None = None
-        self._stop: _Stop | None = None
+        self._stop: _PauseRequest | None = None
 
     def delay_gossip(self, seconds: float, for_seconds: float) -> None:
         """Gossip later by so many seconds, for so long from now on; on networks for development (node/faults/chaos.py)."""
@@ -136,26 +136,26 @@ class CoreLoop:
                 if self._gate is not None:
                     nursery.start_soon(self._gate.run, self._release)
                 await self._perform(self._core.start())
-                stop = await self._serve()
+                stop = await self._run_until_restart()
                 nursery.cancel_scope.cancel()
-            self._forget()
+            self._discard_pending()
             stop.reached.set()
             await stop.over.wait()
             for peer in self._network.peers():
                 self._send.send_nowait(PeerConnected(peer))
 
-    async def _serve(self) -> _Stop:
+    async def _run_until_restart(self) -> _PauseRequest:
         """Takes turns, and stands still where that is wished for, until it is to end."""
         while True:
             await self._turn()
             stop = self._stop
-            if stop is not None and stop.is_end:
+            if stop is not None and stop.restart:
                 return stop
             if stop is not None:
                 stop.reached.set()
                 await stop.over.wait()
 
-    def _forget(self) -> None:
+    def _discard_pending(self) -> None:
         """Nothing that was under way comes back any more."""
         for _ in range(self._receive.statistics().current_buffer_used):
             self._receive.receive_nowait()
@@ -163,14 +163,14 @@ class CoreLoop:
         self._extra, self._delayed = [], 0
 
     @asynccontextmanager
-    async def standing_still(self, *, is_end: bool) -> AsyncIterator[None]:
+    async def paused(self, *, restart: bool) -> AsyncIterator[None]:
         """No turn runs within; one caller at a time.
 
         Args:
             is_end: whether all that is under way is given up, and the core started anew after it.
         """
         assert self._stop is None, "one at a time"
-        self._stop = stop = _Stop(is_end=is_end)
+        self._stop = stop = _PauseRequest(restart=restart)
         try:
             self.perform_soon([])
             await stop.reached.wait()
@@ -204,23 +204,23 @@ class CoreLoop:
         match event:
             case None:
                 return
-            case GossipReceived(peer) if self._is_shut_out(peer):
+            case GossipReceived(peer) if self._is_blocked(peer):
                 return
             case PeerConnected(peer) | PeerDisconnected(peer):
                 self._dropped.discard(peer)
         events.append(event)
 
-    def _is_shut_out(self, peer: str) -> bool:
+    def _is_blocked(self, peer: str) -> bool:
         if peer in self._dropped or self._network.is_banned(net.PeerId(peer)):
             self._observe("limit_hits", {"limit": "events_of_banned_authors"}, 1)
             return True
         return False
 
-    def _takes_in(self, heard: GossipReceived) -> bool:
+    def _route_to_admission(self, heard: GossipReceived) -> bool:
         """Hands gossiped transactions to admission, which needs no turn of the core for them. Returns whether `heard` was that."""
         if not isinstance(heard.message, TransactionBatch):
             return False
-        if not self._is_shut_out(heard.peer):
+        if not self._is_blocked(heard.peer):
             self._admit(Admit(heard.topic.chain, heard.peer, heard.message.transactions))
         return True
 
@@ -234,7 +234,7 @@ class CoreLoop:
                     if lag_ms:
                         assert self._nursery is not None
                         self._late.add(self._nursery, heard, size_bytes, lag_ms / 1000)
-                    elif not self._takes_in(heard):
+                    elif not self._route_to_admission(heard):
                         await self._send.send(heard)
                 case net.PeerConnected(peer):
                     await self._send.send(PeerConnected(peer))
@@ -324,8 +324,8 @@ class CoreLoop:
         topic = Topic(TopicKind.CONSENSUS, certificate.instance.chain)
         self._hear(GossipReceived(peer, topic, ConsensusBatch((certificate,), (), (), (), ())))
 
-    def _hear_late(self, heard: GossipReceived) -> None:
-        if not self._takes_in(heard):
+    def _receive_delayed(self, heard: GossipReceived) -> None:
+        if not self._route_to_admission(heard):
             self._hear(heard)
 
     def _hear(self, event: Event) -> None:

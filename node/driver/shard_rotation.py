@@ -19,7 +19,7 @@ from consensus.beacon.state import BeaconState
 from node.core.core import Core
 from node.core.effects import Now
 from node.driver.loop import CoreLoop
-from node.driver.state_sync import Joiner
+from node.driver.state_sync import StateSync
 from node.executors.executor import Executor
 from node.executors.links import Links
 from node.executors.requests.work import Head
@@ -29,13 +29,13 @@ from primitives.log_events import LogEvent
 from shard.pool import Pool
 from shard.results import HeadInfo
 
-POOL_SECONDS_MAX = 60.0
+POOL_TIMEOUT_SECONDS = 60.0
 """For peers to tell which transactions wait. Until then the shard cannot be given up."""
 
 _LOG = logging.getLogger("shardnet.node")
 
 
-class Follower(Protocol):
+class ShardListener(Protocol):
     """A part of the node that has something for each shard that runs here."""
 
     def host(self, shard: int) -> None:
@@ -45,11 +45,11 @@ class Follower(Protocol):
         """The node gives a shard up."""
 
 
-class Moves:
+class ShardRotation:
     """Changes the shards of one node while it runs."""
 
     def __init__(
-        self, core: Core, links: Links, loop: CoreLoop, now: Callable[[], Now], followers: tuple[Follower, ...], joiner: Joiner, *,
+        self, core: Core, links: Links, loop: CoreLoop, now: Callable[[], Now], listeners: tuple[ShardListener, ...], state_sync: StateSync, *,
         kept: frozenset[int], replay_blocks_max: int | None, make_link: Callable[[int], Executor], make_pool: Callable[[], Pool],
         folder_of: Callable[[int], Path],
     ) -> None:  # fmt: skip
@@ -68,7 +68,7 @@ class Moves:
             make_pool: makes an empty pool.
             folder_of: where a shard's database is.
         """
-        self._core, self._links, self._loop, self._now, self._followers, self._joiner = core, links, loop, now, followers, joiner
+        self._core, self._links, self._loop, self._now, self._listeners, self._state_sync = core, links, loop, now, listeners, state_sync
         self._kept, self._replay_blocks_max = kept, replay_blocks_max
         self._make_link, self._make_pool, self._folder_of = make_link, make_pool, folder_of
         self._turned = trio.Event()
@@ -92,10 +92,10 @@ class Moves:
                 state = self._core.beacon.tree.head.outcome
                 if state is not looked_at and state is not None and self._core.has_caught_up(()):
                     looked_at = state
-                    self._look(state, changes, executors)
+                    self._reconcile(state, changes, executors)
                 await self._next_turn()
 
-    def _look(self, state: BeaconState, changes: trio.Nursery, executors: trio.Nursery) -> None:
+    def _reconcile(self, state: BeaconState, changes: trio.Nursery, executors: trio.Nursery) -> None:
         core, parameters = self._core, self._core.context.parameters
         wanted = self._kept
         if core.context.local:
@@ -106,14 +106,14 @@ class Moves:
                 if shard not in wanted and shard in self._joining:
                     self._joining[shard].cancel()
             elif shard in wanted and not is_here:
-                changes.start_soon(self._change, shard, partial(self._take_up, shard, executors))
+                changes.start_soon(self._change, shard, partial(self._add, shard, executors))
             elif is_here and core.shards[shard].is_lost:
                 self._lost.add(shard)
-                changes.start_soon(self._change, shard, partial(self._give_up, shard))
+                changes.start_soon(self._change, shard, partial(self._drop, shard))
             elif shard in wanted and core.shards[shard].tree.head.info.height == 0 and self._is_long(shard):
-                changes.start_soon(self._change, shard, partial(self._begin_anew, shard))
+                changes.start_soon(self._change, shard, partial(self._resync, shard))
             elif shard not in wanted and is_here and has_successors(state, shard):
-                changes.start_soon(self._change, shard, partial(self._give_up, shard))
+                changes.start_soon(self._change, shard, partial(self._drop, shard))
 
     def _is_long(self, shard: int) -> bool:
         state = self._core.beacon.tree.head.outcome
@@ -139,13 +139,13 @@ class Moves:
     async def _next_turn(self) -> None:
         await self._turned.wait()
 
-    async def _take_up(self, shard: int, executors: trio.Nursery) -> None:
+    async def _add(self, shard: int, executors: trio.Nursery) -> None:
         link = self._make_link(shard)
         head = await link.start(executors)
         self._links[shard] = link
         await self._host(shard, head)
 
-    async def _begin_anew(self, shard: int) -> None:
+    async def _resync(self, shard: int) -> None:
         """A shard that stands at genesis here, and is long elsewhere, comes from a snapshot."""
         await self._release(shard, begins_anew=True)
         await self._host(shard, await self._links[shard].ask(Head()))
@@ -154,7 +154,7 @@ class Moves:
         if head.result.number == 0 and (self._is_long(shard) or shard in self._lost):
             joined = None
             with trio.CancelScope() as self._joining[shard]:
-                joined = await self._joiner.bring(shard, self._links[shard])
+                joined = await self._state_sync.bring(shard, self._links[shard])
             del self._joining[shard]
             if joined is None:
                 await self._remove(shard)
@@ -162,20 +162,20 @@ class Moves:
             head = joined
             self._lost.discard(shard)
         self._loop.perform_soon(self._core.host(shard, head, self._make_pool(), self._now()))
-        for follower in self._followers:
-            follower.host(shard)
+        for listener in self._listeners:
+            listener.host(shard)
         _LOG.info(LogEvent("shard_taken_up", shard=shard, height=head.result.number))
-        with trio.move_on_after(POOL_SECONDS_MAX):
-            await self._joiner.fetch_pool(shard)
+        with trio.move_on_after(POOL_TIMEOUT_SECONDS):
+            await self._state_sync.fetch_pool(shard)
 
-    async def _give_up(self, shard: int) -> None:
+    async def _drop(self, shard: int) -> None:
         await self._release(shard)
         await self._remove(shard)
         _LOG.info(LogEvent("shard_given_up", shard=shard))
 
     async def _release(self, shard: int, *, begins_anew: bool = False) -> None:
-        for follower in self._followers:
-            await follower.release(shard)
+        for listener in self._listeners:
+            await listener.release(shard)
         self._loop.perform_soon(self._core.release(shard, self._now(), begins_anew=begins_anew))
         # the turn that has begun, and the one that writes that the shard is gone
         await self._next_turn()

@@ -16,8 +16,8 @@ from node.core.core import Core
 from node.core.effects import Admit
 from node.core.receipts.channels import InboundChannel
 from node.core.records import Opening, instance_key
-from node.driver.asking import PAUSE_SECONDS, Asker
-from node.driver.pieces import EMPTY_ANSWERS_MAX, Parts, fetch_all
+from node.driver.peer_client import PAUSE_SECONDS, PeerClient
+from node.driver.trie_download import EMPTY_RESPONSES_MAX, Parts, fetch_all
 from node.executors.executor import Executor
 from node.executors.requests import work
 from p2p.messages import Ancestry, AncestryOf, BundleByNonce, Pooled, TransactionBatch
@@ -54,11 +54,11 @@ class Progress:
     """Part of all accounts that is here."""
 
 
-class Joiner:
+class StateSync:
     """Fetches shards for one node."""
 
     def __init__(
-        self, core: Core, peers: Asker, observe: Callable[[str, Mapping[str, str], float], None], penalize: Callable[[str, Reason], None],
+        self, core: Core, peers: PeerClient, observe: Callable[[str, Mapping[str, str], float], None], penalize: Callable[[str, Reason], None],
         admit: Callable[[Admit], None],
     ) -> None:  # fmt: skip
         """`peers` are asked; `admit` takes transactions that wait."""
@@ -105,17 +105,17 @@ class Joiner:
         """
         while True:
             height, root = self._newest(shard)
-            peer, answer = await self._peers.ask(AncestryOf(shard, root))
-            if isinstance(answer, Ancestry):
+            peer, response = await self._peers.ask(AncestryOf(shard, root))
+            if isinstance(response, Ancestry):
                 try:
-                    await link.ask(work.BeginJoining(root, answer.headers, answer.summary.encode()))
+                    await link.ask(work.BeginJoining(root, response.headers, response.summary.encode()))
                 except (InvalidBlock, InvalidEncoding) as error:
                     self._penalize(peer, error.reason)
                     continue
-                self._check_instance(shard, ShardHeader.decode(answer.headers[1]))
+                self._check_instance(shard, ShardHeader.decode(response.headers[1]))
                 progress = self.progress.setdefault(shard, Progress(height - 1))
                 progress.height, progress.share = height - 1, 0.0
-                return height, answer.summary
+                return height, response.summary
             await trio.sleep(PAUSE_SECONDS)
 
     def _check_instance(self, shard: int, header: ShardHeader) -> None:
@@ -137,18 +137,18 @@ class Joiner:
             _NotServedError: no peer has the state.
         """
 
-        async def take(asked: Parts, nodes: bytes, requests: int) -> JoinStep:
+        async def take(requested: Parts, nodes: bytes, requests: int) -> JoinStep:
             try:
-                return await link.ask(work.Join(asked, nodes, requests))
+                return await link.ask(work.Join(requested, nodes, requests))
             except InvalidBlock as error:
                 raise Unavailable(f"the block names a state that is none: {error.message}") from error
 
-        last = await fetch_all(take, partial(self._peers.state_of, shard), self._penalize, partial(self._note, shard))
+        last = await fetch_all(take, partial(self._peers.state_of, shard), self._penalize, partial(self._report_progress, shard))
         if last is None:
             raise _NotServedError
-        self._note(shard, last)
+        self._report_progress(shard, last)
 
-    def _note(self, shard: int, step: JoinStep) -> None:
+    def _report_progress(self, shard: int, step: JoinStep) -> None:
         progress = self.progress[shard]
         if step.nodes > progress.nodes:
             self._observe("state_nodes", {"shard": str(shard)}, step.nodes - progress.nodes)
@@ -165,11 +165,11 @@ class Joiner:
             channel = InboundChannel(shard, destination, form, taken := state.recorded_in(shard, destination), taken)
             channel.advance_target(sent, 0)
             empty = 0
-            while (gap := channel.gap()) is not None and empty <= EMPTY_ANSWERS_MAX:
-                peer, answer = await self._peers.ask(BundleByNonce(shard, destination, *gap))
+            while (gap := channel.gap()) is not None and empty <= EMPTY_RESPONSES_MAX:
+                peer, response = await self._peers.ask(BundleByNonce(shard, destination, *gap))
                 try:
-                    if isinstance(answer, Bundle) and channel.offer(answer, 0):
-                        await link.ask(work.KeepOutgoing(answer.encode()))
+                    if isinstance(response, Bundle) and channel.offer(response, 0):
+                        await link.ask(work.KeepOutgoing(response.encode()))
                         empty = 0
                         continue
                 except InvalidReceipts as error:
@@ -184,10 +184,10 @@ class Joiner:
         for peer in self._peers.of(shard)[:3]:
             after: bytes = ZERO_ROOT
             for _ in range(POOL_PAGES_MAX):
-                answer = await self._peers.exchange(peer, Pooled(shard, after))
-                if not isinstance(answer, TransactionBatch) or not answer.transactions:
+                response = await self._peers.exchange(peer, Pooled(shard, after))
+                if not isinstance(response, TransactionBatch) or not response.transactions:
                     break
-                self._admit(Admit(shard, peer, answer.transactions))
-                after = keccak256(answer.transactions[-1])
+                self._admit(Admit(shard, peer, response.transactions))
+                after = keccak256(response.transactions[-1])
             if after != ZERO_ROOT:
                 return

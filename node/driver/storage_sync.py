@@ -15,8 +15,8 @@ from typing import TypeVar
 import trio
 
 from node.core.core import Core
-from node.driver.asking import PAUSE_SECONDS, Asker
-from node.driver.pieces import Parts, fetch_all
+from node.driver.peer_client import PAUSE_SECONDS, PeerClient
+from node.driver.trie_download import Parts, fetch_all
 from node.executors.executor import Executor
 from node.executors.requests import work
 from p2p.messages import STATE_BYTES_MAX
@@ -33,11 +33,11 @@ UNPROVEN_BYTES_MAX = 256 * 1024 * 1024
 """Budget of all copies that rest on a peer's word. While it is used up, those contracts are copied only after they arrive."""
 UNPROVEN_BYTES_PER_DAY = 32 * 1024 * 1024
 """Refills that budget. An arrival refunds nothing, because it does not prove the storage that a peer named earlier."""
-AGAIN_BLOCKS = 8
+RECOPY_BLOCKS = 8
 """A contract that is still at home is copied again after so many blocks, at the end of its notice."""
 LAST_BLOCKS = 2
 """Of the notice."""
-ASK_PEERS_BLOCKS = 8
+POLL_PEERS_BLOCKS = 8
 """Beacon blocks between two questions to peers, what is about to leave a shard that does not run here."""
 REMEMBERED_MAX = 1024
 """Contracts that were copied or refused. The oldest are forgotten first."""
@@ -48,11 +48,11 @@ Key = TypeVar("Key")
 Value = TypeVar("Value")
 
 
-class Carrier:
+class StorageSync:
     """Copies storage for one node."""
 
     def __init__(
-        self, core: Core, links: Mapping[int, Executor], peers: Asker, observe: Callable[[str, Mapping[str, str], float], None],
+        self, core: Core, links: Mapping[int, Executor], peers: PeerClient, observe: Callable[[str, Mapping[str, str], float], None],
         penalize: Callable[[str, Reason], None], ask_leaving: Callable[[int], Awaitable[tuple[Leaving, ...]]],
     ) -> None:  # fmt: skip
         """`ask_leaving` asks a peer what is about to leave a shard; empty: nobody answers."""
@@ -83,9 +83,9 @@ class Carrier:
                     if looked_at.get(chain) == height:
                         continue
                     if chain != self._core.beacon.number:
-                        self._nursery.start_soon(self._look, chain, height)
-                    elif height % ASK_PEERS_BLOCKS == 0:
-                        self._nursery.start_soon(self._look_elsewhere, height)
+                        self._nursery.start_soon(self._check_shard, chain, height)
+                    elif height % POLL_PEERS_BLOCKS == 0:
+                        self._nursery.start_soon(self._check_remote_shards, height)
                 looked_at = heights
                 await self._turned.wait()
 
@@ -102,28 +102,28 @@ class Carrier:
             for copy in copies:
                 await copy.wait()
 
-    async def _look(self, shard: int, height: int) -> None:
+    async def _check_shard(self, shard: int, height: int) -> None:
         try:
             found = await self._links[shard].ask(work.StorageUnderWay(None))
         except (Unavailable, KeyError):
             return  # the next block says it again
         for one in found.arrived:
             self._begin(shard, one)
-        self._begin_early(found.leaving, height, is_proven=True)
+        self._prefetch(found.leaving, height, is_proven=True)
 
-    async def _look_elsewhere(self, height: int) -> None:
+    async def _check_remote_shards(self, height: int) -> None:
         """Contracts that come from shards of other nodes."""
         for shard in range(self._core.context.parameters.shard_count):
             if shard not in self._links:
                 told = await self._ask_leaving(shard)
-                self._begin_early(tuple(one for one in told if one.storage.source == shard), height, is_proven=False)
+                self._prefetch(tuple(one for one in told if one.storage.source == shard), height, is_proven=False)
 
-    def _begin_early(self, leaving: tuple[Leaving, ...], height: int, *, is_proven: bool) -> None:
+    def _prefetch(self, leaving: tuple[Leaving, ...], height: int, *, is_proven: bool) -> None:
         """Copies what is still at home: at once, and again when it is about to leave."""
         for one in leaving:
             place = one.target, one.storage.contract
             last = self._copied.get(place)
-            if self._has_begun(one.target) and (last is None or (one.blocks <= LAST_BLOCKS and height - last >= AGAIN_BLOCKS)):
+            if self._has_begun(one.target) and (last is None or (one.blocks <= LAST_BLOCKS and height - last >= RECOPY_BLOCKS)):
                 if not is_proven and not self._has_budget():
                     return
                 if self._begin(one.target, one.storage, EARLY_COPIES_MAX, is_proven=is_proven) is not None:
@@ -181,21 +181,21 @@ class Carrier:
         link, begins, had = self._links[shard], True, 0
         turns = cycle((wanted.source, wanted.source, wanted.source, shard))
 
-        async def take(asked: Parts, nodes: bytes, requests: int) -> CopyStep:
+        async def take(requested: Parts, nodes: bytes, requests: int) -> CopyStep:
             nonlocal begins, had
             is_first, begins = begins, False
             if not is_proven:
                 self._spend(len(nodes))
-            step = await link.ask(work.CopyStorage(wanted, asked, nodes, requests, is_first))
+            step = await link.ask(work.CopyStorage(wanted, requested, nodes, requests, is_first))
             self._observe("state_nodes", {"shard": str(shard)}, step.nodes - had)
             had = step.nodes
             return step
 
-        async def fetch(asked: Parts) -> tuple[str, bytes]:
+        async def fetch(requested: Parts) -> tuple[str, bytes]:
             home = self._links.get(wanted.source)
             if home is not None:
                 try:
-                    nodes = await home.ask(work.StateParts(asked, STATE_BYTES_MAX))
+                    nodes = await home.ask(work.StateParts(requested, STATE_BYTES_MAX))
                 except Unavailable:
                     nodes = b""
                 if nodes:
@@ -203,7 +203,7 @@ class Carrier:
             if not is_proven and not self._has_budget():
                 return "", b""  # the copy ends as if nobody had the rest
             # peers of the target have it too, if it is open there
-            return await self._peers.state_of(next(turns), asked)
+            return await self._peers.state_of(next(turns), requested)
 
         return await fetch_all(take, fetch, lambda peer, reason: self._penalize(peer, reason) if peer else None, lambda step: None)
 

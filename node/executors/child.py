@@ -37,7 +37,7 @@ STACK_BYTES = 64 * 1024 * 1024
 """Address space of a lane's stack: calls in the EVM nest 1024 deep."""
 PR_SET_PDEATHSIG = 1
 EXIT_BUG = 70
-FINISH_SECONDS_MAX = 3.0
+FINISH_TIMEOUT_SECONDS = 3.0
 """For the lanes to finish what they are at; what is unfinished then is given up."""
 
 
@@ -64,7 +64,7 @@ class _Worker:
         self._lane = lane
         self._service = service
         self._output = output
-        self._waiting: dict[int, tuple[wire.Question, int]] = {}
+        self._waiting: dict[int, tuple[wire.RequestFrame, int]] = {}
         """By id, in the order asked, and how often the database had been held then."""
         self._current: int | None = None
         self._changed = threading.Condition()
@@ -72,19 +72,19 @@ class _Worker:
         self._thread = threading.Thread(target=self._work, name=f"{lane} work")
         self._thread.start()
 
-    def take(self, question: wire.Question) -> None:
+    def take(self, frame: wire.RequestFrame) -> None:
         """Queues a question, or answers that the queue is full."""
         with self._changed:
             if has_room := len(self._waiting) < QUEUE_MAX[self._lane]:
-                self._waiting[question.id] = question, self._service.times_held
+                self._waiting[frame.id] = frame, self._service.times_held
                 self._changed.notify()
         if not has_room:
-            self._output.send(wire.failure(question.id, Busy(queue_limit(self._lane))))
+            self._output.send(wire.failure(frame.id, Busy(queue_limit(self._lane))))
 
-    def withdraw(self, question: int) -> None:
+    def withdraw(self, request_id: int) -> None:
         """Forgets a question that still waits; its place is free at once. A call that runs is ended; nothing else that is begun is."""
         with self._changed:
-            if self._waiting.pop(question, None) is None and question == self._current and self._lane is Lane.CALL:
+            if self._waiting.pop(request_id, None) is None and request_id == self._current and self._lane is Lane.CALL:
                 self._service.end_call()
 
     def end(self) -> None:
@@ -105,9 +105,9 @@ class _Worker:
             asked = self._next()
             if asked is None:
                 return
-            self._output.send(self._answer(*asked))
+            self._output.send(self._respond(*asked))
 
-    def _next(self) -> tuple[wire.Question, int] | None:
+    def _next(self) -> tuple[wire.RequestFrame, int] | None:
         """The oldest question, waited for; None when the lane ends."""
         with self._changed:
             self._changed.wait_for(lambda: self._stopping or self._waiting)
@@ -118,17 +118,17 @@ class _Worker:
                 self._service.begin_call()
             return self._waiting.pop(self._current)
 
-    def _answer(self, question: wire.Question, asked: int) -> bytes:
+    def _respond(self, frame: wire.RequestFrame, asked: int) -> bytes:
         try:
-            request = request_decoder(REQUESTS[question.kind]).decode(question.request)
-            return wire.success(question.id, self._service.perform(request, asked))
+            request = request_decoder(REQUESTS[frame.kind]).decode(frame.request)
+            return wire.success(frame.id, self._service.perform(request, asked))
         except ShardnetError as error:
-            return wire.failure(question.id, error)
+            return wire.failure(frame.id, error)
         except Exception as error:
             if self._lane not in CLIENTS:
                 raise
             traceback.print_exception(error)
-            return wire.failure(question.id, QuestionFailed(f"a bug was met in answering {question.kind}"))
+            return wire.failure(frame.id, QuestionFailed(f"a bug was met in answering {frame.kind}"))
 
 
 def _frames(stream: BinaryIO) -> Iterator[bytes]:
@@ -145,7 +145,7 @@ def _end_process(arguments: threading.ExceptHookArgs) -> None:
     os._exit(EXIT_BUG)
 
 
-def _settle_in() -> None:
+def _configure_process() -> None:
     faulthandler.enable()
     # A terminal's interrupt goes to the whole group, a service manager's end to all of a service: the node ends its executors itself.
     signal.signal(signal.SIGINT, signal.SIG_IGN)
@@ -160,14 +160,14 @@ def _settle_in() -> None:
 def _serve(frames: Iterator[bytes], service: Service, output: _Output) -> None:
     workers = {lane: _Worker(lane, service, output) for lane in Lane}
     for data in frames:
-        question = wire.decode_question(data)
-        if question.kind == wire.WITHDRAW:
+        frame = wire.decode_request(data)
+        if frame.kind == wire.WITHDRAW:
             for worker in workers.values():
-                worker.withdraw(question.id)
+                worker.withdraw(frame.id)
         else:
-            workers[REQUESTS[question.kind].lane].take(question)
+            workers[REQUESTS[frame.kind].lane].take(frame)
     service.end_calls()
-    deadline = time.monotonic() + FINISH_SECONDS_MAX
+    deadline = time.monotonic() + FINISH_TIMEOUT_SECONDS
     for worker in workers.values():
         worker.end()
     if not all(worker.await_end(max(0.0, deadline - time.monotonic())) for worker in workers.values()):
@@ -177,7 +177,7 @@ def _serve(frames: Iterator[bytes], service: Service, output: _Output) -> None:
 
 def main() -> int:
     """Runs the process; its exit code."""
-    _settle_in()
+    _configure_process()
     output = _Output(os.fdopen(os.dup(sys.stdout.fileno()), "wb"))
     os.dup2(sys.stderr.fileno(), sys.stdout.fileno())
     frames = _frames(sys.stdin.buffer)

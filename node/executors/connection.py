@@ -32,7 +32,7 @@ class _Pending:
     def __init__(self, frame: bytes) -> None:
         self.frame = frame
         self.done = trio.Event()
-        self.answer: wire.Answer | None = None
+        self.response: wire.ResponseFrame | None = None
         self.is_sent = self.is_withdrawn = False
 
 
@@ -74,12 +74,12 @@ class Connection:
             raise self._lost() from None
         try:
             data = await self._frame()
-            answer = None if data is None else wire.decode_answer(data)
-            if answer is None:
+            response = None if data is None else wire.decode_response(data)
+            if response is None:
                 raise self._lost()
-            if answer.failure is not None:
-                raise wire.error_of(answer.failure)
-            head: HeadInfo = msgspec.msgpack.decode(answer.result, type=HeadInfo)
+            if response.failure is not None:
+                raise wire.error_of(response.failure)
+            head: HeadInfo = msgspec.msgpack.decode(response.result, type=HeadInfo)
         except (InvalidEncoding, msgspec.MsgspecError) as error:
             raise ExecutorLost(f"{self._name} says what is no answer: {error}") from error
         return head
@@ -90,7 +90,7 @@ class Connection:
             nursery.start_soon(self._send_frames)
             try:
                 while (data := await self._frame()) is not None:
-                    self._deliver(wire.decode_answer(data))
+                    self._deliver(wire.decode_response(data))
             except InvalidEncoding as error:
                 _LOG.error(
                     LogEvent(
@@ -123,12 +123,12 @@ class Connection:
             raise self._lost() from None
         finally:
             self._pending.pop(number, None)
-        if pending.answer is None:
+        if pending.response is None:
             raise self._lost()
         try:
-            refusal = None if pending.answer.failure is None else wire.error_of(pending.answer.failure)
+            refusal = None if pending.response.failure is None else wire.error_of(pending.response.failure)
             if refusal is None:
-                result: Result = result_decoder(type(request)).decode(pending.answer.result)
+                result: Result = result_decoder(type(request)).decode(pending.response.result)
                 return result
         except (InvalidEncoding, msgspec.MsgspecError) as error:
             self.process.kill()
@@ -192,10 +192,10 @@ class Connection:
         del self._buffer[:size]
         return taken
 
-    def _deliver(self, answer: wire.Answer) -> None:
-        pending = self._pending.get(answer.id)
+    def _deliver(self, response: wire.ResponseFrame) -> None:
+        pending = self._pending.get(response.id)
         if pending is not None:
-            pending.answer = answer
+            pending.response = response
             pending.done.set()
 
     def _lost(self) -> ShardnetError:

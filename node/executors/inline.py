@@ -58,16 +58,16 @@ class InlineExecutor(Executor):
             raise Busy(queue_limit(lane))
         self._held[lane] += 1
         try:
-            asked = 0 if self._service is None else self._service.times_held
-            return await trio.to_thread.run_sync(self._perform, request, asked, limiter=self._limiters[lane])
+            generation = 0 if self._service is None else self._service.times_held
+            return await trio.to_thread.run_sync(self._perform, request, generation, limiter=self._limiters[lane])
         finally:
             self._held[lane] -= 1
 
     def _open(self) -> Service:
         return Service(self._genesis, self._shard, self._database, self._call_deadline_ms, self._engine)
 
-    def _perform(self, request: Request[Result], asked: int) -> Result:
+    def _perform(self, request: Request[Result], generation: int) -> Result:
         service = self._service
         if service is None:
             raise ExecutorLost(f"the executor of shard {self._shard} has stopped")
-        return service.perform(request, asked)
+        return service.perform(request, generation)

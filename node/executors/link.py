@@ -20,11 +20,11 @@ from primitives.log_events import LogEvent
 from shard.engine.engines import DEFAULT_ENGINE
 from shard.results import HeadInfo
 
-START_SECONDS_MAX = 120.0
+START_TIMEOUT_SECONDS = 120.0
 """From starting the process to its being ready; making a large genesis state takes long."""
-STOP_SECONDS_MAX = 4.0
+STOP_TIMEOUT_SECONDS = 4.0
 """The process may end by itself for so long, then it is killed."""
-RESTART_WAIT_SECONDS_MAX = 30.0
+RESTART_TIMEOUT_SECONDS = 30.0
 """A question asked while the process is being restarted waits for so long."""
 BACKOFF_SECONDS_MIN = 0.1
 BACKOFF_SECONDS_MAX = 10.0
@@ -76,7 +76,7 @@ class ExecutorLink(Executor):
             return
         if self._connection is not None:
             self._connection.end_input()
-            with trio.move_on_after(STOP_SECONDS_MAX):
+            with trio.move_on_after(STOP_TIMEOUT_SECONDS):
                 await self._ended.wait()
         self._scope.cancel()
         await self._ended.wait()
@@ -98,7 +98,7 @@ class ExecutorLink(Executor):
 
     async def _connected(self) -> Connection:
         if self._connection is None and not self._stopping:
-            with trio.move_on_after(RESTART_WAIT_SECONDS_MAX):
+            with trio.move_on_after(RESTART_TIMEOUT_SECONDS):
                 await self._up.wait()
         if self._connection is None or self._stopping:
             raise ExecutorLost(f"{self._name} is not running")
@@ -108,13 +108,13 @@ class ExecutorLink(Executor):
         connection = Connection(self._name)
         head = None
         try:
-            with trio.move_on_after(START_SECONDS_MAX):
+            with trio.move_on_after(START_TIMEOUT_SECONDS):
                 head = await connection.open(self._opening)
         finally:
             if head is None:
                 await connection.close()
         if head is None:
-            raise ExecutorLost(f"{self._name} was not ready within {START_SECONDS_MAX:g} s")
+            raise ExecutorLost(f"{self._name} was not ready within {START_TIMEOUT_SECONDS:g} s")
         return connection, head
 
     async def _run(self, connection: Connection, scope: trio.CancelScope) -> None:

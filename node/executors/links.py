@@ -14,10 +14,10 @@ class Links(dict[int, Executor]):
     """An executor by shard; that of a shard which the node has given up refuses whatever is still under way."""
 
     def __missing__(self, shard: int) -> Executor:
-        return _GivenUp(shard)
+        return _NotHosted(shard)
 
 
-class _GivenUp(Executor):
+class _NotHosted(Executor):
     def __init__(self, shard: int) -> None:
         self._shard = shard
 

@@ -8,7 +8,7 @@ from node.executors.gate import Gate
 from node.executors.handlers import Handlers, add_block_work, add_reads
 from node.executors.requests import REQUESTS, work
 from node.executors.requests.base import Lane, Request, Result
-from node.executors.use import Use
+from node.executors.database_guard import DatabaseGuard
 from primitives.errors import Interrupted
 from primitives.genesis import Genesis
 from shard.database import Database
@@ -27,7 +27,7 @@ class Service:
 
     def __init__(self, genesis: Genesis, shard: int, database: Database, call_deadline_ms: int, engine_name: str) -> None:
         self._genesis, self._shard, self._database, self._engine_name = genesis, shard, database, engine_name
-        self._gate, self._use = Gate(call_deadline_ms, time.monotonic), Use()
+        self._gate, self._guard = Gate(call_deadline_ms, time.monotonic), DatabaseGuard()
         self._handlers = Handlers()
         self._handlers.on(work.WithdrawExecutions)(self._gate.withdraw_executions)
         self._handlers.on(work.Hold)(self._hold)
@@ -45,9 +45,9 @@ class Service:
     @property
     def times_held(self) -> int:
         """How often the database has been held. Any thread may read it when a request arrives."""
-        return self._use.times_ended
+        return self._guard.times_ended
 
-    def perform(self, request: Request[Result], asked: int) -> Result:
+    def perform(self, request: Request[Result], generation: int) -> Result:
         """Answers a request that arrived when `times_held` was `asked`.
 
         Holding the database ends every call that arrived before, whether it runs or still waits. Which of them a thread had begun is
@@ -59,7 +59,7 @@ class Service:
         """
         if request.lane is Lane.CONTROL:
             return self._handlers.answer(request)
-        with self._use.one(asked if request.lane is Lane.CALL else None):
+        with self._guard.one(generation if request.lane is Lane.CALL else None):
             if request.pauses_calls:
                 with self._gate.block_work():
                     return self._handlers.answer(request)
@@ -70,25 +70,25 @@ class Service:
 
         Returns whether there is more to do.
         """
-        if self._use.is_ended:
+        if self._guard.is_ended:
             return False
         try:
-            with self._use.one(self.times_held):
+            with self._guard.one(self.times_held):
                 return self._executor.work_ahead()
         except Interrupted:
             return False
 
     def _hold(self) -> None:
         self._gate.end()
-        self._use.end()
+        self._guard.end()
         self._executor.close()
 
     def _resume(self) -> HeadInfo:
-        if self._use.is_ended:
+        if self._guard.is_ended:
             self._database.reopen()
             self._open()
             self._gate.begin()
-            self._use.begin()
+            self._guard.begin()
         return self._executor.head()
 
     def begin_call(self) -> None:

@@ -46,7 +46,7 @@ class Opening(msgspec.Struct, frozen=True, array_like=True):
     """Process id of the node."""
 
 
-class Question(msgspec.Struct, frozen=True, array_like=True):
+class RequestFrame(msgspec.Struct, frozen=True, array_like=True):
     """A request with an id for its answer."""
 
     id: int
@@ -65,7 +65,7 @@ class Failure(msgspec.Struct, frozen=True, array_like=True):
     details: dict[str, Big]
 
 
-class Answer(msgspec.Struct, frozen=True, array_like=True):
+class ResponseFrame(msgspec.Struct, frozen=True, array_like=True):
     """What came of a question."""
 
     id: int
@@ -79,8 +79,8 @@ OPENING_ID = 0
 
 encode = msgspec.msgpack.Encoder().encode
 decode_opening = msgspec.msgpack.Decoder(Opening).decode
-decode_question = msgspec.msgpack.Decoder(Question).decode
-_decode_answer = msgspec.msgpack.Decoder(Answer).decode
+decode_request = msgspec.msgpack.Decoder(RequestFrame).decode
+_decode_response = msgspec.msgpack.Decoder(ResponseFrame).decode
 
 _REASONS: dict[str, dict[str, Reason]] = {
     "InvalidEncoding": {reason.code: reason for reason in EncodingReason},
@@ -105,12 +105,12 @@ def frame(message: msgspec.Struct) -> bytes:
 
 def request_frame(id: int, request: Request[Any]) -> bytes:
     """Frame of a request."""
-    return frame(Question(id, type(request).__name__, msgspec.Raw(encode(request))))
+    return frame(RequestFrame(id, type(request).__name__, msgspec.Raw(encode(request))))
 
 
-def withdrawal(question: int) -> bytes:
+def withdrawal(request_id: int) -> bytes:
     """Frame that takes a question back; it has no answer."""
-    return frame(Question(question, WITHDRAW, _NOTHING))
+    return frame(RequestFrame(request_id, WITHDRAW, _NOTHING))
 
 
 def frame_length(prefix: bytes) -> int:
@@ -125,29 +125,29 @@ def frame_length(prefix: bytes) -> int:
     return length
 
 
-def decode_answer(data: bytes) -> Answer:
+def decode_response(data: bytes) -> ResponseFrame:
     """What a child answered.
 
     Raises:
         InvalidEncoding: not an answer.
     """
     try:
-        return _decode_answer(data)
+        return _decode_response(data)
     except msgspec.MsgspecError as error:
         raise InvalidEncoding(EncodingReason.MALFORMED, f"an executor's answer: {error}") from error
 
 
-def success(question: int, result: object) -> bytes:
+def success(request_id: int, result: object) -> bytes:
     """Frame of an answer; one that is too large becomes a failure."""
     try:
-        return frame(Answer(question, None, msgspec.Raw(encode(result))))
+        return frame(ResponseFrame(request_id, None, msgspec.Raw(encode(result))))
     except Interrupted as error:
-        return failure(question, error)
+        return failure(request_id, error)
 
 
-def failure(question: int, error: ShardnetError) -> bytes:
+def failure(request_id: int, error: ShardnetError) -> bytes:
     """Frame of an answer that is an error."""
-    return frame(Answer(question, _failure_of(error), _NOTHING))
+    return frame(ResponseFrame(request_id, _failure_of(error), _NOTHING))
 
 
 def _failure_of(error: ShardnetError) -> Failure:

@@ -23,7 +23,7 @@ FAULT_SECONDS_MAX = 4000.0
 FAULT_DELAY_MS_MAX = 60_000
 HELD_BUNDLES_MAX = 64
 """Pages that wait at a node, of all faults; one more is dropped and counted, and asked for again like any lost page."""
-CORRUPTED_TOLD_MAX = 3
+CORRUPTED_SENT_MAX = 3
 """Wrong pages that a node tells others under one order, as each costs it ten points at who hears it (p2p/scoring.py): with fewer
 than five no honest peer drops it for longer than the fault lasts. The ones after that it keeps to itself."""
 NONCE_MAX = 2**63 - 1
@@ -47,7 +47,7 @@ class FaultKind(StrEnum):
     """The amount of its first receipt is another."""
 
 
-class Way(StrEnum):
+class FaultSite(StrEnum):
     """Where a page met a fault."""
 
     OWN = "own"
@@ -104,7 +104,7 @@ def corrupted(bundle: Bundle) -> Bundle:
 
 
 @dataclass(slots=True)
-class Active:
+class ActiveFault:
     """A fault that is on at this node."""
 
     fault: BundleFault
@@ -112,7 +112,7 @@ class Active:
     """Seconds on the clock of whoever began it."""
     margin_seconds: float = 0.0
     """Of that, after the time that it was begun for."""
-    met: dict[Way, int] = field(default_factory=dict)
+    met: dict[FaultSite, int] = field(default_factory=dict)
     """Pages altered, by where."""
     told: int = 0
     """Wrong pages told to others."""
@@ -120,21 +120,21 @@ class Active:
 
 @dataclass(slots=True)
 class _Waiting:
-    active: Active
+    active: ActiveFault
     due: float
     bundle: Bundle
 
 
-Meet = Callable[[str, Mapping[str, str], float], None]
+Observe = Callable[[str, Mapping[str, str], float], None]
 """Takes an observation (node/monitoring/metrics.py)."""
 
 
 class BundleFaults:
     """The faults of one node. Every time is in seconds on one clock that never goes back."""
 
-    def __init__(self, form: ReceiptForm, observe: Meet) -> None:
+    def __init__(self, form: ReceiptForm, observe: Observe) -> None:
         self._form, self._observe = form, observe
-        self._active: list[Active] = []
+        self._active: list[ActiveFault] = []
         self._waiting: list[_Waiting] = []
 
     def begin(self, fault: BundleFault, now: float, margin_seconds: float = 0.0) -> bool:
@@ -148,10 +148,10 @@ class BundleFaults:
             if len(self.active(now)) >= FAULTS_MAX:
                 self._observe("limit_hits", {"limit": "bundle_faults_max"}, 1)
                 return False
-            self._active.append(Active(fault, now + fault.seconds + margin_seconds, margin_seconds))
+            self._active.append(ActiveFault(fault, now + fault.seconds + margin_seconds, margin_seconds))
         return True
 
-    def active(self, now: float) -> list[Active]:
+    def active(self, now: float) -> list[ActiveFault]:
         """Those that are on, oldest first; one whose time is over is forgotten."""
         self._active = [one for one in self._active if one.until > now]
         return self._active
@@ -161,7 +161,7 @@ class BundleFaults:
         active = self._find(bundle, now)
         if active is None:
             return (bundle,)
-        self._count(active, Way.OWN)
+        self._count(active, FaultSite.OWN)
         match active.fault.kind:
             case FaultKind.DROP:
                 return ()
@@ -189,12 +189,12 @@ class BundleFaults:
         active = self._find(bundle, now)
         if active is None or active.fault.kind in (FaultKind.DUPLICATE, FaultKind.REORDER):
             return bundle, 0.0
-        self._count(active, Way.ANSWER)
+        self._count(active, FaultSite.ANSWER)
         match active.fault.kind:
             case FaultKind.DELAY:
                 return bundle, min(active.fault.delay_ms / 1000, active.until - now)
             case FaultKind.CORRUPT:
-                return corrupted(bundle) if self._may_tell(active) else None, 0.0
+                return corrupted(bundle) if self._may_send_corrupted(active) else None, 0.0
         return None, 0.0
 
     def may_push(self, bundle: Bundle, now: float) -> bool:
@@ -202,8 +202,8 @@ class BundleFaults:
         active = self._find(bundle, now)
         if active is None or active.fault.kind is not FaultKind.CORRUPT:
             return True
-        self._count(active, Way.PUSH)
-        return self._may_tell(active)
+        self._count(active, FaultSite.PUSH)
+        return self._may_send_corrupted(active)
 
     def due(self, now: float) -> list[Bundle]:
         """Pages that have waited long enough, in the order of their time; they are on their way then."""
@@ -215,16 +215,16 @@ class BundleFaults:
         """When `due` has something; infinite where nothing waits."""
         return min((one.due for one in self._waiting), default=float("inf"))
 
-    def _find(self, bundle: Bundle, now: float) -> Active | None:
+    def _find(self, bundle: Bundle, now: float) -> ActiveFault | None:
         return next((one for one in self.active(now) if one.fault.meets(bundle, self._form)), None)
 
-    def _end(self, active: Active, now: float) -> None:
+    def _end(self, active: ActiveFault, now: float) -> None:
         self._active.remove(active)
         for one in self._waiting:
             if one.active is active:
                 one.due = now
 
-    def _wait(self, active: Active, due: float, bundle: Bundle) -> None:
+    def _wait(self, active: ActiveFault, due: float, bundle: Bundle) -> None:
         if any(one.bundle == bundle for one in self._waiting):
             return  # asked for again while it waits: it comes once
         if len(self._waiting) >= HELD_BUNDLES_MAX:
@@ -232,13 +232,13 @@ class BundleFaults:
             return
         self._waiting.append(_Waiting(active, due, bundle))
 
-    def _may_tell(self, active: Active) -> bool:
+    def _may_send_corrupted(self, active: ActiveFault) -> bool:
         active.told += 1
-        if active.told > CORRUPTED_TOLD_MAX:
+        if active.told > CORRUPTED_SENT_MAX:
             self._observe("limit_hits", {"limit": "corrupted_told_max"}, 1)
-        return active.told <= CORRUPTED_TOLD_MAX
+        return active.told <= CORRUPTED_SENT_MAX
 
-    def _count(self, active: Active, way: Way) -> None:
+    def _count(self, active: ActiveFault, way: FaultSite) -> None:
         fault = active.fault
         active.met[way] = active.met.get(way, 0) + 1
         self._observe("bundles_altered", {"channel": f"{fault.source}:{fault.destination}", "fault": fault.kind, "way": way}, 1)

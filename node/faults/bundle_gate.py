@@ -7,17 +7,17 @@ from typing import Any
 
 import trio
 
-from node.faults.bundle_faults import BundleFault, BundleFaults, Meet
+from node.faults.bundle_faults import BundleFault, BundleFaults, Observe
 from primitives.receipts import Bundle, ReceiptForm
 
-DELAYED_ANSWERS_MAX = 64
+DELAYED_RESPONSES_MAX = 64
 """Answers to peers that wait on purpose; one more is answered with nothing, and counted."""
 
 
 class BundleGate:
     """One node's; without an order everything passes as it is."""
 
-    def __init__(self, form: ReceiptForm, observe: Meet) -> None:
+    def __init__(self, form: ReceiptForm, observe: Observe) -> None:
         self._faults, self._observe = BundleFaults(form, observe), observe
         self._changed = trio.Event()
         self._delayed = 0
@@ -43,7 +43,7 @@ class BundleGate:
         told, seconds = self._faults.answer(bundle, trio.current_time())
         if seconds <= 0:
             return told
-        if self._delayed >= DELAYED_ANSWERS_MAX:
+        if self._delayed >= DELAYED_RESPONSES_MAX:
             self._observe("limit_hits", {"limit": "delayed_answers_max"}, 1)
             return None
         self._delayed += 1

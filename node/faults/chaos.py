@@ -31,7 +31,7 @@ MARGIN_SECONDS_MAX = 60.0
 _LOG = logging.getLogger(__name__)
 
 
-class Order(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
+class ChaosCommand(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     """What a node is to suffer; a second order about the same thing takes the first one's place."""
 
     refuse: Annotated[tuple[str, ...], msgspec.Meta(max_length=256)] = ()
@@ -76,7 +76,7 @@ class Gate(Protocol):
 
 
 @dataclass(slots=True)
-class Suffered:
+class ActiveChaos:
     """What is on by order, apart from what happens to pages of receipts; times are of one clock that never goes back."""
 
     refused: tuple[str, ...] = ()
@@ -100,45 +100,45 @@ def _left(until: float, now: float) -> float:
     return round(max(0.0, until - now), 1)
 
 
-async def obey(
-    folder: Path, network: Refuser, loop: Delayer, gate: Gate, suffered: Suffered, *,
+async def serve_commands(
+    folder: Path, network: Refuser, loop: Delayer, gate: Gate, active: ActiveChaos, *,
     task_status: TaskStatus[None] = trio.TASK_STATUS_IGNORED,
 ) -> None:  # fmt: skip
     """Carries out the order in a folder at each SIGUSR1, and removes it; until cancelled."""
     with trio.open_signal_receiver(signal.SIGUSR1) as signals:
         task_status.started()
         async for _ in signals:
-            carry_out(folder / ORDER_FILE, network, loop, gate, suffered, trio.current_time())
+            apply_command(folder / ORDER_FILE, network, loop, gate, active, trio.current_time())
 
 
-def carry_out(path: Path, network: Refuser, loop: Delayer, gate: Gate, suffered: Suffered, now: float) -> None:
+def apply_command(path: Path, network: Refuser, loop: Delayer, gate: Gate, active: ActiveChaos, now: float) -> None:
     """Does what an order says; one that makes no sense is logged and removed."""
     try:
         content = path.read_bytes()
         path.unlink()
         if len(content) > ORDER_BYTES_MAX:
             raise msgspec.ValidationError(f"{len(content)} bytes, at most {ORDER_BYTES_MAX}")
-        order = msgspec.json.decode(content, type=Order)
-        peers = [check_peer_id(peer) for peer in order.refuse]
+        command = msgspec.json.decode(content, type=ChaosCommand)
+        peers = [check_peer_id(peer) for peer in command.refuse]
     except (OSError, msgspec.MsgspecError, ShardnetError) as error:
         _LOG.warning(LogEvent("chaos_refused", path=path, error=error))
         return
-    _LOG.warning(LogEvent("chaos", "chaos {order}", order=msgspec.json.encode(order).decode()))
-    for fault in order.bundles:
-        if not gate.begin(fault, order.margin_seconds):
+    _LOG.warning(LogEvent("chaos", "chaos {order}", command=msgspec.json.encode(command).decode()))
+    for fault in command.bundles:
+        if not gate.begin(fault, command.margin_seconds):
             _LOG.warning(LogEvent("chaos_refused", path=path, error=f"{FAULTS_MAX} faults are on already, at most"))
-    if order.bundles:
+    if command.bundles:
         return
-    margin = order.margin_seconds
+    margin = command.margin_seconds
     for peer in peers:
-        if order.refuse_seconds > 0:
-            network.ban(peer, order.refuse_seconds + margin)
+        if command.refuse_seconds > 0:
+            network.ban(peer, command.refuse_seconds + margin)
         else:
             network.pardon(peer)
     if peers:
-        suffered.refused = order.refuse if order.refuse_seconds > 0 else ()
-        suffered.refused_until, suffered.refused_margin = now + order.refuse_seconds, margin
-    if order.delay_ms is not None:
-        loop.delay_gossip(order.delay_ms / 1000, order.delay_seconds + margin)
-        suffered.delay_ms = order.delay_ms if order.delay_seconds > 0 else 0
-        suffered.delayed_until, suffered.delayed_margin = now + order.delay_seconds, margin
+        active.refused = command.refuse if command.refuse_seconds > 0 else ()
+        active.refused_until, active.refused_margin = now + command.refuse_seconds, margin
+    if command.delay_ms is not None:
+        loop.delay_gossip(command.delay_ms / 1000, command.delay_seconds + margin)
+        active.delay_ms = command.delay_ms if command.delay_seconds > 0 else 0
+        active.delayed_until, active.delayed_margin = now + command.delay_seconds, margin

@@ -8,12 +8,12 @@ import trio
 
 from node.core.effects import GossipReceived
 
-HEARD_LATE_MAX = 1024
+DELAYED_GOSSIP_MAX = 1024
 """Messages that wait to be heard; one more is dropped and counted."""
-HEARD_LATE_BYTES_MAX = 32 * 1024 * 1024
+DELAYED_GOSSIP_BYTES_MAX = 32 * 1024 * 1024
 
 
-class LateHearing:
+class DelayedGossip:
     """Messages of peers that are heard some time after they came, apart from those that the node itself says late."""
 
     def __init__(self, hear: Callable[[GossipReceived], None], observe: Callable[[str, Mapping[str, str], float], None]) -> None:
@@ -24,7 +24,7 @@ class LateHearing:
 
     def add(self, nursery: trio.Nursery, heard: GossipReceived, size_bytes: int, seconds: float) -> None:
         """One more message, heard in so many seconds."""
-        if len(self._waiting) >= HEARD_LATE_MAX or self._bytes + size_bytes > HEARD_LATE_BYTES_MAX:
+        if len(self._waiting) >= DELAYED_GOSSIP_MAX or self._bytes + size_bytes > DELAYED_GOSSIP_BYTES_MAX:
             self._observe("limit_hits", {"limit": "heard_late_max"}, 1)
             return
         self._count += 1

@@ -19,7 +19,7 @@ def set_aside(folder: Path) -> None:
     _move(folder, LOST)
 
 
-def remove_rest(data_dir: Path) -> None:
+def remove_leftovers(data_dir: Path) -> None:
     """Removes what a kill has left of folders that were being removed."""
     for rest in data_dir.glob(f"shard-*{GONE}"):
         shutil.rmtree(rest, ignore_errors=True)

@@ -11,17 +11,17 @@ from node.core.core import Core
 from node.driver.loop import clocks
 from node.driver.state_sync import Progress
 from node.faults.bundle_gate import BundleGate
-from node.faults.chaos import Suffered
+from node.faults.chaos import ActiveChaos
 
 
-def health_fields(core: Core, gate: BundleGate | None, suffered: Suffered, joining: Mapping[int, Progress]) -> dict[str, Any]:
+def health_fields(core: Core, gate: BundleGate | None, active: ActiveChaos, joining: Mapping[int, Progress]) -> dict[str, Any]:
     """The faults that are on, channels that wait for receipts that this node lacks, and shards on their way here: none makes it unwell."""
     return {
         "joining": [
             {"shard": shard, "height": progress.height, "percent": int(100 * progress.share), "nodes": progress.nodes}
             for shard, progress in sorted(joining.items())
         ],
-        "faults": [*([] if gate is None else gate.report()), *suffered.report(trio.current_time())],
+        "faults": [*([] if gate is None else gate.report()), *active.report(trio.current_time())],
         "waiting": [
             {
                 "channel": f"{missing.source}:{missing.destination}",

@@ -32,7 +32,7 @@ TEXT_CHARACTERS_MAX = 64 * 1024
 OUTPUT_LINE_BYTES_MAX = 4 * 1024
 """Of a line that something else than the logger prints; what is longer is cut into more lines."""
 EXIT_BUG = 70
-CLOSE_SECONDS_MAX = 1.0
+CLOSE_TIMEOUT_SECONDS = 1.0
 """For what is queued to be written at the end."""
 _LOG = logging.getLogger("shardnet.chain")
 _OUTPUT = logging.getLogger("shardnet.output")
@@ -222,10 +222,10 @@ class QueuedLines(logging.Handler):
     def finish(self) -> None:
         """Writes what is queued, as far as `CLOSE_SECONDS_MAX` allow, and closes the sink."""
         try:
-            self._queue.put(None, timeout=CLOSE_SECONDS_MAX)
+            self._queue.put(None, timeout=CLOSE_TIMEOUT_SECONDS)
         except queue.Full:
             return
-        self._thread.join(CLOSE_SECONDS_MAX)
+        self._thread.join(CLOSE_TIMEOUT_SECONDS)
 
     def _write(self) -> None:
         is_open = True
@@ -279,7 +279,7 @@ class _Capture:
         sys.stderr.flush()
         for descriptor, saved in zip((1, 2), self.saved, strict=True):
             os.dup2(saved, descriptor)
-        self._thread.join(CLOSE_SECONDS_MAX)
+        self._thread.join(CLOSE_TIMEOUT_SECONDS)
 
     def free(self) -> None:
         for saved in self.saved:
@@ -293,12 +293,12 @@ class _Capture:
                 lines.append(partial)
                 partial = b""
             for line in lines:
-                _tell_output(line)
-        _tell_output(partial)
+                _log_output(line)
+        _log_output(partial)
         os.close(reading)
 
 
-def _tell_output(line: bytes) -> None:
+def _log_output(line: bytes) -> None:
     if line.strip():
         _OUTPUT.error(LogEvent("output", "output | {line}", line=line.decode(errors="replace")))
 

@@ -18,7 +18,7 @@ from consensus.beacon.supply import imbalance
 from node.core.core import Core
 from node.core.message_timing import STEPS
 from node.monitoring.economy import economy_families
-from node.monitoring.flights import Flights
+from node.monitoring.pending_receipts import PendingReceipts
 from node.monitoring.logs import log_observation
 from node.monitoring.usage import UsageCollector
 from p2p.topics import topics_of
@@ -184,7 +184,7 @@ class NodeMetrics:
         self._calls_by_labels: dict[tuple[str, str], Counter] = {}
         """Of `_calls`, what has been counted already: looking it up by its labels takes longer than counting."""
         self._connections = 0
-        self._core, self.flights, self.usage = core, Flights(), UsageCollector()
+        self._core, self.pending_receipts, self.usage = core, PendingReceipts(), UsageCollector()
         for shard in core.shards:
             self._transactions.labels(str(shard))
             self._execution.labels(str(shard))
@@ -213,7 +213,7 @@ class NodeMetrics:
         elif name == "finality_seconds":
             self._finality.labels(labels["chain"]).observe(value)
             if labels["chain"] == str(self._core.beacon.number):
-                self.note_flights()
+                self.update_pending_receipts()
         elif name == "message_step_seconds":
             histogram = self._steps.labels(labels["step"])
             for _ in range(int(labels["count"])):
@@ -225,11 +225,11 @@ class NodeMetrics:
         else:
             assert name in STATES, f"observation {name} has no metric"
 
-    def note_flights(self) -> None:
+    def update_pending_receipts(self) -> None:
         """Looks at what the newest final beacon block records of receipts."""
         state = self._core.beacon.tree.head.outcome
         assert state is not None
-        self.flights.note(state)
+        self.pending_receipts.note(state)
 
     def request(self, method: str, outcome: str) -> None:
         """See `node.backend.interface.RpcObserver`."""
@@ -261,7 +261,7 @@ class _CoreCollector(Collector):
         """Heads, pools, receipts in flight, supply, peers."""
         core, state = self._core, self._core.beacon.tree.head.outcome
         assert state is not None
-        self._metrics.note_flights()
+        self._metrics.update_pending_receipts()
         heads = GaugeMetricFamily("shardnet_head_height", "Height of a chain's newest block, by tag.", labels=("chain", "tag"))
         views = GaugeMetricFamily("shardnet_view", "Current view of consensus.", labels=("chain",))
         pools = GaugeMetricFamily("shardnet_pool_transactions", "Transactions in the pool.", labels=("shard", "state"))
@@ -274,7 +274,7 @@ class _CoreCollector(Collector):
         for shard, followed in core.shards.items():
             for label, count in zip(("pending", "queued"), followed.pool.counts(), strict=True):
                 pools.add_metric((str(shard), label), count)
-        flights = GaugeMetricFamily("shardnet_receipts_in_flight", "Receipts sent and not delivered yet.", labels=("source", "destination"))
+        pending_receipts = GaugeMetricFamily("shardnet_receipts_in_flight", "Receipts sent and not delivered yet.", labels=("source", "destination"))
         oldest = GaugeMetricFamily(
             "shardnet_oldest_undelivered_receipt_seconds", "Age of the oldest undelivered receipt, since the beacon chain recorded it.",
             labels=("source", "destination"),
@@ -294,11 +294,11 @@ class _CoreCollector(Collector):
         for source, destination in permutations(range(state.beacon + 1), 2):
             sent, taken = state.recorded_out(source, destination).count, state.recorded_in(source, destination).count
             names = (str(source), str(destination))
-            flights.add_metric(names, sent - taken)
+            pending_receipts.add_metric(names, sent - taken)
             if state.beacon not in (source, destination):
                 closed.add_metric(names, state.shards[source].closed[destination])
-            oldest.add_metric(names, self._metrics.flights.oldest_seconds(source, destination, now))
-        yield from (heads, views, pools, flights, oldest, closed, lacking)
+            oldest.add_metric(names, self._metrics.pending_receipts.oldest_seconds(source, destination, now))
+        yield from (heads, views, pools, pending_receipts, oldest, closed, lacking)
         yield from economy_families(state)
         yield GaugeMetricFamily("shardnet_supply_imbalance_wei", "Existing minus expected supply, in wei.", value=imbalance(state))
         yield GaugeMetricFamily("shardnet_peers", "Connected peers.", value=self._metrics.peers())

@@ -10,7 +10,7 @@ import trio
 
 from primitives.log_events import LogEvent
 
-LOOK_SECONDS = 5.0
+POLL_SECONDS = 5.0
 REPEAT_SECONDS = 60.0
 """For which a problem that lasts is not logged again."""
 _LOG = logging.getLogger("shardnet.node")
@@ -24,7 +24,7 @@ async def log_problems(health: Callable[[], list[str]]) -> None:
     last: dict[str, str] = {}
     """Each problem as it was found last."""
     while True:
-        await trio.sleep(LOOK_SECONDS)
+        await trio.sleep(POLL_SECONDS)
         now, found = trio.current_time(), {_kind(problem): problem for problem in health()}
         for over in logged.keys() - found.keys():
             del logged[over]

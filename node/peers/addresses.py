@@ -20,7 +20,7 @@ from p2p.network import PeerAddress, PeerId
 from primitives.errors import EncodingReason, InvalidEncoding
 
 PORT_MAX = 65_535
-LEARNED_SECONDS_MAX = 120.0
+LEARNED_PEER_TIMEOUT_SECONDS = 120.0
 """How long a peer that others told of is dialled in vain before its place is given away."""
 
 
@@ -82,12 +82,12 @@ class AddressBook:
         if port and peer in connected:
             self._announced[peer] = port
 
-    def known(self, asker: PeerId) -> KnownPeers:
+    def known(self, requester: PeerId) -> KnownPeers:
         """What `asker` is told: connected peers that listen somewhere it may reach, others first the next time."""
-        reach, peers = _reach_of(self._network.address_of(asker)), self._network.peers()
+        reach, peers = _reach_of(self._network.address_of(requester)), self._network.peers()
         self._turn += 1
         start = self._turn % len(peers) if peers else 0
-        rows = (self._row(peer) for peer in peers[start:] + peers[:start] if peer != asker)
+        rows = (self._row(peer) for peer in peers[start:] + peers[:start] if peer != requester)
         usable = (row for row in rows if row is not None and _reach_of(row.host.decode()) >= reach)
         return KnownPeers(tuple(itertools.islice(usable, PEERS_PER_RESPONSE_MAX)))
 
@@ -101,7 +101,7 @@ class AddressBook:
         except InvalidEncoding:
             return None
 
-    def learn(self, teller: PeerId, answer: KnownPeers, now_seconds: float) -> bool:
+    def learn(self, source: PeerId, answer: KnownPeers, now_seconds: float) -> bool:
         """Dials those of a peer's addresses that are new, while there is room; whether there were any.
 
         A row that is none is passed over, and so is one of a network nearer than the teller is.
@@ -112,7 +112,7 @@ class AddressBook:
         addresses = self._usable(answer)
         if answer.peers and not addresses:
             raise InvalidEncoding(EncodingReason.MALFORMED, "nobody listens at any of these addresses")
-        reach = _reach_of(self._network.address_of(teller))
+        reach = _reach_of(self._network.address_of(source))
         return self._dial([address for address in addresses if _reach_of(address.host) >= reach], now_seconds)
 
     def _usable(self, told: KnownPeers) -> list[PeerAddress]:
@@ -129,13 +129,13 @@ class AddressBook:
         self._learned |= taken
         return bool(taken)
 
-    def tend(self, now_seconds: float) -> None:
+    def expire(self, now_seconds: float) -> None:
         """Gives up learned peers that could not be reached for long."""
         connected = set(self._network.peers())
         for peer, (address, since) in list(self._learned.items()):
             if peer in connected:
                 self._learned[peer] = address, now_seconds
-            elif now_seconds - since > LEARNED_SECONDS_MAX:
+            elif now_seconds - since > LEARNED_PEER_TIMEOUT_SECONDS:
                 del self._learned[peer]
                 self._network.unlearn(peer)
 
@@ -153,7 +153,7 @@ class AddressBook:
             address = _ip(host)
         except ValueError as error:
             raise InvalidEncoding(EncodingReason.MALFORMED, "a host is an IP address") from error
-        if _is_nobodys(address) or "%" in host or not 1 <= known.port <= PORT_MAX:
+        if _is_unusable(address) or "%" in host or not 1 <= known.port <= PORT_MAX:
             raise InvalidEncoding(EncodingReason.MALFORMED, "nobody listens at such an address")
         return PeerAddress(str(address), known.port, self._check_peer_id(peer_id))
 
@@ -168,7 +168,7 @@ def _ip(text: str) -> _IpAddress:
     return getattr(address, "ipv4_mapped", None) or address
 
 
-def _is_nobodys(address: _IpAddress) -> bool:
+def _is_unusable(address: _IpAddress) -> bool:
     is_reserved = address.is_reserved and not address.is_loopback  # the library counts ::1 among the reserved
     return address.is_unspecified or address.is_multicast or address.is_link_local or is_reserved
 

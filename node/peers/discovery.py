@@ -46,7 +46,7 @@ class Discovery:
             self._book.restore(stored, trio.current_time())
         while True:
             now = trio.current_time()
-            self._book.tend(now)
+            self._book.expire(now)
             async with trio.open_nursery() as nursery:
                 for peer in self._choose(now):
                     nursery.start_soon(self._ask, peer)

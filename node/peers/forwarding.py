@@ -12,7 +12,7 @@ from typing import Annotated, Protocol
 import msgspec
 import trio
 
-from node.admission.waiting import SOURCE
+from node.admission.queue import SOURCE
 from node.core.core import Core
 from node.core.sync.ranges import is_far
 from node.rpc.errors import BUSY, METHOD_NOT_FOUND, PRUNED, SERVER, TIMEOUT, RpcError, Unhosted, batch_too_slow

@@ -11,7 +11,7 @@ from node.executors.executor import Executor
 from node.executors.requests import work
 from node.faults.bundle_gate import BundleGate
 from node.peers.addresses import AddressBook
-from node.peers.helping import Helper
+from node.peers.sync_serving import SyncServer
 from p2p.messages import (
     BLOCKS_PER_RESPONSE_MAX,
     BLOCKS_RESPONSE_BYTES_MAX,
@@ -63,7 +63,7 @@ class Server:
         self._answer_rpc = answer_rpc
         self._hear = hear
         self._gate = gate
-        self._helper = Helper(core)
+        self._sync = SyncServer(core)
 
     async def answer(self, peer: str, payload: bytes) -> bytes:
         """The encoded response to a peer's request.
@@ -113,8 +113,8 @@ class Server:
                 return self._peers(peer, port)
             case RpcCall(chain, body):
                 return b"" if self._answer_rpc is None else await self._answer_rpc(peer, chain, body)
-            case AncestryOf() | StateOf() | Pooled() as asked:
-                return b"" if asked.chain not in self._core.shards else await self._helper.answer(asked, self._links[asked.chain])
+            case AncestryOf() | StateOf() | Pooled() as request:
+                return b"" if request.chain not in self._core.shards else await self._sync.answer(request, self._links[request.chain])
 
     def _peers(self, peer: str, port: int) -> bytes:
         if self._book is None:

@@ -75,7 +75,7 @@ class ClientRead(Request[Result_co], frozen=True):
     lane = Lane.READ
 
 
-class RuledRead(Request[Result_co], frozen=True):
+class BackendRead(Request[Result_co], frozen=True):
     """A quick read that `node.backend` makes for clients, because a rule of its own comes with it."""
 
     lane = Lane.READ

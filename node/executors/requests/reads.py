@@ -6,7 +6,7 @@ Raises:
 
 from __future__ import annotations
 
-from node.executors.requests.base import ClientRead, RuledRead
+from node.executors.requests.base import ClientRead, BackendRead
 from shard.placement.measure import ShardLoad
 from shard.placement.record import RecordedPage
 from shard.results import Leaving
@@ -52,7 +52,7 @@ class BlockLogs(ClientRead[tuple[LogView, ...]], frozen=True):
     block_hash: bytes
 
 
-class Transaction(RuledRead[TransactionView | None], frozen=True):
+class Transaction(BackendRead[TransactionView | None], frozen=True):
     """A canonical transaction."""
 
     transaction_hash: bytes
@@ -65,7 +65,7 @@ class TransactionAt(ClientRead[TransactionView | None], frozen=True):
     index: int
 
 
-class Receipt(RuledRead[ReceiptView | None], frozen=True):
+class Receipt(BackendRead[ReceiptView | None], frozen=True):
     """The receipt of a canonical transaction. A delivered cross-shard receipt has its id as transaction hash."""
 
     transaction_hash: bytes
@@ -78,7 +78,7 @@ class Account(ClientRead[AccountView | None], frozen=True):
     address: bytes
 
 
-class Accounts(RuledRead[tuple[AccountView | None, ...]], frozen=True):
+class Accounts(BackendRead[tuple[AccountView | None, ...]], frozen=True):
     """Many accounts, in the order asked."""
 
     wanted: tuple[tuple[BlockSelector, bytes], ...]
@@ -100,13 +100,13 @@ class Storage(ClientRead[bytes | None], frozen=True):
     slot: Big
 
 
-class OutgoingById(RuledRead[OutgoingReceipt | None], frozen=True):
+class OutgoingById(BackendRead[OutgoingReceipt | None], frozen=True):
     """A cross-shard receipt that a canonical block of this shard sent."""
 
     receipt_id: bytes
 
 
-class OutgoingOf(RuledRead[tuple[OutgoingReceipt, ...]], frozen=True):
+class OutgoingOf(BackendRead[tuple[OutgoingReceipt, ...]], frozen=True):
     """Cross-shard receipts that a canonical transaction sent, in order."""
 
     transaction_hash: bytes

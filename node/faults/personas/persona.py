@@ -22,7 +22,7 @@ LEAKED_SHARE = 0.3
 _Item = TypeVar("_Item")
 
 
-class Chance(Protocol):
+class RandomSource(Protocol):
     """A source of randomness with the methods of `random.Random`."""
 
     def random(self) -> float:
@@ -56,7 +56,7 @@ Action = Effect | Send | BuildBoth
 class Persona:
     """An honest node. Subclasses override what they change."""
 
-    def __init__(self, core: Core, chance: Chance, *, can_choose: bool = False) -> None:
+    def __init__(self, core: Core, chance: RandomSource, *, can_choose: bool = False) -> None:
         """Wraps a core.
 
         Args:

@@ -12,7 +12,7 @@ from node.core.chains.tree import Status
 from node.core.core import Core
 from node.core.effects import Build, Effect, Publish
 from node.core.records import certificate_key
-from node.faults.personas.persona import Action, Chance, Persona, publish
+from node.faults.personas.persona import Action, RandomSource, Persona, publish
 from p2p.messages import ConsensusBatch
 from primitives.blocks import BeaconBlock, ShardBlock
 from primitives.hashing import sha256
@@ -33,7 +33,7 @@ class Substitute(Persona):
     older ones: they may be for an honest block that it had replaced.
     """
 
-    def __init__(self, core: Core, chance: Chance, *, can_choose: bool = False) -> None:
+    def __init__(self, core: Core, chance: RandomSource, *, can_choose: bool = False) -> None:
         """See `Persona`."""
         super().__init__(core, chance, can_choose=can_choose)
         self._roots: OrderedDict[tuple[Instance, int], Root | None] = OrderedDict()

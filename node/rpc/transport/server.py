@@ -11,7 +11,7 @@ from functools import partial
 import trio
 from trio_typing import TaskStatus
 
-from node.admission.waiting import SOURCE
+from node.admission.queue import SOURCE
 from node.backend.interface import NetworkBackend, RpcObserver
 from node.rpc.limits import ACCEPT_BACKLOG_MAX, CLIENT_CONNECTIONS_MAX, CONNECTIONS_MAX, LOCAL_CONNECTIONS, SHUTDOWN_TIMEOUT_SECONDS
 from node.rpc.rate_limits import ConnectionQuota, rpc_rates

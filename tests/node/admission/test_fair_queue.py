@@ -46,7 +46,7 @@ def test_who_sends_one_at_a_time_pays_for_each():
     queue = filled(small=(1000, 1))
     costs = Counter()
     for number in range(100):
-        if not queue.held("large"):
+        if not queue.queued_cost("large"):
             queue.put("large", f"large{number}", 30)
         for item in queue.take(10):
             costs[item.rstrip("0123456789")] += 30 if item.startswith("large") else 1
@@ -66,9 +66,9 @@ def test_sources_that_are_always_new_keep_nobody_waiting(cost, cost_of_others):
 
 def test_what_a_source_holds_is_its_cost():
     queue = filled(a=(2, 10), b=(1, 1))
-    assert (queue.held("a"), queue.held("b"), queue.held("c")) == (20, 1, 0)
+    assert (queue.queued_cost("a"), queue.queued_cost("b"), queue.queued_cost("c")) == (20, 1, 0)
     queue.take(11)
-    assert (queue.held("a"), queue.held("b")) == (10, 0)
+    assert (queue.queued_cost("a"), queue.queued_cost("b")) == (10, 0)
 
 
 def test_a_source_without_work_is_forgotten():

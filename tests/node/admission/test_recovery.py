@@ -10,7 +10,7 @@ import trio
 import trio.testing
 
 from node.admission import recovery as module
-from node.admission.recovery import Recovery
+from node.admission.recovery import SenderRecovery
 from primitives.parameters import Parameters
 from shard.transactions import decode_transaction, signing_hash
 from shardnet.simulator.workload import make_users, sign
@@ -32,7 +32,7 @@ def limits():
 
 @pytest.fixture
 async def recovery(limits):
-    made = Recovery(lambda name, labels, value: limits.update([labels["limit"]]))
+    made = SenderRecovery(lambda name, labels, value: limits.update([labels["limit"]]))
     yield made
     await made.close()
 
@@ -66,7 +66,7 @@ async def test_an_answer_that_nobody_waits_for_is_not_taken_for_the_next(recover
 
 async def test_a_process_that_stands_still_is_killed_and_costs_no_answer(recovery, limits, monkeypatch):
     await recovery.signers([signed(USERS[0])])
-    monkeypatch.setattr(module, "RECOVERY_SECONDS_MAX", 0.05)
+    monkeypatch.setattr(module, "RECOVERY_TIMEOUT_SECONDS", 0.05)
     stopped, found = recovery.pid, {}
     os.kill(stopped, signal.SIGSTOP)
 

@@ -35,7 +35,7 @@ async def test_transactions_wait_again_after_an_orderly_restart(site, tmp_path):
 
 def test_a_file_that_is_damaged_or_of_another_network_is_passed_over(tmp_path, caplog):
     path = tmp_path / restart.FILE
-    for data, warnings in ((msgspec.msgpack.encode(restart.Kept(ELSEWHERE, {0: (b"raw",)})), 0), (b"\x92junk", 1)):
+    for data, warnings in ((msgspec.msgpack.encode(restart.SavedPools(ELSEWHERE, {0: (b"raw",)})), 0), (b"\x92junk", 1)):
         path.write_bytes(data)
         with caplog.at_level(logging.WARNING):
             assert restart.take(tmp_path, HERE) == {}

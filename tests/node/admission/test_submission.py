@@ -9,9 +9,9 @@ import trio
 import trio.lowlevel
 import trio.testing
 
-from node.admission import examining, waiting
+from node.admission import stateless, queue as waiting
 from node.admission.submission import Admission
-from node.admission.waiting import SOURCE
+from node.admission.queue import SOURCE
 from node.core.effects import Admit, Now
 from node.executors.inline import InlineExecutor
 from node.executors.requests.work import LearnSenders
@@ -243,7 +243,7 @@ async def test_large_transactions_are_decoded_one_to_a_turn(site, monkeypatch):
             await trio.lowlevel.checkpoint()
             turn += 1
 
-    monkeypatch.setattr(examining, "decode_transaction", decode)
+    monkeypatch.setattr(stateless, "decode_transaction", decode)
     async with trio.open_nursery() as nursery:
         nursery.start_soon(count)
         large = [bytes([number]) * TRANSACTION_BYTES_MAX for number in range(20)]
@@ -272,7 +272,7 @@ async def test_a_bug_met_in_one_transaction_is_told_to_its_client_alone(site, mo
             raise RuntimeError("a fault")
         return decode_transaction(raw, **options)
 
-    monkeypatch.setattr(examining, "decode_transaction", decode)
+    monkeypatch.setattr(stateless, "decode_transaction", decode)
     fault, taken = await site.admission.submit(0, [b"bug", *transfers(USERS[0], 1)])
     assert isinstance(fault, RuntimeError)
     assert isinstance(taken, bytes)

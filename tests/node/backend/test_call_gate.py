@@ -4,7 +4,7 @@ import pytest
 import trio
 import trio.testing
 
-from node.backend.call_gate import DOOR_SECONDS_MAX, CallGate
+from node.backend.call_gate import GATE_TIMEOUT_SECONDS, CallGate
 from primitives.errors import Busy
 from tests.node.rpc.fake import Client
 
@@ -48,7 +48,7 @@ async def test_nobody_waits_for_ever(autojump_clock):
         with pytest.raises(Busy, match="still being answered"):
             async with gate.closed():
                 raise AssertionError("somebody is within")
-        assert trio.current_time() - began == DOOR_SECONDS_MAX
+        assert trio.current_time() - began == GATE_TIMEOUT_SECONDS
         passed.set()
     async with gate.closed():
         with pytest.raises(Busy, match="being copied or put back"):

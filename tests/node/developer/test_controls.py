@@ -13,7 +13,7 @@ from node.config import NodeConfig
 from node.core.building.times import HELD_MS
 from node.core.effects import DropTransaction, Mine, SetMining, SetTimestamp
 from node.core.records import CLOCK_KEY
-from node.developer.controls import MINED_BLOCKS_MAX, OPERATION_BLOCKS_MAX, ORDER_SECONDS_MAX, TIMESTAMP_MAX, Controls
+from node.developer.controls import MINED_BLOCKS_MAX, OPERATION_BLOCKS_MAX, COMMAND_TIMEOUT_SECONDS, TIMESTAMP_MAX, Controls
 from node.driver.clock import Clock
 from node.driver.loop import clocks
 from node.rpc.errors import control_error
@@ -142,7 +142,7 @@ async def test_an_order_is_bounded(autojump_clock):
     with pytest.raises(Interrupted) as interrupted:
         await controls.mine(0, 3, 1)  # nobody makes them
     assert interrupted.value.limit == "order_seconds_max"
-    assert trio.current_time() - started == ORDER_SECONDS_MAX
+    assert trio.current_time() - started == COMMAND_TIMEOUT_SECONDS
     assert loop.told == [Mine(0, 3, 1)]
 
 

@@ -5,7 +5,7 @@ import shutil
 import pytest
 
 import node.developer.snapshots as snapshots_module
-from node.developer.snapshots import BEGINNING, Snapshots
+from node.developer.snapshots import GENESIS_ID, Snapshots
 from primitives.errors import ControlReason, InvalidControl
 from shard.database import LevelDatabase
 
@@ -75,7 +75,7 @@ def test_a_reset_leaves_empty_stores_and_no_snapshot(tmp_path):
     snapshots = make(tmp_path)
     write(tmp_path, 1, b"first")
     assert snapshots.take() == 1
-    snapshots.revert(BEGINNING, prepare)
+    snapshots.revert(GENESIS_ID, prepare)
     assert read(tmp_path) == {(None, b"yes", 0)}
     assert snapshots.ids() == []
     assert snapshots.take() == 2

@@ -1,7 +1,7 @@
 """A block that opens a contract from another shard waits for its storage."""
 
 from node.core.effects import BlockExecuted, Execute, ExecutionWithdrawn
-from node.driver.block_work import STORAGE_SECONDS_MAX, BlockWork
+from node.driver.block_work import STORAGE_TIMEOUT_SECONDS, BlockWork
 from node.executors.requests import work
 from primitives.blocks import ShardBlock, ShardReference
 from primitives.errors import BlockReason, InvalidBlock
@@ -39,7 +39,7 @@ async def outcome(reason):
 async def test_nothing_is_said_of_a_block_whose_storage_is_missing():
     event, waited, result = await outcome(BlockReason.STORAGE_MISSING)
     assert event == ExecutionWithdrawn(0, result.hash, lacks_storage=True)
-    assert waited == [(0, result.parent, STORAGE_SECONDS_MAX)]
+    assert waited == [(0, result.parent, STORAGE_TIMEOUT_SECONDS)]
 
 
 async def test_any_other_reason_condemns_it_at_once():

@@ -260,7 +260,7 @@ async def test_no_turn_runs_while_it_stands_still_and_what_came_is_handled_after
         await loop.tell(Tick())
         await trio.testing.wait_all_tasks_blocked()
         assert (core.handled, link.began) == ([Tick()], 1)
-        async with loop.standing_still(is_end=False):
+        async with loop.paused(restart=False):
             await loop.tell(PeerConnected("p"))
             await trio.testing.wait_all_tasks_blocked()
             assert core.handled == [Tick()]
@@ -273,7 +273,7 @@ async def test_at_an_end_what_is_under_way_is_given_up_and_the_core_started_anew
     async with counting() as (loop, core, link):
         await loop.tell(Tick())
         await trio.testing.wait_all_tasks_blocked()
-        async with loop.standing_still(is_end=True):
+        async with loop.paused(restart=True):
             assert (core.starts, link.began, link.ended) == (1, 1, 1)
         await trio.testing.wait_all_tasks_blocked()
         assert core.starts == 2
@@ -287,7 +287,7 @@ async def test_whoever_gives_up_waiting_for_it_to_stand_still_leaves_it_going():
     async with counting() as (loop, core, _):
         with trio.CancelScope() as scope:
             scope.cancel()
-            async with loop.standing_still(is_end=True):
+            async with loop.paused(restart=True):
                 raise AssertionError("it was cancelled")
         await loop.tell(PeerConnected("p"))
         await trio.testing.wait_all_tasks_blocked()

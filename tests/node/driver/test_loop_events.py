@@ -149,7 +149,7 @@ async def test_what_a_lagging_node_has_not_heard_of_one_that_went_it_does_not_he
     assert await world.run_until(said("alice")) == [PeerDisconnected("mallory"), PeerConnected("mallory"), said("mallory")]
 
 
-@pytest.mark.parametrize(("limit", "most"), [("HEARD_LATE_MAX", 2), ("HEARD_LATE_BYTES_MAX", 2)])
+@pytest.mark.parametrize(("limit", "most"), [("DELAYED_GOSSIP_MAX", 2), ("DELAYED_GOSSIP_BYTES_MAX", 2)])
 async def test_what_a_lagging_node_has_yet_to_hear_is_bounded(autojump_clock, monkeypatch, limit, most):
     monkeypatch.setattr(lagging, limit, most)
     world = World(Lagging(3.0, 1.0, 1.0, 1.0, 2.0))

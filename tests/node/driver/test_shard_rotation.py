@@ -6,7 +6,7 @@ import pytest
 import trio
 
 from node.driver import shard_rotation as driver
-from node.driver.shard_rotation import Moves
+from node.driver.shard_rotation import ShardRotation
 from node.executors.links import Links
 from primitives.errors import ExecutorLost
 
@@ -49,7 +49,7 @@ class Node:
         monkeypatch.setattr(driver.folders, "remove", lambda folder: self.said.append("remove"))
         monkeypatch.setattr(driver.folders, "set_aside", lambda folder: self.said.append("set aside"))
         self.links = Links()
-        self.moves = Moves(
+        self.moves = ShardRotation(
             self.core, self.links, SimpleNamespace(perform_soon=lambda effects: None), lambda: None, (),
             SimpleNamespace(bring=self.bring, fetch_pool=self.fetch_pool), kept=frozenset(), replay_blocks_max=10,
             make_link=lambda shard: Link(self), make_pool=lambda: None, folder_of=lambda shard: tmp_path / "shard",

@@ -5,9 +5,9 @@ from types import SimpleNamespace
 import pytest
 import trio
 
-from node.driver.asking import Asker
-from node.driver.pieces import EMPTY_ANSWERS_MAX
-from node.driver.state_sync import Joiner
+from node.driver.peer_client import PeerClient
+from node.driver.trie_download import EMPTY_RESPONSES_MAX
+from node.driver.state_sync import StateSync
 from node.executors.inline import InlineExecutor
 from node.executors.requests import work
 from p2p.messages import Ancestry, AncestryOf, BundleByNonce, Pooled, StateNodes, StateOf, TransactionBatch, decode_request
@@ -62,7 +62,7 @@ class Peers:
         core = SimpleNamespace(beacon=SimpleNamespace(tree=SimpleNamespace(head=SimpleNamespace(outcome=state))), context=context)
         observe = lambda name, labels, value: self.counted.append((name, value))  # noqa: E731
         penalize = lambda peer, reason: self.blamed.append((peer, reason))  # noqa: E731
-        return Joiner(core, Asker(lambda shard: self.names, self.request, observe, penalize), observe, penalize, self.admitted.append)
+        return StateSync(core, PeerClient(lambda shard: self.names, self.request, observe, penalize), observe, penalize, self.admitted.append)
 
     async def bring(self, make_link=InlineExecutor, has_receipts=True):
         async with trio.open_nursery() as nursery:
@@ -181,7 +181,7 @@ async def test_who_stalls_is_asked_last(source, autojump_clock):
 async def test_a_state_that_no_peer_has_any_more_is_given_up_for_a_newer_one(source, autojump_clock):
     async def forgets(peers, request, timeout_seconds):
         peers.empty = getattr(peers, "empty", 0) + isinstance(request, StateOf)
-        return b"" if isinstance(request, StateOf) and peers.empty <= EMPTY_ANSWERS_MAX + 4 else peers.honest(request)
+        return b"" if isinstance(request, StateOf) and peers.empty <= EMPTY_RESPONSES_MAX + 4 else peers.honest(request)
 
     peers = Peers(source, ["only"], only=forgets)
     await peers.bring()

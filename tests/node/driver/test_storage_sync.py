@@ -7,9 +7,9 @@ import pytest
 import trio
 
 from node.driver import storage_sync as carrying
-from node.driver.asking import Asker
-from node.driver.pieces import EMPTY_ANSWERS_MAX
-from node.driver.storage_sync import AGAIN_BLOCKS, Carrier
+from node.driver.peer_client import PeerClient
+from node.driver.trie_download import EMPTY_RESPONSES_MAX
+from node.driver.storage_sync import RECOPY_BLOCKS, StorageSync
 from node.executors.requests import work
 from p2p.messages import StateNodes, decode_request
 from primitives.errors import EncodingReason, ExecutorLost
@@ -62,8 +62,8 @@ class Node:
         parameters = SimpleNamespace(shard_count=2)
         core = SimpleNamespace(chains=chains, beacon=chains[-1], context=SimpleNamespace(parameters=parameters))
         penalize = lambda peer, reason: self.blamed.append((peer, reason))  # noqa: E731
-        asker = Asker(lambda shard: self.names, self.request, lambda *observed: None, penalize)
-        self.carrier = Carrier(core, self.links, asker, lambda *observed: self.observed.append(observed), penalize, self.leaving)
+        asker = PeerClient(lambda shard: self.names, self.request, lambda *observed: None, penalize)
+        self.carrier = StorageSync(core, self.links, asker, lambda *observed: self.observed.append(observed), penalize, self.leaving)
 
     @property
     def wanted(self):
@@ -158,10 +158,10 @@ async def test_it_is_copied_during_the_notice_and_again_as_it_changes(has_home):
         assert node.is_here
         node.contract.write([3], offset=11)
         is_announced(10)
-        await node.blocks(chain, AGAIN_BLOCKS)
+        await node.blocks(chain, RECOPY_BLOCKS)
         assert not node.is_here, "it changes at home all the time"
         is_announced(2)
-        await node.blocks(chain, AGAIN_BLOCKS)
+        await node.blocks(chain, RECOPY_BLOCKS)
         assert node.is_here
 
 
@@ -239,7 +239,7 @@ async def test_storage_that_nobody_has_is_asked_for_with_each_block(autojump_clo
         await node.blocks(HERE)
         await trio.sleep(60)
         tried = len(node.asked)
-        assert tried <= EMPTY_ANSWERS_MAX + 4
+        assert tried <= EMPTY_RESPONSES_MAX + 4
         node.kinds = {}
         await node.blocks(HERE)
         assert node.is_here

@@ -78,11 +78,11 @@ def test_what_is_begun_is_finished_and_what_waits_is_not_begun(monkeypatch: pyte
     monkeypatch.setattr(child._Worker, "await_end", free_first)
     output = serve(service)
     assert service.calls_ended
-    assert [wire.decode_answer(frame[wire.LENGTH_BYTES :]).id for frame in output.frames] == [ID]
+    assert [wire.decode_response(frame[wire.LENGTH_BYTES :]).id for frame in output.frames] == [ID]
 
 
 def test_what_takes_too_long_is_given_up(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(child, "FINISH_SECONDS_MAX", 0.05)
+    monkeypatch.setattr(child, "FINISH_TIMEOUT_SECONDS", 0.05)
     ended: list[int] = []
     monkeypatch.setattr(child.os, "_exit", ended.append)
     service = _Service()
@@ -96,7 +96,7 @@ def test_what_takes_too_long_is_given_up(monkeypatch: pytest.MonkeyPatch) -> Non
 def test_what_is_withdrawn_is_not_begun_and_gives_up_its_place_at_once() -> None:
     service, output = _Service(), _Output()
     worker = child._Worker(Lane.CALL, cast(Service, service), cast(child._Output, output))
-    asked = [wire.decode_question(head(number)) for number in range(QUEUE_MAX[Lane.CALL] + 3)]
+    asked = [wire.decode_request(head(number)) for number in range(QUEUE_MAX[Lane.CALL] + 3)]
     first, *waiting, refused, last = asked
     worker.take(first)
     service.asked.wait()
@@ -104,7 +104,7 @@ def test_what_is_withdrawn_is_not_begun_and_gives_up_its_place_at_once() -> None
         worker.take(question)
     worker.take(refused)
     output.sent.acquire()
-    answer = wire.decode_answer(output.frames.pop()[wire.LENGTH_BYTES :])
+    answer = wire.decode_response(output.frames.pop()[wire.LENGTH_BYTES :])
     assert (answer.id, answer.failure and answer.failure.code) == (refused.id, "call_queue_max")
     for question in (*waiting, refused):
         worker.withdraw(question.id)
@@ -117,13 +117,13 @@ def test_what_is_withdrawn_is_not_begun_and_gives_up_its_place_at_once() -> None
         output.sent.acquire()
     worker.end()
     assert worker.await_end(20)
-    assert [wire.decode_answer(frame[wire.LENGTH_BYTES :]).id for frame in output.frames] == [first.id, last.id]
+    assert [wire.decode_response(frame[wire.LENGTH_BYTES :]).id for frame in output.frames] == [first.id, last.id]
 
 
 def test_of_what_is_begun_only_a_call_is_ended() -> None:
     service, output = _Service(), _Output()
     worker = child._Worker(Lane.READ, cast(Service, service), cast(child._Output, output))
-    worker.take(wire.decode_question(head(ID)))
+    worker.take(wire.decode_request(head(ID)))
     service.asked.wait()
     worker.withdraw(ID)
     service.free.set()
@@ -138,7 +138,7 @@ def test_what_waits_is_known_by_when_it_was_asked() -> None:
     worker = child._Worker(Lane.CALL, cast(Service, service), cast(child._Output, output))
     for number in range(3):
         service.times_held = number
-        worker.take(wire.decode_question(head(number)))
+        worker.take(wire.decode_request(head(number)))
     service.free.set()
     for _ in range(3):
         assert output.sent.acquire(timeout=20)

@@ -15,11 +15,11 @@ from node.executors.requests.work import SetFinalized
 from primitives.errors import ExecutorLost
 from shard.views import LogFilter
 
-ANSWER = wire.frame(wire.Answer(wire.OPENING_ID + 1, None, wire.msgspec.Raw(wire.encode("no head"))))
+ANSWER = wire.frame(wire.ResponseFrame(wire.OPENING_ID + 1, None, wire.msgspec.Raw(wire.encode("no head"))))
 GARBAGE = {
     "no frame": b"\xff" * 64,
     "no message": (4).to_bytes(4, "big") + b"\xc1\xc1\xc1\xc1",
-    "no such error": wire.frame(wire.Answer(1, wire.Failure("InvalidWeather", "rain", "", {}), wire.msgspec.Raw(wire.encode(None)))),
+    "no such error": wire.frame(wire.ResponseFrame(1, wire.Failure("InvalidWeather", "rain", "", {}), wire.msgspec.Raw(wire.encode(None)))),
     "another type": ANSWER,
 }
 CHILD = "import sys; sys.stdout.buffer.write(bytes.fromhex(sys.argv[1])); sys.stdout.flush(); sys.stdin.buffer.read()"

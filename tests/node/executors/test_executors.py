@@ -347,7 +347,7 @@ async def test_a_bug_met_in_answering_a_client_ends_nothing(tmp_path, capfd):
 
 
 async def test_a_process_that_cannot_come_back_is_waited_for_only_so_long(tmp_path, monkeypatch):
-    monkeypatch.setattr(link_module, "RESTART_WAIT_SECONDS_MAX", 0.2)
+    monkeypatch.setattr(link_module, "RESTART_TIMEOUT_SECONDS", 0.2)
     async with started(make("link", tmp_path)) as executor:
         (tmp_path / "shard").rename(tmp_path / "elsewhere")
         (tmp_path / "shard").write_text("not a folder")

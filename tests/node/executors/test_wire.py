@@ -37,7 +37,7 @@ ERRORS = [
 
 def answer_of(frame):
     assert wire.frame_length(frame[: wire.LENGTH_BYTES]) == len(frame) - wire.LENGTH_BYTES
-    return wire.decode_answer(frame[wire.LENGTH_BYTES :])
+    return wire.decode_response(frame[wire.LENGTH_BYTES :])
 
 
 @pytest.mark.parametrize("error", ERRORS, ids=lambda error: f"{type(error).__name__}-{getattr(error, 'reason', '')}")
@@ -64,7 +64,7 @@ def test_an_answer_that_is_too_large_is_refused_by_name(monkeypatch):
 @pytest.mark.parametrize("data", [b"", b"\xc1", b"\x93\x01\xc0", wire.encode([1, ["InvalidBlock"], None]), wire.encode("text")])
 def test_bytes_that_are_no_answer_are_a_typed_error(data):
     with pytest.raises(InvalidEncoding) as refused:
-        wire.decode_answer(data)
+        wire.decode_response(data)
     assert refused.value.reason is EncodingReason.MALFORMED
 
 
@@ -77,7 +77,7 @@ def test_an_error_of_no_known_kind_is_a_typed_error(kind, code):
 
 @pytest.mark.parametrize("selector", [0, 2**40, "latest", "no such block", b"\xff" * 32, b"latest".ljust(32, b"\0")])
 def test_selectors_arrive_as_they_left(selector):
-    asked = wire.decode_question(wire.request_frame(1, Block(selector))[wire.LENGTH_BYTES :])
+    asked = wire.decode_request(wire.request_frame(1, Block(selector))[wire.LENGTH_BYTES :])
     assert request_decoder(REQUESTS[asked.kind]).decode(asked.request) == Block(selector)
 
 

@@ -8,17 +8,17 @@ import trio
 import trio.testing
 
 from node.faults.bundle_faults import (
-    CORRUPTED_TOLD_MAX,
+    CORRUPTED_SENT_MAX,
     FAULTS_MAX,
     HELD_BUNDLES_MAX,
-    Active,
+    ActiveFault,
     BundleFault,
     BundleFaults,
     FaultKind,
-    Way,
+    FaultSite,
     corrupted,
 )
-from node.faults.bundle_gate import DELAYED_ANSWERS_MAX, BundleGate
+from node.faults.bundle_gate import DELAYED_RESPONSES_MAX, BundleGate
 from primitives.errors import InvalidReceipts, ReceiptsReason
 from primitives.receipts import Bundle
 from shardnet.cluster.bundle_faults import KINDS, ChannelFault, describe
@@ -77,7 +77,7 @@ def test_a_dropped_page_comes_neither_from_the_executor_nor_from_a_peer():
     assert made.answer(ONE, 1.0) == (None, 0.0)
     assert made.due(1e9) == []
     assert seen.counts == {("0:1", "drop", "own"): 1, ("0:1", "drop", "answer"): 1}
-    assert made.active(1.0)[0].met == {Way.OWN: 1, Way.ANSWER: 1}
+    assert made.active(1.0)[0].met == {FaultSite.OWN: 1, FaultSite.ANSWER: 1}
 
 
 def test_a_held_page_comes_once_when_the_fault_ends_or_is_ended():
@@ -137,8 +137,8 @@ def test_a_corrupted_page_is_well_formed_and_does_not_fold():
 def test_few_wrong_pages_are_told_to_others():
     made, seen = faults(fault("corrupt"))
     assert made.may_push(corrupted(ONE), 1.0)
-    answers = [made.answer(ONE, 1.0)[0] for _ in range(CORRUPTED_TOLD_MAX + 1)]
-    assert answers == [corrupted(ONE)] * (CORRUPTED_TOLD_MAX - 1) + [None, None]
+    answers = [made.answer(ONE, 1.0)[0] for _ in range(CORRUPTED_SENT_MAX + 1)]
+    assert answers == [corrupted(ONE)] * (CORRUPTED_SENT_MAX - 1) + [None, None]
     assert not made.may_push(corrupted(ONE), 1.0)
     assert seen.counts["corrupted_told_max"] == 3
 
@@ -176,7 +176,7 @@ def test_there_are_only_so_many_faults_and_a_second_of_a_kind_takes_the_place_of
     assert seen.counts == {"bundle_faults_max": 1}
     assert made.begin(fault("drop", 20.0), 1.0)
     assert len(made.active(1.0)) == FAULTS_MAX
-    assert made.active(1.0)[-1] == Active(fault("drop", 20.0), 21.0)
+    assert made.active(1.0)[-1] == ActiveFault(fault("drop", 20.0), 21.0)
     assert made.begin(fault("hold"), 11.0), "those whose time is over take no room"
 
 
@@ -230,9 +230,9 @@ async def test_the_gate_hands_over_what_has_waited_and_delays_so_many_answers(au
             answers.append(await gate.answer(ONE))
 
         async with trio.open_nursery() as askers:
-            for _ in range(DELAYED_ANSWERS_MAX + 1):
+            for _ in range(DELAYED_RESPONSES_MAX + 1):
                 askers.start_soon(ask)
-        assert (answers.count(None), answers.count(ONE)) == (1, DELAYED_ANSWERS_MAX)
+        assert (answers.count(None), answers.count(ONE)) == (1, DELAYED_RESPONSES_MAX)
         assert seen.counts["delayed_answers_max"] == 1
         nursery.cancel_scope.cancel()
 

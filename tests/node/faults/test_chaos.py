@@ -9,7 +9,7 @@ import pytest
 import trio
 
 from node.faults.bundle_faults import FaultKind
-from node.faults.chaos import ORDER_BYTES_MAX, ORDER_FILE, Suffered, carry_out, obey
+from node.faults.chaos import ORDER_BYTES_MAX, ORDER_FILE, ActiveChaos, apply_command, serve_commands
 from p2p.adapter.identity import load_or_create_identity
 
 
@@ -37,7 +37,7 @@ class Node:
 async def test_an_order_is_carried_out_at_the_signal_and_removed(tmp_path):
     peer, node, path = load_or_create_identity(tmp_path / "key"), Node(), tmp_path / ORDER_FILE
     async with trio.open_nursery() as nursery:
-        await nursery.start(partial(obey, tmp_path, node, node, node, Suffered()))
+        await nursery.start(partial(serve_commands, tmp_path, node, node, node, ActiveChaos()))
         path.write_text(f'{{"refuse": ["{peer}"], "refuse_seconds": 30, "delay_ms": 500, "delay_seconds": 10}}')
         os.kill(os.getpid(), signal.SIGUSR1)
         await node.told.wait()
@@ -49,7 +49,7 @@ async def test_an_order_is_carried_out_at_the_signal_and_removed(tmp_path):
 def test_peers_are_pardoned_by_refusing_them_for_no_time(tmp_path):
     peer, node, path = load_or_create_identity(tmp_path / "key"), Node(), tmp_path / ORDER_FILE
     path.write_text(f'{{"refuse": ["{peer}"]}}')
-    carry_out(path, node, node, node, Suffered(), 0.0)
+    apply_command(path, node, node, node, ActiveChaos(), 0.0)
     assert node.done == [("pardon", peer)]
 
 
@@ -71,7 +71,7 @@ def test_peers_are_pardoned_by_refusing_them_for_no_time(tmp_path):
 def test_an_order_that_makes_no_sense_changes_nothing(order, tmp_path, caplog):
     node, path = Node(), tmp_path / ORDER_FILE
     path.write_text(order)
-    carry_out(path, node, node, node, Suffered(), 0.0)
+    apply_command(path, node, node, node, ActiveChaos(), 0.0)
     assert node.done == []
     assert not path.exists()
     assert "chaos_refused" in caplog.text
@@ -79,7 +79,7 @@ def test_an_order_that_makes_no_sense_changes_nothing(order, tmp_path, caplog):
 
 def test_no_order_is_no_matter(tmp_path, caplog):
     node = Node()
-    carry_out(tmp_path / ORDER_FILE, node, node, node, Suffered(), 0.0)
+    apply_command(tmp_path / ORDER_FILE, node, node, node, ActiveChaos(), 0.0)
     assert node.done == []
     assert "chaos_refused" in caplog.text
 
@@ -88,18 +88,18 @@ def test_an_order_about_pages_of_receipts_is_about_nothing_else(tmp_path, caplog
     node, path = Node(), tmp_path / ORDER_FILE
     drop = {"kind": "drop", "source": 0, "destination": 1, "seconds": 5.0}
     path.write_text(json.dumps({"bundles": [drop, drop | {"kind": "hold"}, drop | {"kind": "reorder"}]}))
-    carry_out(path, node, node, node, Suffered(), 0.0)
+    apply_command(path, node, node, node, ActiveChaos(), 0.0)
     assert [fault.kind for fault in node.done] == [FaultKind.DROP, FaultKind.HOLD, FaultKind.REORDER]
     assert "8 faults are on already" in caplog.text
     assert not path.exists()
 
 
 def test_orders_about_other_things_leave_each_other_alone_and_are_told_without_their_margin(tmp_path):
-    peer, node, suffered, path = load_or_create_identity(tmp_path / "key"), Node(), Suffered(), tmp_path / ORDER_FILE
+    peer, node, suffered, path = load_or_create_identity(tmp_path / "key"), Node(), ActiveChaos(), tmp_path / ORDER_FILE
 
     def give(now, **order):
         path.write_text(json.dumps(order | {"margin_seconds": 5}))
-        carry_out(path, node, node, node, suffered, now)
+        apply_command(path, node, node, node, suffered, now)
         return suffered.report(now)
 
     slow = {"kind": "slow", "delay_ms": 700, "seconds_left": 60.0}

@@ -22,5 +22,5 @@ def test_a_removed_folder_leaves_nothing_and_one_set_aside_is_whole(tmp_path):
 def test_what_a_kill_left_is_removed_at_the_next_start(tmp_path):
     make(tmp_path / "shard-1.gone")
     make(tmp_path / "shard-2")
-    folders.remove_rest(tmp_path)
+    folders.remove_leftovers(tmp_path)
     assert [folder.name for folder in tmp_path.iterdir()] == ["shard-2"]

@@ -2,15 +2,15 @@
 
 import pytest
 
-from node.monitoring import flights
-from node.monitoring.flights import Flights
+from node.monitoring import pending_receipts
+from node.monitoring.pending_receipts import PendingReceipts
 from tests.node.monitoring.test_metrics import send_receipts
 from tests.node.support import make_core
 
 
 def test_beyond_the_limit_younger_receipts_count_as_old_as_the_last_mark(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(flights, "MARKS_MAX", 2)
-    core, found = make_core(), Flights()
+    monkeypatch.setattr(pending_receipts, "MARKS_MAX", 2)
+    core, found = make_core(), PendingReceipts()
     ages = []
     for count, timestamp, taken in ((1, 10, 0), (2, 20, 0), (3, 30, 0), (4, 40, 0), (4, 50, 1), (4, 60, 2), (4, 60, 4)):
         send_receipts(core, count, timestamp, taken)
@@ -23,7 +23,7 @@ def test_beyond_the_limit_younger_receipts_count_as_old_as_the_last_mark(monkeyp
 
 
 def test_a_clock_that_is_behind_makes_no_negative_age() -> None:
-    core, found = make_core(), Flights()
+    core, found = make_core(), PendingReceipts()
     send_receipts(core, 1, 50)
     state = core.beacon.tree.head.outcome
     assert state is not None

@@ -11,7 +11,7 @@ MARKS_MAX = 1024
 """Of each channel: beacon blocks that recorded receipts which still wait. Beyond it, younger receipts count as old as the last mark."""
 
 
-class Flights:
+class PendingReceipts:
     """Remembers which final beacon block recorded which receipts as sent."""
 
     def __init__(self) -> None:

@@ -6,7 +6,7 @@ from collections.abc import Callable, Mapping, Sequence
 
 import trio
 
-from node.admission.recovery import Recovery
+from node.admission.recovery import SenderRecovery
 from primitives.parameters import Parameters
 from primitives.types import Address
 from shard.transactions import Transaction, check_stateless, decode_transaction, recover_sender, signing_hash, unsigned
@@ -16,34 +16,34 @@ PROCESS_FROM_SIGNATURES = 8
 TURN_BYTES_MAX = 32 * 1024
 """Decoded together in one turn of the event loop; a larger transaction has a turn of its own."""
 
-Examined = tuple[Transaction, Address] | Exception
+ValidationResult = tuple[Transaction, Address] | Exception
 """A transaction and its sender, or why it is refused."""
 
 
-class Examination:
+class ValidationJob:
     """Transactions that are examined together."""
 
     def __init__(self, raws: Sequence[bytes]) -> None:
         self.raws = raws
-        self.outcomes: dict[bytes, Examined] = {}
+        self.outcomes: dict[bytes, ValidationResult] = {}
         """Complete once `done` is set."""
         self.done = trio.Event()
 
 
-class Examiner:
+class StatelessValidator:
     """Examines transactions of one node."""
 
     def __init__(self, parameters: Parameters, observe: Callable[[str, Mapping[str, str], float], None]) -> None:
         self._parameters, self._observe = parameters, observe
-        self._recovery = Recovery(observe)
+        self._recovery = SenderRecovery(observe)
         self._turn = trio.Lock()
 
-    async def run(self, shard: int, examination: Examination) -> None:
+    async def run(self, shard: int, job: ValidationJob) -> None:
         """Completes an examination."""
-        examination.outcomes.update(zip(examination.raws, await self.examine(shard, examination.raws), strict=True))
-        examination.done.set()
+        job.outcomes.update(zip(job.raws, await self.validate(shard, job.raws), strict=True))
+        job.done.set()
 
-    async def examine(self, shard: int, raws: Sequence[bytes]) -> list[Examined]:
+    async def validate(self, shard: int, raws: Sequence[bytes]) -> list[ValidationResult]:
         """Returns the outcome for each transaction, in order.
 
         An error that is no refusal is a bug. It is the outcome of its transaction, and does not keep the others from being examined.
@@ -61,14 +61,14 @@ class Examiner:
         if signed:
             self._observe("signature_recoveries", {"process": "node"}, len(signed))
         if len(signed) < PROCESS_FROM_SIGNATURES:
-            return [_sent(each) if isinstance(each, Transaction) else each for each in found]
+            return [_with_sender(each) if isinstance(each, Transaction) else each for each in found]
         signers = iter(await self._recovery.signers([signing_hash(each) + each.signature.encoded for each in signed]))
-        outcomes: list[Examined] = []
+        outcomes: list[ValidationResult] = []
         for each in found:
             if not isinstance(each, Transaction):
                 outcomes.append(each)
             elif each.is_impersonated:
-                outcomes.append(_sent(each))
+                outcomes.append(_with_sender(each))
             else:
                 signer = next(signers)
                 outcomes.append(unsigned() if signer is None else (each, signer))
@@ -95,7 +95,7 @@ class Examiner:
         return transaction
 
 
-def _sent(transaction: Transaction) -> Examined:
+def _with_sender(transaction: Transaction) -> ValidationResult:
     try:
         return transaction, recover_sender(transaction)
     except Exception as error:

@@ -8,11 +8,11 @@ from contextlib import contextmanager
 
 from primitives.errors import Busy, Interrupted
 
-USE_SECONDS_MAX = 60.0
+ACCESS_TIMEOUT_SECONDS = 60.0
 """How long an operation waits for a database that is held."""
 
 
-class Use:
+class DatabaseGuard:
     """Operations come and go; between `end` and `begin` none is at work."""
 
     def __init__(self) -> None:
@@ -24,7 +24,7 @@ class Use:
         """How often it has been."""
 
     @contextmanager
-    def one(self, asked: int | None = None) -> Iterator[None]:
+    def one(self, generation: int | None = None) -> Iterator[None]:
         """An operation; one that was `asked` when `times_ended` was so many, and not for another time, ends with that.
 
         Raises:
@@ -32,9 +32,9 @@ class Use:
             Interrupted: executor_stopping: the database has been held since.
         """
         with self._changed:
-            if not self._changed.wait_for(lambda: not self.is_ended or self._is_over(asked), USE_SECONDS_MAX):
+            if not self._changed.wait_for(lambda: not self.is_ended or self._is_over(generation), ACCESS_TIMEOUT_SECONDS):
                 raise Busy("use_seconds_max")
-            if self._is_over(asked):
+            if self._is_over(generation):
                 raise Interrupted("executor_stopping", "the database was closed for others' use before this was begun")
             self._at_work += 1
         try:
@@ -58,5 +58,5 @@ class Use:
             self.is_ended = False
             self._changed.notify_all()
 
-    def _is_over(self, asked: int | None) -> bool:
-        return asked is not None and asked != self.times_ended
+    def _is_over(self, generation: int | None) -> bool:
+        return generation is not None and generation != self.times_ended

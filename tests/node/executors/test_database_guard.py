@@ -7,7 +7,7 @@ import pytest
 from node.executors.inline import InlineExecutor
 from node.executors.requests.calls import Call
 from node.executors.requests.work import Head, Hold, Resume
-from node.executors.use import Use
+from node.executors.database_guard import DatabaseGuard
 from primitives.errors import Busy, Interrupted
 from shard.database import MemoryDatabase
 from shard.views import CallRequest
@@ -34,7 +34,7 @@ def in_thread(use, asked=None):
 
 
 def test_what_is_asked_while_the_database_is_held_waits():
-    use = Use()
+    use = DatabaseGuard()
     use.end()
     outcomes = [in_thread(use), in_thread(use, use.times_ended)]
     assert not any(done.wait(0.05) for _, done in outcomes)
@@ -44,7 +44,7 @@ def test_what_is_asked_while_the_database_is_held_waits():
 
 
 def test_what_was_asked_for_another_state_does_not_wait_for_the_next():
-    use = Use()
+    use = DatabaseGuard()
     asked = use.times_ended
     use.end()
     for _ in range(2):
@@ -55,7 +55,7 @@ def test_what_was_asked_for_another_state_does_not_wait_for_the_next():
 
 
 def test_holding_anew_ends_what_waits_for_the_state_before():
-    use = Use()
+    use = DatabaseGuard()
     use.end()
     outcome, done = in_thread(use, use.times_ended)
     assert not done.wait(0.05)
@@ -65,8 +65,8 @@ def test_holding_anew_ends_what_waits_for_the_state_before():
 
 
 def test_whoever_waits_for_too_long_is_told(monkeypatch):
-    monkeypatch.setattr("node.executors.use.USE_SECONDS_MAX", 0.01)
-    use = Use()
+    monkeypatch.setattr("node.executors.database_guard.ACCESS_TIMEOUT_SECONDS", 0.01)
+    use = DatabaseGuard()
     use.end()
     with pytest.raises(Busy) as raised, use.one():
         pass
@@ -74,7 +74,7 @@ def test_whoever_waits_for_too_long_is_told(monkeypatch):
 
 
 def test_the_end_waits_for_who_is_at_work():
-    use, entered, leave, ended = Use(), threading.Event(), threading.Event(), threading.Event()
+    use, entered, leave, ended = DatabaseGuard(), threading.Event(), threading.Event(), threading.Event()
 
     def work():
         with use.one():

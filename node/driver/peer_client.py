@@ -10,12 +10,12 @@ from p2p import network as net
 from p2p.messages import AncestryOf, BundleByNonce, Request, Response, StateNodes, StateOf, StatePart, decode_response, encode_request
 from primitives.errors import EncodingReason, InvalidEncoding, Reason
 
-REQUEST_SECONDS_MAX = 6.0
+REQUEST_TIMEOUT_SECONDS = 6.0
 PAUSE_SECONDS = 0.5
 """Before peers are asked again, none of whom had an answer."""
 
 
-class Asker:
+class PeerClient:
     """Asks peers for one node."""
 
     def __init__(
@@ -39,25 +39,25 @@ class Asker:
         """The first answer that a peer has, and who gave it; None after a pause if none has one."""
         shard = request.source if isinstance(request, BundleByNonce) else request.chain
         for peer in self.of(shard):
-            answer = await self.exchange(peer, request)
-            if answer is not None:
-                return peer, answer
+            response = await self.exchange(peer, request)
+            if response is not None:
+                return peer, response
         await trio.sleep(PAUSE_SECONDS)
         return "", None
 
     async def state_of(self, shard: int, parts: tuple[tuple[int, bytes], ...]) -> tuple[str, bytes]:
         """Nodes of a shard's state, as `shard.sync.nodes.join` makes them, and who gave them; empty if nobody has them."""
-        peer, answer = await self.ask(StateOf(shard, tuple(StatePart(*part) for part in parts)))
-        nodes = answer.nodes if isinstance(answer, StateNodes) else b""
-        if answer is not None and not nodes:
+        peer, response = await self.ask(StateOf(shard, tuple(StatePart(*part) for part in parts)))
+        nodes = response.nodes if isinstance(response, StateNodes) else b""
+        if response is not None and not nodes:
             self._penalize(peer, EncodingReason.MALFORMED)  # who has nothing says so in another way
         return peer, nodes
 
     async def exchange(self, peer: str, request: Request) -> Response | None:
         """The answer of one peer; None if it has none."""
         try:
-            payload = await self._request(net.PeerId(peer), encode_request(request), REQUEST_SECONDS_MAX)
-            answer = decode_response(request, payload)
+            payload = await self._request(net.PeerId(peer), encode_request(request), REQUEST_TIMEOUT_SECONDS)
+            response = decode_response(request, payload)
         except net.RequestFailed as error:
             if error.reason is net.RequestFailure.TIMEOUT:
                 self._stalled.add(peer)
@@ -68,4 +68,4 @@ class Asker:
             self._penalize(peer, error.reason)
             return None
         self._stalled.discard(peer)
-        return answer
+        return response

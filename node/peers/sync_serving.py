@@ -16,7 +16,7 @@ from primitives.receipts import Summary
 from shard.pool import Pool
 
 
-class Helper:
+class SyncServer:
     """Answers peers that join."""
 
     def __init__(self, core: Core) -> None:
@@ -24,9 +24,9 @@ class Helper:
         self._reading: defaultdict[int, trio.CapacityLimiter] = defaultdict(lambda: trio.CapacityLimiter(1))
         """By shard. Parts of a state are read one at a time, so the node's own reads never wait for more than one."""
 
-    async def answer(self, asked: AncestryOf | StateOf | Pooled, link: Executor) -> bytes:
+    async def answer(self, request: AncestryOf | StateOf | Pooled, link: Executor) -> bytes:
         """The encoded answer of a node that runs the shard; empty: not here."""
-        match asked:
+        match request:
             case AncestryOf(_, root):
                 headers, summary = await link.ask(work.Ancestry(root, ANCESTORS_PER_RESPONSE_MAX))
                 return Ancestry(headers, Summary.decode(summary)).encode() if summary else b""

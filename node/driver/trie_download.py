@@ -11,7 +11,7 @@ from primitives.errors import InvalidEncoding, Reason, Unavailable
 
 REQUESTS_MAX = 4
 """At the same time."""
-EMPTY_ANSWERS_MAX = 12
+EMPTY_RESPONSES_MAX = 12
 """One after another. Then nobody has it."""
 
 Parts = tuple[tuple[int, bytes], ...]
@@ -39,7 +39,7 @@ async def fetch_all(
     take: Callable[[Parts, bytes, int], Awaitable[StepT]],
     fetch: Fetch,
     penalize: Callable[[str, Reason], None],
-    note: Callable[[StepT], None],
+    on_step: Callable[[StepT], None],
 ) -> StepT | None:
     """Asks until the executor has all, and returns its last step. None: nobody has the rest.
 
@@ -54,7 +54,7 @@ async def fetch_all(
     """
     lost, found = "", None
     try:
-        found = await _fetch_all(take, fetch, penalize, note)
+        found = await _fetch_all(take, fetch, penalize, on_step)
     except* Unavailable as group:
         lost = str(group.exceptions[0])
     if lost:
@@ -66,33 +66,33 @@ async def _fetch_all(
     take: Callable[[Parts, bytes, int], Awaitable[StepT]],
     fetch: Fetch,
     penalize: Callable[[str, Reason], None],
-    note: Callable[[StepT], None],
+    on_step: Callable[[StepT], None],
 ) -> StepT | None:
     send, receive = trio.open_memory_channel[tuple[Parts, str, bytes]](REQUESTS_MAX)
 
-    async def fetch_one(asked: Parts) -> None:
-        peer, nodes = await fetch(asked)
-        await send.send((asked, peer, nodes))
+    async def fetch_one(requested: Parts) -> None:
+        peer, nodes = await fetch(requested)
+        await send.send((requested, peer, nodes))
 
     under_way = empty = 0
     async with trio.open_nursery() as nursery:
         step = await take((), b"", REQUESTS_MAX)
         while not step.is_done:
-            note(step)
-            for asked in step.wanted:
-                nursery.start_soon(fetch_one, asked)
+            on_step(step)
+            for requested in step.wanted:
+                nursery.start_soon(fetch_one, requested)
             under_way += len(step.wanted)
             if not under_way:
                 step = await take((), b"", REQUESTS_MAX)  # it has work of its own
                 continue
-            asked, peer, nodes = await receive.receive()
+            requested, peer, nodes = await receive.receive()
             under_way -= 1
             empty = 0 if nodes else empty + 1
-            if empty > EMPTY_ANSWERS_MAX:
+            if empty > EMPTY_RESPONSES_MAX:
                 nursery.cancel_scope.cancel()
                 return None
             try:
-                step = await take(asked, nodes, REQUESTS_MAX - under_way)
+                step = await take(requested, nodes, REQUESTS_MAX - under_way)
             except InvalidEncoding as error:
                 penalize(peer, error.reason)
                 step = await take((), b"", REQUESTS_MAX - under_way)

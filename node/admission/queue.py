@@ -30,7 +30,7 @@ Outcome = bytes | Exception
 """The hash of a transaction that is in the pool now, or why it is not."""
 
 
-class Sent:
+class SubmittedBatch:
     """Transactions that came together, from a client, a peer or this node's past."""
 
     __slots__ = ("done", "is_abandoned", "is_local", "left", "outcomes", "peer", "raws")
@@ -56,38 +56,38 @@ class Sent:
         if not self.left and self.done is not None:
             self.done.set()
 
-    def give_up(self, error: Exception) -> None:
+    def fail_remaining(self, error: Exception) -> None:
         """Nothing more becomes of what has no outcome yet."""
         self.outcomes = [error if outcome is None else outcome for outcome in self.outcomes]
         if self.done is not None:
             self.done.set()
 
 
-class Waiting:
+class AdmissionQueue:
     """The queue of one shard."""
 
     def __init__(self) -> None:
-        self._queue: FairQueue[tuple[Sent, int]] = FairQueue()
+        self._queue: FairQueue[tuple[SubmittedBatch, int]] = FairQueue()
         self._gossiped = self._submitted = self._submitted_bytes = 0
         """Cost of what was gossiped; number and bytes of what was submitted."""
         self._filled = trio.Event()
 
-    def put_gossiped(self, sent: Sent) -> bool:
+    def put_gossiped(self, submitted: SubmittedBatch) -> bool:
         """Queues what a peer sent. Returns False if some of it is dropped, as there is no room."""
-        for index, raw in enumerate(sent.raws):
+        for index, raw in enumerate(submitted.raws):
             room = GOSSIPED_WAITING_MAX - self._gossiped
-            if room <= 0 or (sent.peer is not None and self._queue.held(sent.peer) >= GOSSIPED_SHARE * room):
+            if room <= 0 or (submitted.peer is not None and self._queue.queued_cost(submitted.peer) >= GOSSIPED_SHARE * room):
                 return False
-            self._gossiped += self._put(sent.peer, sent, index, raw)
+            self._gossiped += self._put(submitted.peer, submitted, index, raw)
         return True
 
-    def put_submitted(self, sent: Sent) -> None:
+    def put_submitted(self, submitted: SubmittedBatch) -> None:
         """Queues what a client sent.
 
         Raises:
             Busy: submitted_waiting_max, submitted_waiting_bytes_max.
         """
-        count, size = self._submitted + len(sent.raws), self._submitted_bytes + sum(map(len, sent.raws))
+        count, size = self._submitted + len(submitted.raws), self._submitted_bytes + sum(map(len, submitted.raws))
         if count > SUBMITTED_WAITING_MAX:
             raise Busy("submitted_waiting_max", f"busy: {SUBMITTED_WAITING_MAX} transactions wait to be checked, try again")
         if size > SUBMITTED_WAITING_BYTES_MAX:
@@ -95,29 +95,29 @@ class Waiting:
             raise Busy("submitted_waiting_bytes_max", message)
         self._submitted, self._submitted_bytes = count, size
         source = SOURCE.get()
-        for index, raw in enumerate(sent.raws):
-            self._put(source, sent, index, raw)
+        for index, raw in enumerate(submitted.raws):
+            self._put(source, submitted, index, raw)
 
-    def _put(self, source: Hashable, sent: Sent, index: int, raw: bytes) -> int:
+    def _put(self, source: Hashable, submitted: SubmittedBatch, index: int, raw: bytes) -> int:
         cost = _cost(raw)
-        self._queue.put(source, (sent, index), cost)
+        self._queue.put(source, (submitted, index), cost)
         self._filled.set()
         return cost
 
-    async def take(self) -> list[tuple[Sent, int]]:
+    async def take(self) -> list[tuple[SubmittedBatch, int]]:
         """Waits until there is something, and returns the next batch; each item is a place in what was sent together."""
         if not self._queue:
             self._filled = trio.Event()
             await self._filled.wait()
         batch = self._queue.take(BATCH_COST_MAX)
-        for sent, index in batch:
-            raw = sent.raws[index]
-            if sent.done is None:
+        for submitted, index in batch:
+            raw = submitted.raws[index]
+            if submitted.done is None:
                 self._gossiped -= _cost(raw)
             else:
                 self._submitted -= 1
                 self._submitted_bytes -= len(raw)
-        return [(sent, index) for sent, index in batch if not sent.is_abandoned]
+        return [(submitted, index) for submitted, index in batch if not submitted.is_abandoned]
 
 
 def _cost(raw: bytes) -> int:
