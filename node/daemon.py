@@ -27,9 +27,9 @@ from node.core.records import CLOCK_KEY
 from node.developer.controls import Controls
 from node.developer.snapshot_service import STORE, SnapshotService
 from node.developer.snapshots import Snapshots
-from node.driver.peer_client import PeerClient
 from node.driver.clock import Clock
 from node.driver.loop import CoreLoop
+from node.driver.peer_client import PeerClient
 from node.driver.shard_rotation import ShardListener, ShardRotation
 from node.driver.state_sync import StateSync
 from node.driver.storage_sync import StorageSync
@@ -40,11 +40,11 @@ from node.executors.links import Links
 from node.faults import chaos
 from node.faults.bundle_gate import BundleGate
 from node.monitoring.explorer.site import Site
-from node.monitoring.pending_receipts import PendingReceipts
 from node.monitoring.health import health_fields
 from node.monitoring.http_metrics import serve_metrics
 from node.monitoring.logs import QueuedLines, logging_to
 from node.monitoring.metrics import NodeMetrics
+from node.monitoring.pending_receipts import PendingReceipts
 from node.monitoring.problems import log_problems
 from node.peers.addresses import AddressBook
 from node.peers.discovery import Discovery
@@ -171,8 +171,12 @@ async def _run_node(config: NodeConfig, log: QueuedLines, serving: trio.CancelSc
             admission = Admission(core, links, clock, loop.perform_soon, metrics.observe, loop.penalize, feed.pooled, impersonated)
             peer_client = PeerClient(lambda shard: core.context.fetcher.followers(shard), network.request, metrics.observe, loop.penalize)
             state_sync = StateSync(core, peer_client, metrics.observe, loop.penalize, admission.enqueue)
-            snapshot_service, door = _make_snapshot_service(config, snapshots, store, links, loop, core, clock, metrics, feed, lambda: backend)
-            controls = Controls(core, clock, feed, loop.tell, loop.perform_soon, lambda shard: backend.shard(shard), snapshot_service, impersonated)
+            snapshot_service, call_gate = _make_snapshot_service(
+                config, snapshots, store, links, loop, core, clock, metrics, feed, lambda: backend
+            )
+            controls = Controls(
+                core, clock, feed, loop.tell, loop.perform_soon, lambda shard: backend.shard(shard), snapshot_service, impersonated
+            )
             backend = NodeBackend(
                 core=core,
                 links=links,
@@ -188,14 +192,16 @@ async def _run_node(config: NodeConfig, log: QueuedLines, serving: trio.CancelSc
             )
             rotation = _make_rotation(config, identity, core, links, loop, clock, (subscriptions, admission, backend), state_sync)
             forwarder = Forwarder(network, core, metrics.observe, loop.penalize)
-            storage_sync = StorageSync(core, links, peer_client, metrics.observe, loop.penalize, functools.partial(fetch_leaving, forwarder))
+            storage_sync = StorageSync(
+                core, links, peer_client, metrics.observe, loop.penalize, functools.partial(fetch_leaving, forwarder)
+            )
             app = Application(
                 backend,
                 version=f"shardnet/v{version('shardnet')}",
                 allowed_hosts=config.allowed_hosts,
                 observe=metrics,
                 remote=forwarder,
-                call_gate=door,
+                call_gate=call_gate,
             )
             server = Server(core, store, links, book, PeerRpc(app, metrics.observe).answer, loop.hear, gate)
             await nursery.start(network.run)
@@ -273,8 +279,8 @@ def _make_snapshot_service(
         metrics.observe("went_back", {}, 1)
         feed.on_revert()
 
-    door = CallGate()
-    return SnapshotService(snapshots, store, links, loop, door, on_restore, lambda: core.context.incarnation), door
+    call_gate = CallGate()
+    return SnapshotService(snapshots, store, links, loop, call_gate, on_restore, lambda: core.context.incarnation), call_gate
 
 
 class _ChainSubscriptions:

@@ -43,7 +43,7 @@ class SenderAccounts:
             self._root, self._known = root, {}
         missing = [sender for sender in senders if sender not in self._known]
         if missing:
-            found = await self._link.ask(Accounts(tuple((root, sender) for sender in missing)))
+            found = await self._link.request(Accounts(tuple((root, sender) for sender in missing)))
             for sender, account in zip(missing, found, strict=True):
                 if account is None:
                     return None

@@ -37,7 +37,7 @@ class KnownSenders:
             self._filled = trio.Event()
             senders, self._waiting = self._waiting, []
             try:
-                await self._link.ask(LearnSenders(tuple(senders)))
+                await self._link.request(LearnSenders(tuple(senders)))
             except Unavailable:
                 # nothing is lost but time: what an executor does not know, it recovers
                 self._observe("limit_hits", {"limit": "executor_unavailable"}, 1)

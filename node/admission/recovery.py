@@ -57,7 +57,8 @@ class SenderRecovery:
             )
             found = await trio.to_thread.run_sync(recover_all, joined)
         return [
-            None if (signer := found[at : at + ADDRESS_BYTES]) == NO_SIGNER else Address(signer) for at in range(0, len(found), ADDRESS_BYTES)
+            None if (signer := found[at : at + ADDRESS_BYTES]) == NO_SIGNER else Address(signer)
+            for at in range(0, len(found), ADDRESS_BYTES)
         ]
 
     async def _request(self, joined: bytes) -> bytes:

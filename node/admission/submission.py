@@ -13,10 +13,10 @@ from types import MappingProxyType
 import trio
 
 from node.admission.accounts import SenderAccounts
-from node.admission.stateless import ValidationJob, ValidationResult, StatelessValidator
 from node.admission.impersonated import Impersonated
 from node.admission.known_senders import KnownSenders
-from node.admission.queue import Outcome, SubmittedBatch, AdmissionQueue
+from node.admission.queue import AdmissionQueue, Outcome, SubmittedBatch
+from node.admission.stateless import StatelessValidator, ValidationJob, ValidationResult
 from node.core.chains.shard_chain import ShardChain
 from node.core.core import Core
 from node.core.effects import Admit, Effect, Now
@@ -201,7 +201,9 @@ class Admission:
             case Exception():
                 raise outcome
 
-    async def _admit(self, shard: int, places: Sequence[tuple[SubmittedBatch, int]], validated: Mapping[bytes, ValidationResult]) -> list[Outcome]:
+    async def _admit(
+        self, shard: int, places: Sequence[tuple[SubmittedBatch, int]], validated: Mapping[bytes, ValidationResult]
+    ) -> list[Outcome]:
         """Returns what became of each transaction, in order. What is not in `examined` was in the pool already."""
         while True:
             senders = {found[1] for found in validated.values() if not isinstance(found, Exception)}

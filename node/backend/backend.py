@@ -16,7 +16,7 @@ from node.backend.finality import FinalityReads, FinalityView
 from node.backend.health import Vigil
 from node.backend.receipt_proofs import ReceiptProofs
 from node.backend.shard_reads import ShardReads, Submit
-from node.backend.values import BeaconHead, BlockRef, Crossing, CrosslinkView, SupplyTerms
+from node.backend.values import BeaconHead, BlockRef, CrosslinkView, ReceiptProgress, SupplyTerms
 from node.core.core import Core
 from node.core.effects import Effect, Now
 from node.core.records import crosslink_key
@@ -63,14 +63,14 @@ class NodeBackend:
         progress = self._joining.get(shard)
         return None if progress is None else progress.share
 
-    def answers_for(self, shard: int) -> bool:
+    def serves(self, shard: int) -> bool:
         """See `NetworkBackend`."""
         if shard not in self._shards or shard in self._kept:
             return shard in self._shards
         chain = self._core.shards[shard]
         return not chain.is_behind and any(chain.committee.position(index) is not None for index in self._core.context.local)
 
-    def keeps(self, shard: int) -> bool:
+    def always_hosts(self, shard: int) -> bool:
         """See `NetworkBackend`."""
         return shard in self._kept
 
@@ -173,16 +173,16 @@ class NodeBackend:
             burned=state.burned,
         )
 
-    async def crossing(self, receipt: OutgoingReceipt) -> Crossing:
+    async def receipt_progress(self, receipt: OutgoingReceipt) -> ReceiptProgress:
         """See `NetworkBackend`: the first crosslink at or above the source block took it in."""
         prefix = crosslink_key(receipt.source, 0)[:5]
         found = self._store.first_from(crosslink_key(receipt.source, receipt.block_number), prefix)
         if found is None:
-            return Crossing(None, None, None)
+            return ReceiptProgress(None, None, None)
         height, timestamp = int.from_bytes(found[1][:8], "big"), int.from_bytes(found[1][8:], "big")
         root = self._core.beacon.root_at(height)
         arrived = self.arrived_at(receipt.source, receipt.destination, receipt.nonce)
-        return Crossing(None if root is None else BlockRef(height, root), timestamp, arrived)
+        return ReceiptProgress(None if root is None else BlockRef(height, root), timestamp, arrived)
 
     def arrived_at(self, source: int, destination: int, nonce: int) -> int | None:
         """See `NetworkBackend`."""

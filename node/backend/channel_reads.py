@@ -39,7 +39,7 @@ class ChannelReads:
     async def pending(self, source: int, destination: int, first: int, count: int) -> tuple[CrossShardReceipt, ...] | None:
         """See `ChannelBackend`."""
         if source in self._core.shards:
-            bundle = await self._links[source].ask(OutgoingBundle(destination, first, count))
+            bundle = await self._links[source].request(OutgoingBundle(destination, first, count))
             return () if bundle is None else Bundle.decode(bundle).receipts
         if destination not in self._core.shards:
             return None

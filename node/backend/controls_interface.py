@@ -24,7 +24,7 @@ class Mining(Enum):
 
 
 @dataclass(frozen=True, slots=True)
-class Unsigned:
+class UnsignedTransaction:
     """A transaction that is asked for; what is None is chosen for it."""
 
     sender: bytes
@@ -65,7 +65,7 @@ class ControlsBackend(Protocol):
         """
         ...
 
-    async def send(self, shard: int, wanted: Unsigned) -> bytes:
+    async def send(self, shard: int, wanted: UnsignedTransaction) -> bytes:
         """Puts a transaction of an impersonated account into a shard's pool; its hash.
 
         Raises:

@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from functools import lru_cache
 
-from node.backend.values import BlockRef, FeedEvent, FeedListener, HeadMoved, PooledTransaction, TransactionPooled, WentBack
+from node.backend.values import BlockRef, FeedEvent, FeedListener, HeadMoved, PooledTransaction, Reverted, TransactionPooled
 from node.core.core import Core
 from primitives.headers import ShardHeader
 from primitives.types import Address
@@ -72,7 +72,7 @@ class Feed:
     def on_revert(self) -> None:
         """Every chain is where it was at a snapshot."""
         self._heads = {chain.number: chain.tree.head.info.root for chain in self._core.chains}
-        self._notify(WentBack())
+        self._notify(Reverted())
 
     def pooled(self, shard: int, transaction: Transaction, sender: Address) -> None:
         """A transaction was taken into a shard's pool."""

@@ -13,8 +13,8 @@ from typing import Protocol
 from node.backend.beacon_interface import BeaconBackend, ChannelBackend
 from node.backend.controls_interface import ControlsBackend
 from node.backend.finality import FinalityView
-from node.backend.values import BeaconHead, Crossing, FeedListener, Heads, PoolCounts, PooledTransaction, PoolView, SupplyTerms
-from node.executors.requests.base import Question, Result
+from node.backend.values import BeaconHead, FeedListener, Heads, PoolCounts, PooledTransaction, PoolView, ReceiptProgress, SupplyTerms
+from node.executors.requests.base import ClientRequest, Result
 from primitives.blocks import Evidence
 from primitives.genesis import Genesis
 from primitives.instructions import Instruction
@@ -36,7 +36,7 @@ class ShardBackend(Protocol):
         """The published heads; never waits."""
         ...
 
-    async def ask(self, question: Question[Result]) -> Result:
+    async def request(self, request: ClientRequest[Result]) -> Result:
         """Answers a request of `node.executors.requests`. Tags mean the blocks that `heads` names."""
         ...
 
@@ -136,11 +136,11 @@ class NetworkBackend(Protocol):
         """
         ...
 
-    def answers_for(self, shard: int) -> bool:
+    def serves(self, shard: int) -> bool:
         """Whether this node's shard is what its clients see: it keeps the shard, or has had it since the epoch before its seat there."""
         ...
 
-    def keeps(self, shard: int) -> bool:
+    def always_hosts(self, shard: int) -> bool:
         """Whether a shard runs here as long as the node does. Others may come and go with the seats of its validators."""
         ...
 
@@ -196,7 +196,7 @@ class NetworkBackend(Protocol):
         """
         ...
 
-    async def crossing(self, receipt: OutgoingReceipt) -> Crossing:
+    async def receipt_progress(self, receipt: OutgoingReceipt) -> ReceiptProgress:
         """How far a cross-shard receipt has come."""
         ...
 

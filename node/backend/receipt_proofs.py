@@ -46,7 +46,7 @@ class ReceiptProofs:
         followed = count - receipt.nonce - 1
         if followed > PROOF_IDS_MAX:
             raise InvalidProof(ProofReason.TOO_LARGE, f"{followed} receipts followed up to its crosslink, at most {PROOF_IDS_MAX}")
-        path = await self._links[receipt.source].ask(ReceiptPath(receipt.id, count))
+        path = await self._links[receipt.source].request(ReceiptPath(receipt.id, count))
         if path is None:
             return None
         sent = CrossShardReceipt.decode(path.receipt)

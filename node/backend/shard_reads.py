@@ -12,7 +12,7 @@ from node.admission.head_reads import read_at_head
 from node.backend.values import BlockRef, Heads, PoolCounts, PooledTransaction, PoolView
 from node.core.chains.shard_chain import ShardChain
 from node.executors.executor import Executor
-from node.executors.requests.base import Question, Request, Result
+from node.executors.requests.base import ClientRequest, Request, Result
 from node.executors.requests.calls import Logs
 from node.executors.requests.reads import Account, Accounts, OutgoingById, OutgoingOf, Receipt, Transaction
 from primitives.types import Address
@@ -23,7 +23,7 @@ ACCOUNTS_PER_READ_MAX = 128
 """Accounts in one request to the executor, so that other clients get their turn in between."""
 Submit = Callable[[int, Sequence[bytes]], Coroutine[Any, Any, list[bytes | Exception]]]
 """See `node.admission.submission.Admission.submit`."""
-Asked = TypeVar("Asked", bound=Request[Any])
+RequestT = TypeVar("RequestT", bound=Request[Any])
 
 
 class ShardReads:
@@ -55,17 +55,17 @@ class ShardReads:
         assert state is not None
         return state
 
-    async def ask(self, question: Question[Result]) -> Result:
+    async def request(self, request: ClientRequest[Result]) -> Result:
         """See `ShardBackend`."""
-        return await self._link.ask(self._without_tags(question))
+        return await self._link.request(self._without_tags(request))
 
-    def _without_tags(self, question: Asked) -> Asked:
+    def _without_tags(self, request: RequestT) -> RequestT:
         """The request with heights for tags. They come from the core's heads, so that every answer agrees with `heads`."""
-        if isinstance(question, Logs):
-            wanted = question.wanted
-            return replace(question, wanted=replace(wanted, first=self._resolve(wanted.first), last=self._resolve(wanted.last)))
-        selector = getattr(question, "selector", None)
-        return replace(question, selector=self._resolve(selector)) if isinstance(selector, str) else question
+        if isinstance(request, Logs):
+            wanted = request.wanted
+            return replace(request, wanted=replace(wanted, first=self._resolve(wanted.first), last=self._resolve(wanted.last)))
+        selector = getattr(request, "selector", None)
+        return replace(request, selector=self._resolve(selector)) if isinstance(selector, str) else request
 
     def _resolve(self, selector: BlockSelector) -> BlockSelector:
         match selector:
@@ -82,7 +82,7 @@ class ShardReads:
         found: list[AccountView | None] = []
         for start in range(0, len(wanted), ACCOUNTS_PER_READ_MAX):
             part = wanted[start : start + ACCOUNTS_PER_READ_MAX]
-            found += await self._link.ask(Accounts(tuple((self._resolve(selector), address) for selector, address in part)))
+            found += await self._link.request(Accounts(tuple((self._resolve(selector), address) for selector, address in part)))
         return found
 
     def _is_public(self, number: int) -> bool:
@@ -92,22 +92,22 @@ class ShardReads:
 
     async def transaction(self, hash: bytes) -> TransactionView | None:
         """See `ShardBackend`."""
-        found = await self._link.ask(Transaction(hash))
+        found = await self._link.request(Transaction(hash))
         return found if found is not None and self._is_public(found.block_number) else None
 
     async def receipt(self, hash: bytes) -> ReceiptView | None:
         """See `ShardBackend`."""
-        found = await self._link.ask(Receipt(hash))
+        found = await self._link.request(Receipt(hash))
         return found if found is not None and self._is_public(found.transaction.block_number) else None
 
     async def outgoing_receipt(self, id: bytes) -> OutgoingReceipt | None:
         """See `ShardBackend`."""
-        found = await self._link.ask(OutgoingById(id))
+        found = await self._link.request(OutgoingById(id))
         return found if found is not None and self._is_public(found.block_number) else None
 
     async def outgoing_of(self, transaction_hash: bytes) -> tuple[OutgoingReceipt, ...]:
         """See `ShardBackend`."""
-        found = await self._link.ask(OutgoingOf(transaction_hash))
+        found = await self._link.request(OutgoingOf(transaction_hash))
         return found if not found or self._is_public(found[0].block_number) else ()
 
     async def submit(self, raw: bytes) -> bytes:
@@ -123,7 +123,7 @@ class ShardReads:
 
     async def pending_nonce(self, address: bytes) -> int:
         """See `ShardBackend`."""
-        _, account = await read_at_head(lambda: self._chain, lambda root: self._link.ask(Account(root, address)))
+        _, account = await read_at_head(lambda: self._chain, lambda root: self._link.request(Account(root, address)))
         return self._chain.pool.pending_nonce(Address(address), account.nonce)
 
     async def pooled_transaction(self, hash: bytes) -> PooledTransaction | None:

@@ -112,7 +112,7 @@ class SupplyTerms:
 
 
 @dataclass(frozen=True, slots=True)
-class Crossing:
+class ReceiptProgress:
     """What this node knows of a cross-shard receipt between its source block and its delivery; None: not yet, or not seen."""
 
     crosslink: BlockRef | None
@@ -143,10 +143,10 @@ class TransactionPooled(msgspec.Struct, frozen=True, gc=False):
 
 
 @dataclass(frozen=True, slots=True)
-class WentBack:
+class Reverted:
     """A developer has gone back to a snapshot: every chain has the head it had then, and every pool is empty."""
 
 
-FeedEvent = HeadMoved | TransactionPooled | WentBack
+FeedEvent = HeadMoved | TransactionPooled | Reverted
 FeedListener = Callable[[FeedEvent], None]
 """Called on the event loop; must neither wait nor raise."""

@@ -10,7 +10,7 @@ import trio
 
 from consensus.beacon.committees import compute_epoch
 from node.admission.impersonated import Impersonated
-from node.backend.controls_interface import Mining, Unsigned
+from node.backend.controls_interface import Mining, UnsignedTransaction
 from node.backend.feed import Feed
 from node.backend.interface import ShardBackend
 from node.backend.values import FeedEvent
@@ -194,7 +194,7 @@ class Controls:
             )  # fmt: skip
             if complaint:
                 raise InvalidControl(ControlReason.IMPOSSIBLE, complaint)
-            wanted = Unsigned(
+            wanted = UnsignedTransaction(
                 sender=DEVELOPER, to=DEVELOPER, value=0, data=data, gas=gas, fee=fee, tip=TIP_WEI, nonce=None, access_list=(),
             )  # fmt: skip
             transaction = await self._submit(shard, wanted)
@@ -239,7 +239,7 @@ class Controls:
         numbers = [receipt.transaction.block_number for receipt in ends if receipt is not None]
         found: set[bytes] = set()
         for number in range(min(numbers), max(numbers) + 1):
-            receipts = await backend.ask(BlockReceipts(number)) or ()
+            receipts = await backend.request(BlockReceipts(number)) or ()
             found |= {receipt.transaction.hash for receipt in receipts if receipt.status}
         return found
 
@@ -253,12 +253,12 @@ class Controls:
                 await self._mine(shard, self._begun(shard) + 1, is_operation=True)
         raise Interrupted("operation_blocks_max", f"none of {OPERATION_BLOCKS_MAX} blocks has room for the change: others pay more")
 
-    async def send(self, shard: int, wanted: Unsigned) -> bytes:
+    async def send(self, shard: int, wanted: UnsignedTransaction) -> bytes:
         """See `ControlsBackend`."""
         self.impersonated.require(wanted.sender)
         return await self._submit(shard, wanted)
 
-    async def _submit(self, shard: int, wanted: Unsigned) -> bytes:
+    async def _submit(self, shard: int, wanted: UnsignedTransaction) -> bytes:
         backend = self._backend(shard)
         async with self._sending.setdefault(shard, trio.Lock()):
             nonce = await backend.pending_nonce(wanted.sender) if wanted.nonce is None else wanted.nonce
@@ -285,7 +285,7 @@ class Controls:
 
     @staticmethod
     async def _account(backend: ShardBackend, address: bytes) -> AccountView:
-        account = await backend.ask(Account("latest", address))
+        account = await backend.request(Account("latest", address))
         assert account is not None, "the newest block has a state"
         return account
 

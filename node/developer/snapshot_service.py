@@ -151,5 +151,5 @@ class SnapshotService:
 
 async def _close(link: Executor) -> None:
     with suppress(ExecutorLost):
-        await link.ask(Settle())
+        await link.request(Settle())
     await link.hold()

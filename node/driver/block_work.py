@@ -48,7 +48,7 @@ STORAGE_TIMEOUT_SECONDS = 0.5
 class ExecutorClient(Protocol):
     """Whoever answers for a shard's executor."""
 
-    async def ask(self, request: Request[Result]) -> Result:
+    async def request(self, request: Request[Result]) -> Result:
         """See `node.executors.executor.Executor`."""
         ...
 
@@ -77,7 +77,7 @@ class BlockWork:
                 return BlockBuilt(honest.shard, honest.parent, honest.context.view, built)
             case Finalize(shard, root):
                 try:
-                    return ShardFinalized(shard, root, await self._executors[shard].ask(work.Finalize(root)))
+                    return ShardFinalized(shard, root, await self._executors[shard].request(work.Finalize(root)))
                 except Unavailable:
                     return ShardFinalized(shard, root, None)
             case Truncate(shard, root):
@@ -89,9 +89,9 @@ class BlockWork:
         """Tells an executor what is final for good."""
         executor = self._executors[effect.shard]
         try:
-            await executor.ask(work.SetFinalized(effect.height))
+            await executor.request(work.SetFinalized(effect.height))
             for destination, below in effect.taken.items():
-                await executor.ask(work.PruneOutgoing(destination, below))
+                await executor.request(work.PruneOutgoing(destination, below))
         except Unavailable:
             # the next crosslink says it again
             self._observe("limit_hits", {"limit": "executor_unavailable"}, 1)
@@ -100,7 +100,7 @@ class BlockWork:
         shard, root = effect.shard, effect.root
         request = work.Execute(effect.block, effect.reference.encode(), effect.coinbase, available=None, number=number)
         try:
-            result = await self._executors[shard].ask(request)
+            result = await self._executors[shard].request(request)
         except Interrupted as error:
             if error.limit != EXECUTION_WITHDRAWN:
                 raise
@@ -123,7 +123,7 @@ class BlockWork:
             return BlockBuilt(shard, parent, view, await self._built(effect))
         filled: Filled | None = None
         try:
-            filled = await self._executors[shard].ask(work.Fill(parent, effect.context, effect.candidates, effect.budget_ms))
+            filled = await self._executors[shard].request(work.Fill(parent, effect.context, effect.candidates, effect.budget_ms))
         except (Unavailable, InvalidBlock) as error:
             self._failed(shard, error)
         return BlockFilled(shard, parent, view, filled)
@@ -132,7 +132,7 @@ class BlockWork:
         """Returns the block, or None if it cannot be built."""
         shard = effect.shard
         try:
-            built = await self._executors[shard].ask(work.Build(effect.parent, effect.context, effect.candidates, effect.budget_ms))
+            built = await self._executors[shard].request(work.Build(effect.parent, effect.context, effect.candidates, effect.budget_ms))
         except (Unavailable, InvalidBlock) as error:
             self._failed(shard, error)
             return None
@@ -145,13 +145,13 @@ class BlockWork:
     async def _truncate(self, shard: int, root: bytes) -> Event:
         executor, accounts, transactions = self._executors[shard], {}, []
         try:
-            for block in await executor.ask(work.Truncate(root)):
-                transactions += [raw for raw, _ in await executor.ask(work.UserTransactions(block.hash))]
+            for block in await executor.request(work.Truncate(root)):
+                transactions += [raw for raw, _ in await executor.request(work.UserTransactions(block.hash))]
                 for sender in block.senders:
-                    account = await executor.ask(reads.Account(root, sender))
+                    account = await executor.request(reads.Account(root, sender))
                     assert account is not None, "the newest block has a state"
                     accounts[sender] = (account.nonce, small(account.balance))
-            result = await executor.ask(work.ResultOf(root))
+            result = await executor.request(work.ResultOf(root))
         except Unavailable:
             return ShardTruncated(shard, root, None, {}, ())
         return ShardTruncated(shard, root, result, accounts, tuple(transactions))
@@ -159,7 +159,7 @@ class BlockWork:
     async def _read_outgoing(self, effect: ReadOutgoing) -> Event:
         count = effect.end_nonce - effect.first_nonce
         try:
-            data = await self._executors[effect.source].ask(work.OutgoingBundle(effect.destination, effect.first_nonce, count))
+            data = await self._executors[effect.source].request(work.OutgoingBundle(effect.destination, effect.first_nonce, count))
         except Unavailable:
             data = None
         bundle = None if data is None else Bundle.decode(data)

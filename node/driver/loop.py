@@ -362,7 +362,7 @@ class CoreLoop:
     async def _withdraw(self, shard: int, number: int) -> None:
         # the answer is that to the execution; one that cannot be taken back is done to its end
         try:
-            await self._links[shard].ask(work.WithdrawExecutions(number))
+            await self._links[shard].request(work.WithdrawExecutions(number))
         except Unavailable:
             self._observe("limit_hits", {"limit": "executor_unavailable"}, 1)
 

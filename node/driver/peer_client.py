@@ -35,7 +35,7 @@ class PeerClient:
         first = self._turn % len(peers) if peers else 0
         return sorted([*peers[first:], *peers[:first]], key=self._stalled.__contains__)
 
-    async def ask(self, request: AncestryOf | StateOf | BundleByNonce) -> tuple[str, Response | None]:
+    async def request(self, request: AncestryOf | StateOf | BundleByNonce) -> tuple[str, Response | None]:
         """The first answer that a peer has, and who gave it; None after a pause if none has one."""
         shard = request.source if isinstance(request, BundleByNonce) else request.chain
         for peer in self.of(shard):
@@ -47,7 +47,7 @@ class PeerClient:
 
     async def state_of(self, shard: int, parts: tuple[tuple[int, bytes], ...]) -> tuple[str, bytes]:
         """Nodes of a shard's state, as `shard.sync.nodes.join` makes them, and who gave them; empty if nobody has them."""
-        peer, response = await self.ask(StateOf(shard, tuple(StatePart(*part) for part in parts)))
+        peer, response = await self.request(StateOf(shard, tuple(StatePart(*part) for part in parts)))
         nodes = response.nodes if isinstance(response, StateNodes) else b""
         if response is not None and not nodes:
             self._penalize(peer, EncodingReason.MALFORMED)  # who has nothing says so in another way

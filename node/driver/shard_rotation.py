@@ -148,7 +148,7 @@ class ShardRotation:
     async def _resync(self, shard: int) -> None:
         """A shard that stands at genesis here, and is long elsewhere, comes from a snapshot."""
         await self._release(shard, begins_anew=True)
-        await self._host(shard, await self._links[shard].ask(Head()))
+        await self._host(shard, await self._links[shard].request(Head()))
 
     async def _host(self, shard: int, head: HeadInfo) -> None:
         if head.result.number == 0 and (self._is_long(shard) or shard in self._lost):

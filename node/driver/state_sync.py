@@ -72,7 +72,7 @@ class StateSync:
         try:
             while True:
                 try:
-                    head = await link.ask(work.Head())
+                    head = await link.request(work.Head())
                     if head.result.number:
                         return head  # the executor ended after it had begun with the block, and before it said so
                     height, summary = await self._begin(shard, link)
@@ -82,7 +82,7 @@ class StateSync:
                         continue
                     # first the receipts: a node that ends in between begins again, and asks for them again
                     await self._fetch_receipts(shard, link, summary)
-                    while (ended := await link.ask(work.EndJoining())) is None:
+                    while (ended := await link.request(work.EndJoining())) is None:
                         pass
                 except (Unavailable, _NotServedError) as error:
                     _LOG.warning(LogEvent("state_sync_begins_again", shard=shard, reason=error or "no peer has the state"))
@@ -105,10 +105,10 @@ class StateSync:
         """
         while True:
             height, root = self._newest(shard)
-            peer, response = await self._peers.ask(AncestryOf(shard, root))
+            peer, response = await self._peers.request(AncestryOf(shard, root))
             if isinstance(response, Ancestry):
                 try:
-                    await link.ask(work.BeginJoining(root, response.headers, response.summary.encode()))
+                    await link.request(work.BeginJoining(root, response.headers, response.summary.encode()))
                 except (InvalidBlock, InvalidEncoding) as error:
                     self._penalize(peer, error.reason)
                     continue
@@ -139,7 +139,7 @@ class StateSync:
 
         async def take(requested: Parts, nodes: bytes, requests: int) -> JoinStep:
             try:
-                return await link.ask(work.Join(requested, nodes, requests))
+                return await link.request(work.Join(requested, nodes, requests))
             except InvalidBlock as error:
                 raise Unavailable(f"the block names a state that is none: {error.message}") from error
 
@@ -166,10 +166,10 @@ class StateSync:
             channel.advance_target(sent, 0)
             empty = 0
             while (gap := channel.gap()) is not None and empty <= EMPTY_RESPONSES_MAX:
-                peer, response = await self._peers.ask(BundleByNonce(shard, destination, *gap))
+                peer, response = await self._peers.request(BundleByNonce(shard, destination, *gap))
                 try:
                     if isinstance(response, Bundle) and channel.offer(response, 0):
-                        await link.ask(work.KeepOutgoing(response.encode()))
+                        await link.request(work.KeepOutgoing(response.encode()))
                         empty = 0
                         continue
                 except InvalidReceipts as error:

@@ -93,7 +93,7 @@ class StorageSync:
         """Waits until something has come that a block on top of `parent` may need."""
         with trio.move_on_after(seconds_max):
             try:
-                wanted = (await self._links[shard].ask(work.StorageUnderWay(parent))).arrived
+                wanted = (await self._links[shard].request(work.StorageUnderWay(parent))).arrived
             except (Unavailable, KeyError):
                 wanted = ()  # the executor comes back, or the shard was given up
             copies = [copy for one in wanted if (copy := self._begin(shard, one)) is not None]
@@ -104,7 +104,7 @@ class StorageSync:
 
     async def _check_shard(self, shard: int, height: int) -> None:
         try:
-            found = await self._links[shard].ask(work.StorageUnderWay(None))
+            found = await self._links[shard].request(work.StorageUnderWay(None))
         except (Unavailable, KeyError):
             return  # the next block says it again
         for one in found.arrived:
@@ -186,7 +186,7 @@ class StorageSync:
             is_first, begins = begins, False
             if not is_proven:
                 self._spend(len(nodes))
-            step = await link.ask(work.CopyStorage(wanted, requested, nodes, requests, is_first))
+            step = await link.request(work.CopyStorage(wanted, requested, nodes, requests, is_first))
             self._observe("state_nodes", {"shard": str(shard)}, step.nodes - had)
             had = step.nodes
             return step
@@ -195,7 +195,7 @@ class StorageSync:
             home = self._links.get(wanted.source)
             if home is not None:
                 try:
-                    nodes = await home.ask(work.StateParts(requested, STATE_BYTES_MAX))
+                    nodes = await home.request(work.StateParts(requested, STATE_BYTES_MAX))
                 except Unavailable:
                     nodes = b""
                 if nodes:

@@ -102,7 +102,7 @@ class Connection:
                 )
             nursery.cancel_scope.cancel()
 
-    async def ask(self, request: Request[Result]) -> Result:
+    async def request(self, request: Request[Result]) -> Result:
         """Sends a request and waits for the answer. Cancelling withdraws the request, unless it may have changed something.
 
         Raises:

@@ -29,7 +29,7 @@ class Executor(ABC):
         """Ends the executor, which may finish the running requests within a deadline. Later requests raise ExecutorLost."""
 
     @abstractmethod
-    async def ask(self, request: Request[Result]) -> Result:
+    async def request(self, request: Request[Result]) -> Result:
         """Answers a request. Cancelling withdraws the request, unless its lane is `BLOCK` or `CONTROL`.
 
         Raises:
@@ -42,8 +42,8 @@ class Executor(ABC):
 
     async def hold(self) -> None:
         """Closes the database so that its files can be copied or replaced. This ends calls; other requests wait for `resume`."""
-        await self.ask(Hold())
+        await self.request(Hold())
 
     async def resume(self) -> HeadInfo:
         """Reopens the database, whose files may have been replaced. Returns its head."""
-        return await self.ask(Resume())
+        return await self.request(Resume())

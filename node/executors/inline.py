@@ -38,7 +38,7 @@ class InlineExecutor(Executor):
         """See `Executor.start`; needs no background."""
         del nursery
         self._service = await trio.to_thread.run_sync(self._open)
-        return await self.ask(Head())
+        return await self.request(Head())
 
     async def stop(self) -> None:
         """See `Executor.stop`."""
@@ -51,7 +51,7 @@ class InlineExecutor(Executor):
                 await stack.enter_async_context(limiter)
             service.close()
 
-    async def ask(self, request: Request[Result]) -> Result:
+    async def request(self, request: Request[Result]) -> Result:
         """See `Executor.ask`."""
         lane = request.lane
         if self._held[lane] > QUEUE_MAX[lane]:

@@ -92,9 +92,9 @@ class ExecutorLink(Executor):
         self._may_open.set()
         return await super().resume()
 
-    async def ask(self, request: Request[Result]) -> Result:
+    async def request(self, request: Request[Result]) -> Result:
         """See `Executor.ask`."""
-        return await (await self._connected()).ask(request)
+        return await (await self._connected()).request(request)
 
     async def _connected(self) -> Connection:
         if self._connection is None and not self._stopping:

@@ -28,7 +28,7 @@ class _NotHosted(Executor):
     async def stop(self) -> None:
         """It has stopped."""
 
-    async def ask(self, request: Request[Result]) -> Result:
+    async def request(self, request: Request[Result]) -> Result:
         """Refuses, as one that was lost does."""
         raise self._lost()
 

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import time
 
+from node.executors.database_guard import DatabaseGuard
 from node.executors.gate import Gate
 from node.executors.handlers import Handlers, add_block_work, add_reads
 from node.executors.requests import REQUESTS, work
 from node.executors.requests.base import Lane, Request, Result
-from node.executors.database_guard import DatabaseGuard
 from primitives.errors import Interrupted
 from primitives.genesis import Genesis
 from shard.database import Database

@@ -16,7 +16,7 @@ import trio
 from trio_typing import TaskStatus
 
 from node.backend.interface import NetworkBackend
-from node.monitoring.explorer.site import REFUSED, Answer, Site
+from node.monitoring.explorer.site import REFUSED, HttpResponse, Site
 from node.monitoring.metrics import NodeMetrics
 from node.rpc.rate_limits import ConnectionQuota, Rates
 from node.rpc.transport.connection_limits import ConnectionLimiter, ConnectionLimits
@@ -84,28 +84,30 @@ async def serve_metrics(
         task_status.started()
 
 
-def _respond(backend: NetworkBackend, metrics: NodeMetrics, site: Site, more: Callable[[], dict[str, Any]], request: _Request) -> Answer:
+def _respond(
+    backend: NetworkBackend, metrics: NodeMetrics, site: Site, more: Callable[[], dict[str, Any]], request: _Request
+) -> HttpResponse:
     if request.method not in (b"GET", b"HEAD"):
-        return Answer(405, _PLAIN, b"GET only\n", (("allow", "GET, HEAD"),))
+        return HttpResponse(405, _PLAIN, b"GET only\n", (("allow", "GET, HEAD"),))
     host = request.header(b"host") or "localhost"
     if not site.hosts.accepts_neighbour(host.encode("latin-1")):
         return REFUSED
     match request.path:
         case "/metrics":
-            return Answer(200, _TEXT, metrics.render())
+            return HttpResponse(200, _TEXT, metrics.render())
         case "/ready":
             ready = backend.is_ready()
-            return Answer(200 if ready else 503, "application/json", json.dumps({"ready": ready}).encode())
+            return HttpResponse(200 if ready else 503, "application/json", json.dumps({"ready": ready}).encode())
         case "/health":
             problems = backend.health()
             status = {"status": "unhealthy" if problems else "ok", "problems": problems, "peers": backend.peers()} | more()
-            return Answer(503 if problems else 200, "application/json", json.dumps(status).encode())
+            return HttpResponse(503 if problems else 200, "application/json", json.dumps(status).encode())
     page = site.answer(request.path, host, request.header(b"if-none-match"))
-    return page or Answer(404, _PLAIN, b"no such address: the explorer is at /, and there are /metrics, /health and /ready\n")
+    return page or HttpResponse(404, _PLAIN, b"no such address: the explorer is at /, and there are /metrics, /health and /ready\n")
 
 
 async def _connection(
-    respond: Callable[[_Request], Answer], metrics: NodeMetrics, stream: trio.SocketStream, quota: ConnectionQuota | None
+    respond: Callable[[_Request], HttpResponse], metrics: NodeMetrics, stream: trio.SocketStream, quota: ConnectionQuota | None
 ) -> None:
     http = h11.Connection(h11.SERVER, max_incomplete_event_size=HEAD_BYTES_MAX)
     is_first = True
@@ -141,7 +143,7 @@ async def _read_request(http: h11.Connection, stream: trio.SocketStream, metrics
 
 
 async def _exchange(
-    respond: Callable[[_Request], Answer], metrics: NodeMetrics, http: h11.Connection, stream: trio.SocketStream, quota: ConnectionQuota | None,
+    respond: Callable[[_Request], HttpResponse], metrics: NodeMetrics, http: h11.Connection, stream: trio.SocketStream, quota: ConnectionQuota | None,
     is_first: bool,
 ) -> bool:  # fmt: skip
     """One request and its answer; False when the connection ends."""
@@ -160,7 +162,7 @@ async def _exchange(
     return not is_flood and not scope.cancelled_caught and http.our_state is h11.DONE
 
 
-def _over_rate(quota: ConnectionQuota | None, metrics: NodeMetrics) -> Answer | None:
+def _over_rate(quota: ConnectionQuota | None, metrics: NodeMetrics) -> HttpResponse | None:
     """What a client is told that asks too often; None where it does not."""
     if quota is None or (overrun := quota.take(1, trio.current_time())) is None:
         return None
@@ -169,4 +171,4 @@ def _over_rate(quota: ConnectionQuota | None, metrics: NodeMetrics) -> Answer | 
     if quota.flood_limit is not None:
         metrics.limit_hit("metrics_refusals_rate")
     seconds = math.ceil(overrun.seconds)
-    return Answer(429, _PLAIN, f"too many requests: come again in {seconds} s\n".encode(), (("retry-after", str(seconds)),))
+    return HttpResponse(429, _PLAIN, f"too many requests: come again in {seconds} s\n".encode(), (("retry-after", str(seconds)),))

@@ -18,8 +18,8 @@ from consensus.beacon.supply import imbalance
 from node.core.core import Core
 from node.core.message_timing import STEPS
 from node.monitoring.economy import economy_families
-from node.monitoring.pending_receipts import PendingReceipts
 from node.monitoring.logs import log_observation
+from node.monitoring.pending_receipts import PendingReceipts
 from node.monitoring.usage import UsageCollector
 from p2p.topics import topics_of
 
@@ -274,7 +274,9 @@ class _CoreCollector(Collector):
         for shard, followed in core.shards.items():
             for label, count in zip(("pending", "queued"), followed.pool.counts(), strict=True):
                 pools.add_metric((str(shard), label), count)
-        pending_receipts = GaugeMetricFamily("shardnet_receipts_in_flight", "Receipts sent and not delivered yet.", labels=("source", "destination"))
+        pending_receipts = GaugeMetricFamily(
+            "shardnet_receipts_in_flight", "Receipts sent and not delivered yet.", labels=("source", "destination")
+        )
         oldest = GaugeMetricFamily(
             "shardnet_oldest_undelivered_receipt_seconds", "Age of the oldest undelivered receipt, since the beacon chain recorded it.",
             labels=("source", "destination"),

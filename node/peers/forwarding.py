@@ -37,17 +37,17 @@ SERVED_PER_PEER_MAX = 8
 PEERS_TRIED_MAX = 3
 HISTORIES_TRIED_MAX = 8
 """Peers asked besides the first for what is older than its history."""
-ANSWER_SECONDS_MAX = 10.0
+RESPONSE_TIMEOUT_SECONDS = 10.0
 """For one peer to answer; a simulated call may take it five, and `SERVED_BATCH_SECONDS_MAX` those before it."""
 MESSAGE_CHARACTERS_MAX = 4096
 """Of an error that is passed on; the rest is cut off."""
-ANSWER_NESTING_MAX = 2048
+RESPONSE_NESTING_MAX = 2048
 """Levels of arrays and objects in an answer: the decoder recurses, and the stack must not end first."""
 
 Observe = Callable[[str, Mapping[str, str], float], None]
 
 
-class Asked(Protocol):
+class PeerNetwork(Protocol):
     """What is asked of the network; `p2p.adapter.host.Network` is it."""
 
     def peers(self) -> list[PeerId]:
@@ -65,7 +65,7 @@ class _Error(msgspec.Struct):
     data: str | None = None
 
 
-class _Answer(msgspec.Struct, forbid_unknown_fields=True):
+class _Response(msgspec.Struct, forbid_unknown_fields=True):
     jsonrpc: str
     id: int
     result: msgspec.Raw = msgspec.Raw(b"")
@@ -80,16 +80,16 @@ class _Refusal(msgspec.Struct, forbid_unknown_fields=True):
     error: _Error
 
 
-_ANSWERS = msgspec.json.Decoder(list[_Answer])
+_RESPONSES = msgspec.json.Decoder(list[_Response])
 _REFUSAL = msgspec.json.Decoder(_Refusal)
 
 
 class Forwarder:
     """Passes calls on; see `node.rpc.remote_shards.RemoteShards`."""
 
-    def __init__(self, network: Asked, core: Core, observe: Observe, penalize: Callable[[str, Reason], None]) -> None:
+    def __init__(self, network: PeerNetwork, core: Core, observe: Observe, penalize: Callable[[str, Reason], None]) -> None:
         self._network, self._core, self._observe, self._penalize = network, core, observe, penalize
-        self._under_way = 0
+        self._in_flight = 0
         self._per_peer: Counter[PeerId] = Counter()
         self._last: dict[int, PeerId] = {}
         """Who answered last, by shard: as long as it does it is asked, so that what one call saw the next one sees too."""
@@ -105,20 +105,20 @@ class Forwarder:
                 self._observe("limit_hits", {"limit": "batch_seconds_max"}, 1)
                 results += [batch_too_slow()] * (len(calls) - len(results))
                 break
-            if self._under_way >= FORWARDED_MAX:
+            if self._in_flight >= FORWARDED_MAX:
                 self._observe("limit_hits", {"limit": "rpc_forwarded_max"}, 1)
                 raise RpcError(BUSY, f"busy: {FORWARDED_MAX} requests for shards of other nodes are under way, try again")
-            self._under_way += 1
+            self._in_flight += 1
             try:
-                found, is_repeated = await self._ask(shard, name, body, count)
+                found, is_repeated = await self._forward(shard, name, body, count)
             finally:
-                self._under_way -= 1
+                self._in_flight -= 1
             if is_repeated and name == "eth_sendRawTransaction":
                 found = [_accepted(arguments, result) for arguments, result in zip(calls[len(results) :], found, strict=False)]
             results += found
         return results
 
-    async def _ask(self, shard: int, name: str, body: bytes, count: int) -> tuple[list[object], bool]:
+    async def _forward(self, shard: int, name: str, body: bytes, count: int) -> tuple[list[object], bool]:
         """What peers answered, and whether another had been asked the same before."""
         peers = self._hosts(shard)
         if not peers:
@@ -132,7 +132,7 @@ class Forwarder:
                 self._observe("limit_hits", {"limit": "rpc_forwarded_per_peer_max"}, 1)
                 is_busy, failed = True, failed + 1
                 continue
-            found = await self._ask_one(peer, shard, name, body, count)
+            found = await self._forward_to(peer, shard, name, body, count)
             if found is None:
                 is_repeated, failed = True, failed + 1
             elif not results:
@@ -151,13 +151,15 @@ class Forwarder:
             raise RpcError(BUSY, f"busy: the peers that host shard {shard} accept no more requests of this node now, try again")
         raise Unhosted(f"shard {shard} is not hosted by this node, and no peer that hosts it has answered: try again")
 
-    async def _ask_one(self, peer: PeerId, shard: int, name: str, body: bytes, count: int) -> list[object] | None:
+    async def _forward_to(self, peer: PeerId, shard: int, name: str, body: bytes, count: int) -> list[object] | None:
         self._per_peer[peer] += 1
         try:
             return await self._exchange(peer, shard, body, count)
         except TimeoutError:
             if name in SLOW:
-                raise RpcError(TIMEOUT, f"the peer that was asked for shard {shard} has not answered in {ANSWER_SECONDS_MAX:g} s") from None
+                raise RpcError(
+                    TIMEOUT, f"the peer that was asked for shard {shard} has not answered in {RESPONSE_TIMEOUT_SECONDS:g} s"
+                ) from None
             return None
         finally:
             self._per_peer[peer] -= 1
@@ -185,11 +187,11 @@ class Forwarder:
         """
         request = RpcCall(shard, body)
         try:
-            answer = decode_response(request, await self._network.request(peer, encode_request(request), ANSWER_SECONDS_MAX))
+            answer = decode_response(request, await self._network.request(peer, encode_request(request), RESPONSE_TIMEOUT_SECONDS))
             if not isinstance(answer, RpcAnswer):
                 self._observe("rpc_forwarded", {"result": "refused"}, 1)
                 return None
-            results = await read_answers(answer.body, count)
+            results = await decode_responses(answer.body, count)
         except RequestFailed as error:
             self._observe("rpc_forwarded", {"result": error.reason.value}, 1)
             if error.reason is RequestFailure.TIMEOUT:
@@ -236,26 +238,26 @@ def _bodies(shard: int, name: str, calls: Sequence[Sequence[object]]) -> Iterato
         yield b"[" + b",".join(group) + b"]", len(group)
 
 
-async def read_answers(body: bytes, count: int) -> list[object]:
+async def decode_responses(body: bytes, count: int) -> list[object]:
     """Results and errors in the order of the calls, whose ids were 0 to `count - 1`.
 
     Raises:
         InvalidEncoding: it is not the answer to such a batch.
     """
-    if await is_deeper(body, ANSWER_NESTING_MAX):
-        raise InvalidEncoding(EncodingReason.TOO_LARGE, f"an answer of more than {ANSWER_NESTING_MAX} levels")
+    if await is_deeper(body, RESPONSE_NESTING_MAX):
+        raise InvalidEncoding(EncodingReason.TOO_LARGE, f"an answer of more than {RESPONSE_NESTING_MAX} levels")
     try:
         if body[:1] == b"{":
             return [_error(_REFUSAL.decode(body).error)] * count
-        answers = _ANSWERS.decode(body)
+        responses = _RESPONSES.decode(body)
         # The decoder has looked at the form of a result only, and it is written out as it is.
         str(body, "utf-8")
     except (msgspec.DecodeError, UnicodeDecodeError, RecursionError) as error:
         raise InvalidEncoding(EncodingReason.MALFORMED, f"not a JSON-RPC answer: {error}") from error
-    if [answer.id for answer in answers] != list(range(count)):
+    if [answer.id for answer in responses] != list(range(count)):
         raise InvalidEncoding(EncodingReason.MALFORMED, "the ids are not those of the calls")
     results: list[object] = []
-    for answer in answers:
+    for answer in responses:
         if answer.jsonrpc != "2.0" or (answer.error is None) != bool(answer.result):
             raise InvalidEncoding(EncodingReason.MALFORMED, "an answer has either a result or an error")
         results.append(answer.result if answer.error is None else _error(answer.error))

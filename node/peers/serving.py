@@ -103,7 +103,7 @@ class Server:
                 if source == self._core.beacon.number:
                     page = self._core.beacon.outgoing.page(destination, first, end)
                     return b"" if page is None else page.encode()
-                data = await self._links[source].ask(work.OutgoingBundle(destination, first, end - first))
+                data = await self._links[source].request(work.OutgoingBundle(destination, first, end - first))
                 bundle = None if data is None else Bundle.decode(data)
                 if bundle is None or len(bundle.receipts) != end - first:
                     return b""
@@ -173,7 +173,7 @@ class Server:
 
     async def _final_blocks(self, chain: int, first: int, count: int) -> list[bytes]:
         if chain in self._links:
-            return list(await self._links[chain].ask(work.Blocks(first, count)))
+            return list(await self._links[chain].request(work.Blocks(first, count)))
         if chain != self._core.beacon.number:
             return []
         found = []
@@ -190,6 +190,6 @@ class Server:
         if held is not None and held.data:
             return held.data
         if chain in self._links:
-            return await self._links[chain].ask(work.Body(root))
+            return await self._links[chain].request(work.Body(root))
         height = self._store.read(beacon_root_key(chain, root))
         return None if height is None else self._store.read(beacon_block_key(chain, int.from_bytes(height, "big")))

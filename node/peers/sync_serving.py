@@ -28,11 +28,11 @@ class SyncServer:
         """The encoded answer of a node that runs the shard; empty: not here."""
         match request:
             case AncestryOf(_, root):
-                headers, summary = await link.ask(work.Ancestry(root, ANCESTORS_PER_RESPONSE_MAX))
+                headers, summary = await link.request(work.Ancestry(root, ANCESTORS_PER_RESPONSE_MAX))
                 return Ancestry(headers, Summary.decode(summary)).encode() if summary else b""
             case StateOf(chain, parts):
                 async with self._reading[chain]:
-                    nodes = await link.ask(work.StateParts(tuple((part.kind, part.hash) for part in parts), STATE_BYTES_MAX))
+                    nodes = await link.request(work.StateParts(tuple((part.kind, part.hash) for part in parts), STATE_BYTES_MAX))
                 return StateNodes(nodes).encode() if nodes else b""
             case Pooled(chain, after):
                 return _pooled(self._core.shards[chain].pool, after)

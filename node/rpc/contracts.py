@@ -43,7 +43,7 @@ async def read_code(context: Context, shard: int, address: bytes) -> bytes | Non
     here = context.backend.shard(shard)
     try:
         if here is not None:
-            return await here.ask(Code("latest", address))
+            return await here.request(Code("latest", address))
         found = await _call_peer(context, shard, "eth_getCode", data(address), "latest")
     except LOOKUP_ERRORS:
         return None
@@ -93,7 +93,7 @@ async def _since(context: Context, shard: int, address: bytes) -> int | None:
     here = context.backend.shard(shard)
     try:
         if here is not None:
-            created = await here.ask(Creator(address))
+            created = await here.request(Creator(address))
             if created is None:
                 return None if await has_pruned_history(here) else 0
             view = await here.transaction(created[0])

@@ -90,7 +90,7 @@ async def _one_by_one(method: Method, context: Context, calls: list[list[object]
 
 
 def _is_remote(context: Context) -> bool:
-    return context.remote is not None and not context.backend.answers_for(context.chain)
+    return context.remote is not None and not context.backend.serves(context.chain)
 
 
 def _many(method: Method, one: Handler) -> ManyHandler | None:

@@ -86,7 +86,7 @@ async def first_block(shard: ShardBackend) -> int:
 
 async def _is_pruned(shard: ShardBackend, number: int) -> bool:
     try:
-        await shard.ask(TransactionAt(number, 0))
+        await shard.request(TransactionAt(number, 0))
     except InvalidQuery as error:
         if error.reason is QueryReason.HISTORY_BEGINS:
             return True

@@ -47,7 +47,7 @@ async def read_loads(context: Context) -> dict[int, ShardLoad]:
         shard = context.backend.shard(number)
         try:
             if shard is not None:
-                own = found[number] = await shard.ask(Load())
+                own = found[number] = await shard.request(Load())
                 is_behind = own.height + BEHIND_BLOCKS < recorded[number].block.number
                 if not is_behind and (own.height - own.first >= YOUNG_BLOCKS or not await has_pruned_history(shard)):
                     return
@@ -117,7 +117,7 @@ async def _owner(context: Context, shard: int, address: bytes) -> bytes | None:
     request = CallRequest(bytes(20), address, OWNER_GAS, b"", b"", OWNER)
     try:
         with trio.move_on_after(OWNER_TIMEOUT_SECONDS):
-            outcome = await here.ask(Call("latest", request))
+            outcome = await here.request(Call("latest", request))
             return outcome.output[12:32] if outcome.success and len(outcome.output) == 32 else None
     except (InvalidQuery, InvalidTransaction, Unavailable, Interrupted):
         return None

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from dataclasses import dataclass
 
-from node.executors.requests.base import Question, Result
+from node.executors.requests.base import ClientRequest, Result
 from node.executors.requests.calls import Logs
 from node.executors.requests.reads import Header
 from node.rpc.context import Context
@@ -64,10 +64,10 @@ def _final(context: Context, number: int) -> int:
     return context.backend.beacon_head().crosslinks[number].block.number if shard is None else shard.heads().finalized.number
 
 
-async def _request(context: Context, number: int, request: Question[Result]) -> Result:
+async def _request(context: Context, number: int, request: ClientRequest[Result]) -> Result:
     shard = context.backend.shard(number)
     if shard is not None:
-        return await shard.ask(request)
+        return await shard.request(request)
     if context.remote is None:
         raise InvalidQuery(QueryReason.UNKNOWN_BLOCK, f"shard {number} is not here")
     return await request_remote(context.remote, number, request)

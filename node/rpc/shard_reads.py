@@ -25,7 +25,7 @@ async def read(context: Context, shard: int, request: ClientRead[Result] | Clien
     here = context.backend.shard(shard)
     try:
         if here is not None:
-            return await here.ask(request)
+            return await here.request(request)
         if context.remote is None:
             raise RpcError(SERVER, f"shard {shard} does not run here, and this node has no peers to ask")
         return await request_remote(context.remote, shard, request)
@@ -41,7 +41,7 @@ async def view(context: Context, shard: int, to: bytes, call: bytes) -> bytes | 
     """
     here = context.backend.shard(shard)
     if here is not None:
-        outcome = await here.ask(Call("latest", CallRequest(bytes(20), to, VIEW_GAS, b"", b"", call)))
+        outcome = await here.request(Call("latest", CallRequest(bytes(20), to, VIEW_GAS, b"", b"", call)))
         return outcome.output if outcome.success else None
     if context.remote is None:
         raise RpcError(SERVER, f"shard {shard} does not run here, and this node has no peers to ask")

@@ -58,7 +58,7 @@ class _Link:
     def __init__(self, executor: Executor) -> None:
         self._executor = executor
 
-    async def ask(self, request: Any) -> Any:
+    async def request(self, request: Any) -> Any:
         executor = self._executor
         match request:
             case work.Execute(block, reference, coinbase):

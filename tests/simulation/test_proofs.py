@@ -16,7 +16,7 @@ class Link:
     def __init__(self, reader):
         self.reader = reader
 
-    async def ask(self, request):
+    async def request(self, request):
         return self.reader.outgoing_path(request.receipt_id, request.count, lambda: None)
 
 

@@ -87,7 +87,7 @@ class ClientCall(Request[Result_co], frozen=True):
     lane = Lane.CALL
 
 
-Question = ClientRead[Result_co] | ClientCall[Result_co]
+ClientRequest = ClientRead[Result_co] | ClientCall[Result_co]
 """What JSON-RPC may ask a shard as it is."""
 
 

@@ -6,7 +6,7 @@ Raises:
 
 from __future__ import annotations
 
-from node.executors.requests.base import ClientRead, BackendRead
+from node.executors.requests.base import BackendRead, ClientRead
 from shard.placement.measure import ShardLoad
 from shard.placement.record import RecordedPage
 from shard.results import Leaving

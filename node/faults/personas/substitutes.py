@@ -12,7 +12,7 @@ from node.core.chains.tree import Status
 from node.core.core import Core
 from node.core.effects import Build, Effect, Publish
 from node.core.records import certificate_key
-from node.faults.personas.persona import Action, RandomSource, Persona, publish
+from node.faults.personas.persona import Action, Persona, RandomSource, publish
 from p2p.messages import ConsensusBatch
 from primitives.blocks import BeaconBlock, ShardBlock
 from primitives.hashing import sha256

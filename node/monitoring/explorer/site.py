@@ -22,7 +22,7 @@ Headers = tuple[tuple[str, str], ...]
 
 
 @dataclass(frozen=True, slots=True)
-class Answer:
+class HttpResponse:
     """An HTTP answer; `headers` come besides the type and the length. The body of a 304 is told of and not sent."""
 
     status: int
@@ -31,7 +31,7 @@ class Answer:
     headers: Headers = ()
 
 
-REFUSED = Answer(403, "text/plain; charset=utf-8", b"invalid host: use an address, localhost or a name in allowed_hosts\n")
+REFUSED = HttpResponse(403, "text/plain; charset=utf-8", b"invalid host: use an address, localhost or a name in allowed_hosts\n")
 
 
 @dataclass(frozen=True, slots=True)
@@ -61,7 +61,7 @@ class Site:
                 self._pages["/" + path.relative_to(FOLDER).as_posix()] = _page(_TYPES[path.suffix], path.read_bytes())
         self._pages["/"] = self._pages.pop("/index.html")
 
-    def answer(self, path: str, host: str, if_none_match: str) -> Answer | None:
+    def answer(self, path: str, host: str, if_none_match: str) -> HttpResponse | None:
         """The answer to a GET; None when there is no such address.
 
         Args:
@@ -77,8 +77,8 @@ class Site:
         # Asked again each time, answered by a few bytes: a node that was brought up to date is never shown through an old page.
         headers = (("etag", page.etag), ("cache-control", "no-cache"), *self._guards(host))
         if page.etag in [tag.strip().removeprefix("W/") for tag in if_none_match.split(",")]:
-            return Answer(304, page.content_type, page.body, headers)
-        return Answer(200, page.content_type, page.body, headers)
+            return HttpResponse(304, page.content_type, page.body, headers)
+        return HttpResponse(200, page.content_type, page.body, headers)
 
     def _guards(self, host: str) -> Headers:
         name = host.lower().rpartition(":")[0] if re.search(r":[0-9]*\Z", host) else host.lower()

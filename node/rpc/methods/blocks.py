@@ -12,7 +12,7 @@ from shard.views import BlockSelector, BlockView
 
 
 async def _block(context: Context, selector: BlockSelector, full: bool) -> object:
-    view = await context.shard().ask(Block(selector))
+    view = await context.shard().request(Block(selector))
     if view is None:
         return None
     return await render_block(view, full, context.nonce_base)
@@ -31,11 +31,11 @@ async def get_block_by_hash(context: Context, arguments: list[object]) -> object
 
 
 async def _by_number(context: Context, argument: object) -> BlockView | None:
-    return await context.shard().ask(Block(parse_number_or_tag(argument, "argument 0")))
+    return await context.shard().request(Block(parse_number_or_tag(argument, "argument 0")))
 
 
 async def _by_hash(context: Context, argument: object) -> BlockView | None:
-    return await context.shard().ask(Block(parse_hash(argument, "argument 0")))
+    return await context.shard().request(Block(parse_hash(argument, "argument 0")))
 
 
 async def count_by_number(context: Context, arguments: list[object]) -> object:
@@ -76,7 +76,7 @@ async def uncle_by_hash(context: Context, arguments: list[object]) -> object:
 
 async def get_logs(context: Context, arguments: list[object]) -> object:
     """eth_getLogs: Logs that match a filter, oldest first."""
-    return await render_logs(await context.shard().ask(Logs(parse_filter(arguments[0], "argument 0"))))
+    return await render_logs(await context.shard().request(Logs(parse_filter(arguments[0], "argument 0"))))
 
 
 METHODS = {

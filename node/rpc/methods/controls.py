@@ -6,7 +6,7 @@ are refused with a sentence (docs/decisions/0015).
 
 from __future__ import annotations
 
-from node.backend.controls_interface import Unsigned
+from node.backend.controls_interface import UnsignedTransaction
 from node.rpc.context import Context, Method
 from node.rpc.errors import invalid_params
 from node.rpc.methods import mining, state_dump
@@ -120,7 +120,7 @@ async def send_transaction(context: Context, arguments: list[object]) -> object:
     gas = request.gas
     if gas is None:
         gas = int(str(await estimate_gas(context, [fields, None, None])), 16)
-    wanted = Unsigned(
+    wanted = UnsignedTransaction(
         sender=request.sender,
         to=request.to,
         value=small(request.value),

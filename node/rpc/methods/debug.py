@@ -18,7 +18,7 @@ from shard.views import BlockView, ReceiptView
 
 async def raw_header(context: Context, arguments: list[object]) -> object:
     """debug_getRawHeader: Block header as RLP."""
-    header = await context.shard().ask(Header(parse_block(arguments[0], "argument 0")))
+    header = await context.shard().request(Header(parse_block(arguments[0], "argument 0")))
     return None if header is None else data(header)
 
 
@@ -30,7 +30,7 @@ def _block_of(view: BlockView) -> bytes:
 
 async def raw_block(context: Context, arguments: list[object]) -> object:
     """debug_getRawBlock: Block as RLP."""
-    view = await context.shard().ask(Block(parse_block(arguments[0], "argument 0")))
+    view = await context.shard().request(Block(parse_block(arguments[0], "argument 0")))
     return None if view is None else data(_block_of(view))
 
 
@@ -41,7 +41,7 @@ def _receipt_of(view: ReceiptView) -> bytes:
 
 async def raw_receipts(context: Context, arguments: list[object]) -> object:
     """debug_getRawReceipts: Receipts as encoded in the receipts trie."""
-    views = await context.shard().ask(BlockReceipts(parse_block(arguments[0], "argument 0")))
+    views = await context.shard().request(BlockReceipts(parse_block(arguments[0], "argument 0")))
     if views is None:
         return None
     receipts: list[str] = []

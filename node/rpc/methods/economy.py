@@ -195,7 +195,7 @@ async def _word(shard: ShardBackend, variable: str, *keys: int | bytes) -> int:
     slot = STAKING_CONTRACT.slots[variable].to_bytes(32, "big")
     for key in keys:
         slot = keccak256(slot + (key.to_bytes(32, "big") if isinstance(key, int) else key.rjust(32, b"\0")))
-    word = await shard.ask(Storage("latest", STAKING, big(int.from_bytes(slot, "big"))))
+    word = await shard.request(Storage("latest", STAKING, big(int.from_bytes(slot, "big"))))
     return 0 if word is None else int.from_bytes(word, "big")
 
 

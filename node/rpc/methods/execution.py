@@ -31,7 +31,7 @@ async def call(context: Context, arguments: list[object]) -> object:
     """eth_call: Output of a simulated call."""
     request, selector = _prepare(context, arguments)
     with context.execution():
-        outcome = await context.shard().ask(Call(selector, request))
+        outcome = await context.shard().request(Call(selector, request))
     if not outcome.success:
         raise outcome_error(outcome)
     return data(outcome.output)
@@ -41,7 +41,7 @@ async def estimate_gas(context: Context, arguments: list[object]) -> object:
     """eth_estimateGas: Smallest gas limit with which a call succeeds, or up to 1.5 % more."""
     request, selector = _prepare(context, arguments)
     with context.execution():
-        estimate = await context.shard().ask(EstimateGas(selector, request))
+        estimate = await context.shard().request(EstimateGas(selector, request))
     if estimate.gas is None:
         assert estimate.failure is not None
         raise outcome_error(estimate.failure)
@@ -52,7 +52,7 @@ async def create_access_list(context: Context, arguments: list[object]) -> objec
     """eth_createAccessList: Accounts and slots that a call accesses, and its gas with them as access list."""
     request, selector = _prepare(context, arguments)
     with context.execution():
-        found = await context.shard().ask(CreateAccessList(selector, request))
+        found = await context.shard().request(CreateAccessList(selector, request))
     entries = [{"address": data(address), "storageKeys": [data(key) for key in keys]} for address, keys in found.access_list]
     answer: dict[str, object] = {"accessList": entries, "gasUsed": hex(found.outcome.gas_used)}
     if not found.outcome.success:
@@ -66,7 +66,7 @@ async def _suggested_tip(context: Context) -> int:
     latest = shard.heads().latest
     if cache.tip is not None and cache.tip[0] == latest.hash:
         return cache.tip[1]
-    history = await shard.ask(FeeHistory(min(TIP_BLOCKS, latest.number + 1), latest.number, (TIP_PERCENTILE,)))
+    history = await shard.request(FeeHistory(min(TIP_BLOCKS, latest.number + 1), latest.number, (TIP_PERCENTILE,)))
     tips = sorted(small(block.rewards[0]) for block in history if block.gas_used)
     tip = min(tips[len(tips) // 2], TIP_SUGGESTED_MAX_WEI) if tips else TIP_DEFAULT_WEI
     cache.tip = (latest.hash, tip)
@@ -134,7 +134,7 @@ async def fee_history(context: Context, arguments: list[object]) -> object:
         raise RpcError(SERVER, f"request beyond head block: requested {number}, head {heads.latest.number}")
     if count == 0:
         return {"oldestBlock": "0x0", "baseFeePerGas": [], "gasUsedRatio": []}
-    blocks = await shard.ask(FeeHistory(min(count, number + 1), number, percentiles))
+    blocks = await shard.request(FeeHistory(min(count, number + 1), number, percentiles))
     if not blocks:
         raise header_not_found()
     fees = [quantity(block.base_fee) for block in blocks] + [quantity(blocks[-1].next_base_fee)]

@@ -52,13 +52,13 @@ class _PeerResponse(msgspec.Struct):
 
 async def time_of(shard: ShardBackend, block_hash: bytes) -> str | None:
     """Time of a block of a shard that runs here."""
-    header = await shard.ask(Header(block_hash))
+    header = await shard.request(Header(block_hash))
     return None if header is None else hex(ShardHeader.decode(header).timestamp)
 
 
 async def message_status(context: Context, receipt: OutgoingReceipt, sent_at: str | None, returns_max: int = RETURNS_MAX) -> Json:
     """Each step of a message that was sent in a block of time `sent_at`."""
-    crossing = await context.backend.crossing(receipt)
+    crossing = await context.backend.receipt_progress(receipt)
     shard_count = context.backend.genesis.parameters.shard_count
     delivered = await _delivered(context, receipt, crossing.crosslink is not None) if receipt.destination < shard_count else None
     delivery: Json | None = None

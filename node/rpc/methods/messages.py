@@ -141,7 +141,7 @@ async def _base_fee(context: Context, source: int, destination: int, *, returns:
     shard = context.backend.shard(source)
     if shard is None:
         return context.backend.beacon_head().crosslinks[destination].base_fee
-    word = await shard.ask(Storage("latest", OUTBOX, big(OUTBOX_CONTRACT.slots["terms"] + destination)))
+    word = await shard.request(Storage("latest", OUTBOX, big(OUTBOX_CONTRACT.slots["terms"] + destination)))
     terms = int.from_bytes(word or b"", "big")
     if terms & CLOSED:
         raise RpcError(SERVER, f"the channel from shard {source} to shard {destination} is closed until its backlog is delivered")

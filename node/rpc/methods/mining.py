@@ -136,7 +136,7 @@ async def set_gas_limit(context: Context, arguments: list[object]) -> object:
 async def node_info(context: Context, arguments: list[object]) -> object:
     """anvil_nodeInfo: Newest block, chain id, base fee and gas limit, in anvil's form."""
     heads = context.shard().heads()
-    encoded = await context.shard().ask(Header(heads.latest.number))
+    encoded = await context.shard().request(Header(heads.latest.number))
     if encoded is None:
         raise header_not_found()
     header = ShardHeader.decode(encoded)

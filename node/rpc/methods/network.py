@@ -61,7 +61,7 @@ async def get_network(context: Context, arguments: list[object]) -> object:
 async def _account(context: Context, number: int, shard: ShardBackend | None, address: bytes, tag: str) -> tuple[int, int] | None:
     """Balance in wei and nonce, of a shard that is not hosted here as a peer tells them; None where nobody can tell."""
     if shard is not None:
-        account = await shard.ask(Account(tag, address))
+        account = await shard.request(Account(tag, address))
         return None if account is None else (int.from_bytes(account.balance, "big"), account.nonce)
     if context.remote is None:
         return None
@@ -122,7 +122,7 @@ async def get_accounts_page(context: Context, arguments: list[object]) -> object
     count = ACCOUNTS_PER_PAGE_MAX if arguments[2] is None else parse_number_or_tag(arguments[2], "argument 2")
     if not isinstance(count, int) or not 1 <= count <= ACCOUNTS_PER_PAGE_MAX:
         raise invalid_params(f"argument 2 is a number of accounts, 1 to {ACCOUNTS_PER_PAGE_MAX}")
-    page = await context.shard().ask(AccountsPage(number, after, count))
+    page = await context.shard().request(AccountsPage(number, after, count))
     return {"accounts": hex(page.accounts), "sum": quantity(page.balance), "next": None if page.last is None else data(page.last)}
 
 

@@ -53,7 +53,7 @@ async def has_code(context: Context, arguments: list[object]) -> object:
     address = parse_address(arguments[0], "argument 0")
     at = arguments[1]
     selector = _number(at, "argument 1") if isinstance(at, int) else parse_block(at, "argument 1")
-    code = await context.shard().ask(Code(selector, address))
+    code = await context.shard().request(Code(selector, address))
     if code is None:
         raise header_not_found()
     return bool(code)
@@ -62,7 +62,7 @@ async def has_code(context: Context, arguments: list[object]) -> object:
 async def _traced(context: Context, value: object, tracer: str) -> object:
     transaction_hash = parse_hash(value, "argument 0")
     with context.execution():
-        trace = await context.shard().ask(TraceTransaction(transaction_hash, TraceConfig(tracer=tracer)))
+        trace = await context.shard().request(TraceTransaction(transaction_hash, TraceConfig(tracer=tracer)))
     return None if trace is None else msgspec.Raw(trace)
 
 
@@ -88,8 +88,8 @@ async def _summary(view: BlockView) -> Json:
 
 async def _details(context: Context, selector: BlockSelector) -> object:
     shard = context.shard()
-    view = await shard.ask(Block(selector))
-    receipts = None if view is None else await shard.ask(BlockReceipts(view.hash))
+    view = await shard.request(Block(selector))
+    receipts = None if view is None else await shard.request(BlockReceipts(view.hash))
     if view is None or receipts is None:
         return None
     block = await _summary(view)
@@ -119,8 +119,8 @@ async def block_transactions(context: Context, arguments: list[object]) -> objec
     selector, page = _selector(arguments[0], "argument 0"), _number(arguments[1], "argument 1")
     size = _page_size(arguments[2], "argument 2")
     shard = context.shard()
-    view = await shard.ask(Block(selector))
-    receipts = None if view is None else await shard.ask(BlockReceipts(view.hash))
+    view = await shard.request(Block(selector))
+    receipts = None if view is None else await shard.request(BlockReceipts(view.hash))
     if view is None or receipts is None:
         return None
     end = max(0, len(view.transactions) - page * size)
@@ -146,7 +146,7 @@ async def search_before(context: Context, arguments: list[object]) -> object:
     size, shard = _page_size(arguments[2], "argument 2"), context.shard()
     above = height or shard.heads().latest.number + 1
     with context.execution():
-        page = await shard.ask(Search(address, above, size, before=True))
+        page = await shard.request(Search(address, above, size, before=True))
     return await _found(context, page.receipts, is_first=height == 0, is_last=page.is_last)
 
 
@@ -155,7 +155,7 @@ async def search_after(context: Context, arguments: list[object]) -> object:
     address, height = parse_address(arguments[0], "argument 0"), _number(arguments[1], "argument 1")
     size = _page_size(arguments[2], "argument 2")
     with context.execution():
-        page = await context.shard().ask(Search(address, height, size, before=False))
+        page = await context.shard().request(Search(address, height, size, before=False))
     return await _found(context, page.receipts[::-1], is_first=page.is_last, is_last=height == 0)
 
 
@@ -163,7 +163,7 @@ async def by_sender_and_nonce(context: Context, arguments: list[object]) -> obje
     """ots_getTransactionBySenderAndNonce: Hash of a transaction."""
     address, nonce = parse_address(arguments[0], "argument 0"), _number(arguments[1], "argument 1")
     with context.execution():
-        found = await context.shard().ask(SentBy(address, nonce))
+        found = await context.shard().request(SentBy(address, nonce))
     return None if found is None else data(found)
 
 
@@ -171,13 +171,13 @@ async def contract_creator(context: Context, arguments: list[object]) -> object:
     """ots_getContractCreator: Transaction and account that created a contract; null for a contract of genesis."""
     address = parse_address(arguments[0], "argument 0")
     with context.execution():
-        found = await context.shard().ask(Creator(address))
+        found = await context.shard().request(Creator(address))
     return None if found is None else {"hash": data(found[0]), "creator": data(found[1])}
 
 
 async def header_by_number(context: Context, arguments: list[object]) -> object:
     """erigon_getHeaderByNumber: Block header."""
-    found = await context.shard().ask(Header(_selector(arguments[0], "argument 0")))
+    found = await context.shard().request(Header(_selector(arguments[0], "argument 0")))
     return None if found is None else render_header(keccak256(found), ShardHeader.decode(found))
 
 

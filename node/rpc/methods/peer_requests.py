@@ -29,7 +29,7 @@ async def handle_request(context: Context, arguments: list[object]) -> object:
     try:
         if isinstance(request, Receipt):
             return _encode(await shard.receipt(request.transaction_hash))
-        return _encode(await shard.ask(request))  # type: ignore[arg-type]
+        return _encode(await shard.request(request))  # type: ignore[arg-type]
     except InvalidQuery as error:
         converted = query_error(error)
         raise RpcError(converted.code, error.message, error.reason.code) from error

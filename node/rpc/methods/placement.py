@@ -160,7 +160,7 @@ async def get_recorded_load(context: Context, arguments: list[object]) -> object
     """shard_getRecordedLoad: What this shard recorded of the load of its final blocks, in pages, for simulations."""
     first = parse_quantity(arguments[0], "argument 0", 64)
     count = RECORDS_MAX if arguments[1] is None else parse_quantity(arguments[1], "argument 1", 64)
-    page = await context.shard().ask(RecordedLoad(first, min(count, RECORDS_MAX)))
+    page = await context.shard().request(RecordedLoad(first, min(count, RECORDS_MAX)))
     return {
         "blocks": [{"number": hex(number), "load": data(load)} for number, load in page.blocks],
         "next": None if page.next is None else hex(page.next),

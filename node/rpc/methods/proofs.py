@@ -31,7 +31,7 @@ async def get_proof(context: Context, arguments: list[object]) -> object:
     address, keys = parse_address(arguments[0], "argument 0"), _keys(arguments[1], "argument 1")
     selector = parse_block(arguments[2], "argument 2")
     with context.execution():
-        proof = await context.shard().ask(Proof(selector, address, tuple(big(slot) for _, slot in keys)))
+        proof = await context.shard().request(Proof(selector, address, tuple(big(slot) for _, slot in keys)))
     if proof is None:
         raise header_not_found()
     return {

@@ -70,14 +70,14 @@ async def simulate(context: Context, arguments: list[object]) -> object:
     """eth_simulateV1: Results of simulated blocks of calls."""
     request, selector = parse_simulation(arguments[0], "argument 0"), parse_block(arguments[1], "argument 1")
     shard = context.shard()
-    base = await shard.ask(Header(selector))
+    base = await shard.request(Header(selector))
     if base is None:
         raise header_not_found()
     header = ShardHeader.decode(base)
     blocks = place(request, header, context.chain_id, "argument 0")
     try:
         with context.execution():
-            made = await shard.ask(Simulate(header.hash(), blocks, request.validation, request.transfers))
+            made = await shard.request(Simulate(header.hash(), blocks, request.validation, request.transfers))
     except InvalidTransaction as error:
         raise simulation_error(error) from error
     except InvalidQuery as error:

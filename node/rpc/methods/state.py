@@ -55,7 +55,7 @@ async def accounts(context: Context, arguments: list[object]) -> object:
 async def get_balance(context: Context, arguments: list[object]) -> object:
     """eth_getBalance: Balance in wei."""
     address, selector = parse_address(arguments[0], "argument 0"), parse_block(arguments[1], "argument 1")
-    account = await context.shard().ask(Account(selector, address))
+    account = await context.shard().request(Account(selector, address))
     if account is None:
         raise header_not_found()
     return quantity(account.balance)
@@ -82,7 +82,7 @@ async def get_transaction_count(context: Context, arguments: list[object]) -> ob
     address, selector = parse_address(arguments[0], "argument 0"), parse_block(arguments[1], "argument 1")
     if _is_pending(arguments[1]):
         return hex(await context.shard().pending_nonce(address))
-    account = await context.shard().ask(Account(selector, address))
+    account = await context.shard().request(Account(selector, address))
     if account is None:
         raise header_not_found()
     return hex(account.nonce)
@@ -95,7 +95,7 @@ def _is_pending(argument: object) -> bool:
 async def get_code(context: Context, arguments: list[object]) -> object:
     """eth_getCode: Code of an account, `0x` if it has none."""
     address, selector = parse_address(arguments[0], "argument 0"), parse_block(arguments[1], "argument 1")
-    code = await context.shard().ask(Code(selector, address))
+    code = await context.shard().request(Code(selector, address))
     if code is None:
         raise header_not_found()
     return data(code)
@@ -104,7 +104,7 @@ async def get_code(context: Context, arguments: list[object]) -> object:
 async def get_storage_at(context: Context, arguments: list[object]) -> object:
     """eth_getStorageAt: Storage word of 32 bytes."""
     address, slot = parse_address(arguments[0], "argument 0"), parse_slot(arguments[1], "argument 1")
-    value = await context.shard().ask(Storage(parse_block(arguments[2], "argument 2"), address, big(slot)))
+    value = await context.shard().request(Storage(parse_block(arguments[2], "argument 2"), address, big(slot)))
     if value is None:
         raise header_not_found()
     return data(value)
@@ -132,12 +132,12 @@ def _slots_by_address(value: object) -> dict[bytes, list[int]]:
 async def get_storage_values(context: Context, arguments: list[object]) -> object:
     """eth_getStorageValues: Storage words of several accounts at one block."""
     wanted, shard = _slots_by_address(arguments[0]), context.shard()
-    header = await shard.ask(Header(parse_block(arguments[1], "argument 1")))
+    header = await shard.request(Header(parse_block(arguments[1], "argument 1")))
     if header is None:
         raise header_not_found()
     number, found = ShardHeader.decode(header).number, dict[str, list[str]]()
     for address, slots in wanted.items():
-        words = [await shard.ask(Storage(number, address, big(slot))) for slot in slots]
+        words = [await shard.request(Storage(number, address, big(slot))) for slot in slots]
         if None in words:
             raise header_not_found()
         found[data(address)] = [data(word) for word in words if word is not None]

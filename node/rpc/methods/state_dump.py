@@ -29,7 +29,7 @@ _GZIP = 16 + zlib.MAX_WBITS
 async def dump(context: Context, arguments: list[object]) -> object:
     """dev_dumpState: Returns all accounts of the shard as compressed JSON, as anvil does."""
     with context.execution():
-        return data(await context.shard().ask(DumpState("latest")))
+        return data(await context.shard().request(DumpState("latest")))
 
 
 async def load(context: Context, arguments: list[object]) -> object:

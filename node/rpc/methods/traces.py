@@ -67,7 +67,7 @@ async def trace_transaction(context: Context, arguments: list[object]) -> object
     """debug_traceTransaction: Trace of a transaction or a delivered message."""
     transaction_hash, config = parse_hash(arguments[0], "argument 0"), parse_config(arguments[1], "argument 1")
     with context.execution():
-        trace = await context.shard().ask(TraceTransaction(transaction_hash, config))
+        trace = await context.shard().request(TraceTransaction(transaction_hash, config))
     if trace is None:
         raise NotFound("transaction not found")
     return msgspec.Raw(trace)
@@ -81,13 +81,13 @@ async def trace_call(context: Context, arguments: list[object]) -> object:
     base_fee = context.shard().heads().base_fee
     request = parse_call(arguments[0], "argument 0", context.chain_id, base_fee, options.get("stateOverrides"), block)
     with context.execution():
-        return msgspec.Raw(await context.shard().ask(TraceCall(selector, request, config)))
+        return msgspec.Raw(await context.shard().request(TraceCall(selector, request, config)))
 
 
 async def _block(context: Context, selector: BlockSelector, config: object) -> object:
     parsed = parse_config(config, "argument 1")
     with context.execution():
-        traces = await context.shard().ask(TraceBlock(selector, parsed))
+        traces = await context.shard().request(TraceBlock(selector, parsed))
     if traces is None:
         raise header_not_found()
     return msgspec.Raw(traces)

@@ -34,7 +34,7 @@ async def get_transaction_by_hash(context: Context, arguments: list[object]) -> 
 
 
 async def _at(context: Context, selector: BlockSelector, index: object) -> TransactionView | None:
-    return await context.shard().ask(TransactionAt(selector, parse_quantity(index, "argument 1", INDEX_BITS)))
+    return await context.shard().request(TransactionAt(selector, parse_quantity(index, "argument 1", INDEX_BITS)))
 
 
 async def by_number_and_index(context: Context, arguments: list[object]) -> object:
@@ -69,7 +69,7 @@ async def get_transaction_receipt(context: Context, arguments: list[object]) -> 
 
 async def get_block_receipts(context: Context, arguments: list[object]) -> object:
     """eth_getBlockReceipts: Receipts of all transactions of a block, in order."""
-    views = await context.shard().ask(BlockReceipts(parse_block(arguments[0], "argument 0")))
+    views = await context.shard().request(BlockReceipts(parse_block(arguments[0], "argument 0")))
     return None if views is None else await render_receipts(views)
 
 

@@ -8,7 +8,7 @@ import trio
 
 from node.backend.call_gate import CallGate
 from node.backend.interface import NetworkBackend, RpcObserver
-from node.backend.values import FeedEvent, HeadMoved, TransactionPooled, WentBack
+from node.backend.values import FeedEvent, HeadMoved, Reverted, TransactionPooled
 from node.rpc.remote_shards import RemoteShards
 from node.rpc.subscriptions.cross_shard import CrossShardEvents
 from node.rpc.subscriptions.filters import Filters
@@ -57,7 +57,7 @@ class SubscriptionHub:
 
     def _on_event(self, event: FeedEvent) -> None:
         match event:
-            case WentBack():
+            case Reverted():
                 self.cross_shard.on_revert()
                 for number, stream in self.streams.items():
                     stream.on_revert()

@@ -10,7 +10,7 @@ from typing import TypeVar
 
 from node.backend.interface import NetworkBackend, ShardBackend
 from node.backend.values import PooledTransaction
-from node.executors.requests.base import Question, Request, Result
+from node.executors.requests.base import ClientRequest, Request, Result
 from node.executors.requests.reads import Header, Receipt
 from node.rpc.errors import BUSY, RpcError, Unhosted
 from node.rpc.remote_shards import RemoteShards, fetch_pooled, request_remote
@@ -26,12 +26,12 @@ class ShardSource:
 
     def __init__(self, backend: NetworkBackend, number: int, peers: RemoteShards | None) -> None:
         self._backend, self.number, self._peers = backend, number, peers
-        self.is_permanent = backend.keeps(number)
+        self.is_permanent = backend.always_hosts(number)
         """Whether the node runs the shard as long as it lives, but while it joins from a snapshot."""
 
     @property
     def _local(self) -> ShardBackend | None:
-        return self._backend.shard(self.number) if self._backend.answers_for(self.number) else None
+        return self._backend.shard(self.number) if self._backend.serves(self.number) else None
 
     @property
     def is_here(self) -> bool:
@@ -54,7 +54,7 @@ class ShardSource:
             raise RpcError(BUSY, f"busy: the peer that was asked for shard {self.number} has no block of it yet, try again")
         return ShardHeader.decode(header).number
 
-    async def request(self, request: Question[Result]) -> Result:
+    async def request(self, request: ClientRequest[Result]) -> Result:
         """The shard's answer.
 
         Raises:
@@ -62,7 +62,7 @@ class ShardSource:
             Unavailable, Interrupted: this node's executor has no answer now.
             RpcError: nobody else has.
         """
-        return await self._request(request, lambda shard: shard.ask(request))
+        return await self._request(request, lambda shard: shard.request(request))
 
     async def receipt(self, hash: bytes) -> ReceiptView | None:
         """As `ShardBackend.receipt`; raises as `ask`."""

@@ -11,7 +11,7 @@ import trio
 from node.backend.call_gate import CallGate
 from node.backend.interface import RpcObserver
 from node.backend.values import HeadMoved, TransactionPooled
-from node.executors.requests.base import Question, Result
+from node.executors.requests.base import ClientRequest, Result
 from node.executors.requests.reads import Block, BlockLogs, Header, OutgoingIn
 from node.rpc.errors import RpcError
 from node.rpc.limits import (
@@ -201,7 +201,7 @@ class ShardStream:
         """The node has caught up, or fallen behind."""
         await NotificationPacer().notify(self.syncing, encode(result))
 
-    async def _read(self, request: Question[Result]) -> Result:
+    async def _read(self, request: ClientRequest[Result]) -> Result:
         """The shard's answer.
 
         Raises:

@@ -7,7 +7,7 @@ from typing import Any, NoReturn, cast
 
 from node.backend.controls_interface import ControlsBackend
 from node.backend.shard_reads import ShardReads
-from node.backend.values import BeaconHead, BlockRef, Crossing, CrosslinkView, FeedEvent, FeedListener, Heads, SupplyTerms
+from node.backend.values import BeaconHead, BlockRef, CrosslinkView, FeedEvent, FeedListener, Heads, ReceiptProgress, SupplyTerms
 from node.executors.executor import Executor
 from node.executors.requests.reads import Account
 from primitives.blocks import Evidence
@@ -70,7 +70,7 @@ class RollupReads(ShardReads):
         """See `ShardBackend`."""
         while True:
             head = self.heads().latest
-            account = await self._link.ask(Account(head.hash, address))
+            account = await self._link.request(Account(head.hash, address))
             if account is None:
                 raise Busy("head_reads_max")
             if self.heads().latest == head:
@@ -121,11 +121,11 @@ class RollupBackend:
         """There are no validators."""
         raise InvalidQuery(QueryReason.NOT_TRACEABLE, _NONE)
 
-    def answers_for(self, shard: int) -> bool:
+    def serves(self, shard: int) -> bool:
         """See `NetworkBackend`."""
         return shard == ROLLUP
 
-    def keeps(self, shard: int) -> bool:
+    def always_hosts(self, shard: int) -> bool:
         """See `NetworkBackend`."""
         return shard == ROLLUP
 
@@ -165,9 +165,9 @@ class RollupBackend:
         """There is none: the contract pays withdrawals by itself."""
         return
 
-    async def crossing(self, receipt: OutgoingReceipt) -> Crossing:
+    async def receipt_progress(self, receipt: OutgoingReceipt) -> ReceiptProgress:
         """See `NetworkBackend`."""
-        return Crossing(None, None, None)
+        return ReceiptProgress(None, None, None)
 
     def is_ready(self) -> bool:
         """See `NetworkBackend`."""

@@ -61,9 +61,9 @@ class Chain:
     async def open(self, latest: BlockResult) -> None:
         """Brings the executor, whose newest block is `latest`, to where the ledger is."""
         while latest.number > self._ledger.head or latest.header != self._ledger.entry(latest.number).header:
-            parent = await self._executor.ask(ResultOf(latest.parent))
+            parent = await self._executor.request(ResultOf(latest.parent))
             assert parent is not None, "both begin with the same genesis"
-            await self._executor.ask(Truncate(parent.hash))
+            await self._executor.request(Truncate(parent.hash))
             latest = parent
         self._latest = latest
         self.safe = self.finalized = await self._ref(0)
@@ -91,7 +91,7 @@ class Chain:
         before = self.safe, self.finalized
         self.safe, self.finalized = await self._ref(safe), await self._ref(finalized)
         if (self.safe, self.finalized) != before:
-            await self._executor.ask(SetFinalized(finalized))
+            await self._executor.request(SetFinalized(finalized))
             self._tell(HeadMoved(self._beacon, finalized, self.finalized.hash, b""))
 
     async def _ref(self, number: int) -> BlockRef:
@@ -109,7 +109,7 @@ class Chain:
         transaction, sender = await trio.to_thread.run_sync(self._examine, raw)
         for _ in range(HEAD_READS_MAX):
             head = self._latest
-            account = await self._executor.ask(Account(head.hash, sender))
+            account = await self._executor.request(Account(head.hash, sender))
             if account is not None and self._latest is head:
                 break
         else:
@@ -170,7 +170,7 @@ class Chain:
         queue = taken.add(deposits, self._ledger.genesis.parameters.receipt_form)
         reference = reference_of(self._latest.hash, queue)
         context = BuildContext.of(reference, self._coinbase, 0, 0, 0, int(time.time()), {CONTRACT: deposits})
-        built = await self._executor.ask(Build(self._latest.hash, context, tuple(candidates), BUILD_MS))
+        built = await self._executor.request(Build(self._latest.hash, context, tuple(candidates), BUILD_MS))
         for rejected in built.rejected:
             self.pool.discard(rejected.hash, DropReason.INVALID, _now_ms())
         for slow in built.too_slow:
@@ -184,8 +184,8 @@ class Chain:
         """Makes a block of the ledger the newest one."""
         posted, parent = PostedBlock.decode(entry.data), self._latest.hash
         block = ShardBlock(entry.header, posted.receipts, posted.transactions).encode()
-        result = await self._executor.ask(Execute(block, reference_of(parent).encode(), posted.coinbase, None, None))
-        finalized = await self._executor.ask(Finalize(result.hash))
+        result = await self._executor.request(Execute(block, reference_of(parent).encode(), posted.coinbase, None, None))
+        finalized = await self._executor.request(Finalize(result.hash))
         self._latest = result
         for made in finalized:
             accounts = {Address(sender): (nonce, small(balance)) for sender, (nonce, balance) in made.senders.items()}

@@ -45,7 +45,7 @@ class Site:
 
     # the executor's part
 
-    async def ask(self, request):
+    async def request(self, request):
         if isinstance(request, Accounts):
             return [self.account(root, address) for root, address in request.wanted]
         return self.account(request.selector, request.address)

@@ -9,9 +9,10 @@ import trio
 import trio.lowlevel
 import trio.testing
 
-from node.admission import stateless, queue as waiting
-from node.admission.submission import Admission
+from node.admission import queue as waiting
+from node.admission import stateless
 from node.admission.queue import SOURCE
+from node.admission.submission import Admission
 from node.core.effects import Admit, Now
 from node.executors.inline import InlineExecutor
 from node.executors.requests.work import LearnSenders
@@ -53,13 +54,13 @@ class Site:
             lambda peer, reason: self.blamed.append((peer, reason)), lambda *pooled: None,
         )  # fmt: skip
 
-    async def ask(self, request):
+    async def request(self, request):
         if isinstance(request, LearnSenders):
             self.known += request.senders
             return None
         self.counts["asked"] += 1
         await self.before_answer.wait()
-        return await self.link.ask(request)
+        return await self.link.request(request)
 
     def observe(self, name, labels, value):
         self.counts[labels.get("limit", name)] += value

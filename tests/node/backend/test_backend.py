@@ -72,23 +72,23 @@ async def executed(nursery):
 @pytest.mark.parametrize("tag", ["latest", "safe", "pending", "finalized", "earliest"])
 async def test_every_tag_names_the_block_that_heads_name(executed, tag):
     shard = executed.backend.shard(1)
-    block = await shard.ask(Block(tag))
-    assert (block.hash, await shard.ask(Block(block.hash))) == (shard.heads().latest.hash, block)
-    assert small((await shard.ask(Account(tag, RICH))).balance) == 10**22
-    assert await shard.accounts([(tag, RICH), (0, RICH), (1, RICH)]) == [await shard.ask(Account(tag, RICH))] * 2 + [None]
+    block = await shard.request(Block(tag))
+    assert (block.hash, await shard.request(Block(block.hash))) == (shard.heads().latest.hash, block)
+    assert small((await shard.request(Account(tag, RICH))).balance) == 10**22
+    assert await shard.accounts([(tag, RICH), (0, RICH), (1, RICH)]) == [await shard.request(Account(tag, RICH))] * 2 + [None]
 
 
 def test_tags_are_where_they_are_looked_for():
-    """`ShardReads.ask` replaces the tag in a field of this name."""
+    """`ShardReads.request` replaces the tag in a field of this name."""
     asked = [kind for kind in REQUESTS.values() if issubclass(kind, ClientRead | ClientCall)]
     assert {name for kind in asked for name, declared in kind.__annotations__.items() if declared == "BlockSelector"} == {"selector"}
 
 
 async def test_unknown_blocks_transactions_and_shards_are_none(executed):
     shard = executed.backend.shard(0)
-    assert await shard.ask(Block(1)) is None
-    assert await shard.ask(Block(b"\1" * 32)) is None
-    assert await shard.ask(Account(1, RICH)) is None
+    assert await shard.request(Block(1)) is None
+    assert await shard.request(Block(b"\1" * 32)) is None
+    assert await shard.request(Account(1, RICH)) is None
     for read in (shard.transaction, shard.receipt, shard.outgoing_receipt, shard.pooled_transaction):
         assert await read(b"\1" * 32) is None
     assert await shard.outgoing_of(b"\1" * 32) == ()
@@ -98,7 +98,7 @@ async def test_unknown_blocks_transactions_and_shards_are_none(executed):
 async def test_pages_of_accounts_add_up_to_the_supply(executed):
     shard, total, after = executed.backend.shard(0), 0, None
     while True:
-        page = await shard.ask(AccountsPage(0, after, 1))
+        page = await shard.request(AccountsPage(0, after, 1))
         total, after = total + small(page.balance), page.last
         if after is None:
             break
@@ -149,15 +149,15 @@ async def test_a_crossing_is_taken_in_by_the_first_crosslink_at_or_above_its_blo
         + [Persist(crosslink_key(0, 4), stamp[3]), Persist(crosslink_key(0, 300), stamp[6]), Persist(crosslink_key(1, 500), stamp[6])]
     )
     for number, height in ((1, 3), (4, 3), (5, 6), (300, 6)):
-        found = await node.backend.crossing(outgoing(number))
+        found = await node.backend.receipt_progress(outgoing(number))
         assert (found.crosslink, found.crosslink_timestamp) == (BlockRef(height, blocks[height].hash_tree_root()), 100 + height)
-    assert (await node.backend.crossing(outgoing(301))).crosslink is None
+    assert (await node.backend.receipt_progress(outgoing(301))).crosslink is None
 
 
 async def test_a_crossing_tells_when_the_message_was_here():
     node = Node()
     await node.store.write([Persist(crosslink_key(0, 4), (3).to_bytes(8, "big") + (103).to_bytes(8, "big"))])
-    assert (await node.backend.crossing(outgoing(4))).bundle_ms is None
+    assert (await node.backend.receipt_progress(outgoing(4))).bundle_ms is None
     node.core.context.now = Now(monotonic_ms=9_000, wall_ms=1_009_500)
     message = CrossShardReceipt(0, 1, 0, 0, RICH, RICH, 1, 0, 0, bytes(20), b"")
     sent = empty_summary(2)
@@ -167,9 +167,9 @@ async def test_a_crossing_tells_when_the_message_was_here():
     inbound.channels[0].advance_target(sent.outgoing[1], 0)
     node.core.context.now = Now(monotonic_ms=9_100, wall_ms=1_009_600)
     assert inbound.offer(None, Bundle(0, 1, 0, bytes(32), (message,)))
-    assert (await node.backend.crossing(outgoing(4))).bundle_ms == 1_009_600
+    assert (await node.backend.receipt_progress(outgoing(4))).bundle_ms == 1_009_600
     assert (node.backend.final_at(2, 1), node.backend.final_at(0, 4)) == (1_009_500, None)
-    assert (await node.backend.crossing(outgoing(4, source=1))).crosslink is None
+    assert (await node.backend.receipt_progress(outgoing(4, source=1))).crosslink is None
 
 
 def test_supply_holds_every_term_and_health_tells_what_is_off():
@@ -229,7 +229,7 @@ class AheadExecutor:
 
     transaction_view = TransactionView(b"\3" * 32, b"", RICH, 1, b"\2" * 32, 0, b"", 0)
 
-    async def ask(self, request):
+    async def request(self, request):
         match request:
             case Transaction():
                 return self.transaction_view
@@ -248,11 +248,11 @@ async def test_what_is_found_by_its_hash_is_told_once_its_block_is_the_latest():
     shard, head = node.backend.shard(0), node.core.shards[0].tree.head
     questions = (shard.transaction, shard.receipt, shard.outgoing_receipt, shard.outgoing_of)
     assert [bool(await question(b"\3" * 32)) for question in questions] == [False] * 4
-    wanted = await shard.ask(Logs(LogFilter()))
+    wanted = await shard.request(Logs(LogFilter()))
     assert (wanted.first, wanted.last) == (0, 0)
     head.info = replace(head.info, height=1)
     assert [bool(await question(b"\3" * 32)) for question in questions] == [True] * 4
-    assert (await shard.ask(Logs(LogFilter(first="earliest", last=7)))).last == 7
+    assert (await shard.request(Logs(LogFilter(first="earliest", last=7)))).last == 7
 
 
 def test_a_node_answers_for_the_shards_it_keeps_and_those_of_its_seats():
@@ -261,8 +261,8 @@ def test_a_node_answers_for_the_shards_it_keeps_and_those_of_its_seats():
     backend = NodeBackend(
         core=core, links=links, store=node.store, submit=node.submit, peers=lambda: 3, feed=Feed(core), kept=frozenset({1}),
     )  # fmt: skip
-    assert [backend.answers_for(shard) for shard in range(2)] == [True, True]
+    assert [backend.serves(shard) for shard in range(2)] == [True, True]
     core.context.local = ()
-    assert [backend.answers_for(shard) for shard in range(2)] == [False, True], "it has shard 0 for a later epoch, or for an earlier one"
+    assert [backend.serves(shard) for shard in range(2)] == [False, True], "it has shard 0 for a later epoch, or for an earlier one"
     del backend._shards[1]
-    assert not backend.answers_for(1), "it joins from a snapshot"
+    assert not backend.serves(1), "it joins from a snapshot"

@@ -58,7 +58,7 @@ async def test_nobody_waits_for_ever(autojump_clock):
 
 async def test_calls_wait_at_the_door_and_orders_do_not(autojump_clock):
     client = Client()
-    gate = client.app._addresses["/shard/0"]._context.door
+    gate = client.app._addresses["/shard/0"]._context.call_gate
     async with gate.closed():
         assert await client.result("dev_mine", 2) == "0xc"
         refused = await client.error("eth_getBalance", "0x" + "00" * 20)

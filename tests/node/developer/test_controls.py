@@ -13,7 +13,7 @@ from node.config import NodeConfig
 from node.core.building.times import HELD_MS
 from node.core.effects import DropTransaction, Mine, SetMining, SetTimestamp
 from node.core.records import CLOCK_KEY
-from node.developer.controls import MINED_BLOCKS_MAX, OPERATION_BLOCKS_MAX, COMMAND_TIMEOUT_SECONDS, TIMESTAMP_MAX, Controls
+from node.developer.controls import COMMAND_TIMEOUT_SECONDS, MINED_BLOCKS_MAX, OPERATION_BLOCKS_MAX, TIMESTAMP_MAX, Controls
 from node.driver.clock import Clock
 from node.driver.loop import clocks
 from node.rpc.errors import control_error

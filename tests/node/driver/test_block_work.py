@@ -14,7 +14,7 @@ class Refusing:
     def __init__(self, reason):
         self.reason = reason
 
-    async def ask(self, request):
+    async def request(self, request):
         assert isinstance(request, work.Execute)
         raise InvalidBlock(self.reason, "the storage of a contract")
 

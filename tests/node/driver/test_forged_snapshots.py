@@ -65,7 +65,7 @@ async def height_reached(peers):
         while peers.asked.count(("liar", AncestryOf)) < 3 and not peers.blamed:  # noqa: ASYNC110 - the clock jumps
             await trio.sleep(1)
         nursery.cancel_scope.cancel()
-    head = await link.ask(work.Head())
+    head = await link.request(work.Head())
     await link.stop()
     assert "honest" not in {peer for peer, _ in peers.blamed}
     return head.result.number

@@ -171,7 +171,7 @@ class Builder:
     def __init__(self, *lost):
         self.lost, self.parents = lost, []
 
-    async def ask(self, request):
+    async def request(self, request):
         await trio.sleep(1)
         self.parents.append(request.parent_hash)
         if request.parent_hash in self.lost:
@@ -235,7 +235,7 @@ class Link:
     def __init__(self):
         self.began, self.ended = 0, 0
 
-    async def ask(self, request):
+    async def request(self, request):
         assert isinstance(request, work.Execute)
         self.began += 1
         try:
@@ -318,7 +318,7 @@ class Numbered:
     def __init__(self):
         self.withdrawn, self.taken_back, self.asked = [], trio.Event(), []
 
-    async def ask(self, request):
+    async def request(self, request):
         match request:
             case work.WithdrawExecutions(number):
                 self.withdrawn.append(number)

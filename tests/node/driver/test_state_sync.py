@@ -6,8 +6,8 @@ import pytest
 import trio
 
 from node.driver.peer_client import PeerClient
-from node.driver.trie_download import EMPTY_RESPONSES_MAX
 from node.driver.state_sync import StateSync
+from node.driver.trie_download import EMPTY_RESPONSES_MAX
 from node.executors.inline import InlineExecutor
 from node.executors.requests import work
 from p2p.messages import Ancestry, AncestryOf, BundleByNonce, Pooled, StateNodes, StateOf, TransactionBatch, decode_request
@@ -62,7 +62,9 @@ class Peers:
         core = SimpleNamespace(beacon=SimpleNamespace(tree=SimpleNamespace(head=SimpleNamespace(outcome=state))), context=context)
         observe = lambda name, labels, value: self.counted.append((name, value))  # noqa: E731
         penalize = lambda peer, reason: self.blamed.append((peer, reason))  # noqa: E731
-        return StateSync(core, PeerClient(lambda shard: self.names, self.request, observe, penalize), observe, penalize, self.admitted.append)
+        return StateSync(
+            core, PeerClient(lambda shard: self.names, self.request, observe, penalize), observe, penalize, self.admitted.append
+        )
 
     async def bring(self, make_link=InlineExecutor, has_receipts=True):
         async with trio.open_nursery() as nursery:
@@ -71,7 +73,7 @@ class Peers:
             joiner = self.joiner()
             head = await joiner.bring(0, link)
             assert joiner.progress == {}
-            bundle = await link.ask(work.OutgoingBundle(1, 0, 64))
+            bundle = await link.request(work.OutgoingBundle(1, 0, 64))
             await link.stop()
         before = self.source.executor.store.block(self.source.hash(BLOCKS - 1)).result
         assert (head.result.hash, head.result.supply) == (before.hash, before.supply)
@@ -108,8 +110,8 @@ async def test_every_node_of_the_state_is_counted(source):
     steps = []
 
     class Executor(InlineExecutor):
-        async def ask(self, request):
-            answer = await super().ask(request)
+        async def request(self, request):
+            answer = await super().request(request)
             if isinstance(request, work.Join):
                 steps.append(answer)
             return answer
@@ -152,13 +154,13 @@ async def test_an_executor_that_is_lost_costs_a_new_beginning(source, autojump_c
     class Executor(InlineExecutor):
         lost = 0
 
-        async def ask(self, request):
+        async def request(self, request):
             if isinstance(request, kind) and not self.lost:
                 self.lost = 1
                 if is_done:
-                    await super().ask(request)
+                    await super().request(request)
                 raise ExecutorLost("it ended before it answered")
-            return await super().ask(request)
+            return await super().request(request)
 
     await Peers(source, ["honest"]).bring(Executor)
 

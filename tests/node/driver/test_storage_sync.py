@@ -8,8 +8,8 @@ import trio
 
 from node.driver import storage_sync as carrying
 from node.driver.peer_client import PeerClient
-from node.driver.trie_download import EMPTY_RESPONSES_MAX
 from node.driver.storage_sync import RECOPY_BLOCKS, StorageSync
+from node.driver.trie_download import EMPTY_RESPONSES_MAX
 from node.executors.requests import work
 from p2p.messages import StateNodes, decode_request
 from primitives.errors import EncodingReason, ExecutorLost
@@ -34,7 +34,7 @@ class Executor:
         self.copies = StorageCopies(SimpleNamespace(store=SimpleNamespace(database=self.database)))
         self.found, self.losses, self.asked = MovingStorage((), ()), 0, []
 
-    async def ask(self, request):
+    async def request(self, request):
         await trio.lowlevel.checkpoint()
         self.asked.append(type(request))
         match request:

@@ -52,7 +52,7 @@ def execute(block, number=None, available=None):
 
 
 async def add_block(executor, candidates=(), view=1):
-    parent = (await executor.ask(work.Head())).result.hash
-    built = await executor.ask(build(parent, context(view), candidates))
-    (block,) = await executor.ask(work.Finalize(built.result.hash))
+    parent = (await executor.request(work.Head())).result.hash
+    built = await executor.request(build(parent, context(view), candidates))
+    (block,) = await executor.request(work.Finalize(built.result.hash))
     return built, block

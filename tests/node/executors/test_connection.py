@@ -75,7 +75,7 @@ async def test_garbage_instead_of_an_answer_ends_the_child_and_tells_who_waits(c
 
     async def ask():
         with pytest.raises(ExecutorLost):
-            await running.ask(SetFinalized(1))
+            await running.request(SetFinalized(1))
         lost.append(True)
 
     with trio.fail_after(20):
@@ -88,7 +88,7 @@ async def test_garbage_instead_of_an_answer_ends_the_child_and_tells_who_waits(c
 
 
 async def heard_by(witness):
-    return msgspec.msgpack.decode(await witness.ask(Code("latest", bytes(20))))
+    return msgspec.msgpack.decode(await witness.request(Code("latest", bytes(20))))
 
 
 @pytest.mark.parametrize(("request_", "is_withdrawn"), [(Logs(LogFilter()), True), (Receipt(bytes(32)), True), (SetFinalized(1), False)])
@@ -98,7 +98,7 @@ async def test_a_question_that_nobody_waits_for_any_more_is_taken_back_unless_it
     async def ask(task_status):
         with asking:
             task_status.started()
-            await witness.ask(request_)
+            await witness.request(request_)
 
     with trio.fail_after(20):
         async with trio.open_nursery() as nursery:
@@ -119,7 +119,7 @@ async def test_a_question_taken_back_before_it_was_sent_is_not_sent(start):
         for request in (Receipt(bytes(32)), SetFinalized(1)):
             with trio.CancelScope() as asking:
                 async with trio.open_nursery() as nursery:
-                    nursery.start_soon(witness.ask, request)
+                    nursery.start_soon(witness.request, request)
                     await trio.testing.wait_all_tasks_blocked()
                     asking.cancel()
         async with trio.open_nursery() as nursery:
@@ -137,7 +137,7 @@ async def test_more_are_taken_back_than_the_outbox_holds(start):
         with asking:
             async with trio.open_nursery() as nursery:
                 for _ in range(count):
-                    nursery.start_soon(witness.ask, Receipt(bytes(32)))
+                    nursery.start_soon(witness.request, Receipt(bytes(32)))
 
     with trio.fail_after(20):
         async with trio.open_nursery() as nursery:

@@ -4,10 +4,10 @@ import threading
 
 import pytest
 
+from node.executors.database_guard import DatabaseGuard
 from node.executors.inline import InlineExecutor
 from node.executors.requests.calls import Call
 from node.executors.requests.work import Head, Hold, Resume
-from node.executors.database_guard import DatabaseGuard
 from primitives.errors import Busy, Interrupted
 from shard.database import MemoryDatabase
 from shard.views import CallRequest

@@ -58,23 +58,23 @@ async def everything(executor):
     sent = receipts(2)
     candidates = [transfer(GENESIS, 0, 0), transfer(GENESIS, 1, 0, LOGGER, 0, 100_000), outbox_transfer(GENESIS, 2, 0, 5)]
     candidates.append(transfer(GENESIS, 3, 0, value=10**30))
-    genesis = await executor.ask(work.Head())
-    built = await executor.ask(build(genesis.result.hash, context(), candidates))
-    other = await executor.ask(build(genesis.result.hash, context(2, available={1: sent}), candidates[:1]))
-    final = await executor.ask(work.Finalize(built.result.hash))
-    await executor.ask(work.SetFinalized(1))
+    genesis = await executor.request(work.Head())
+    built = await executor.request(build(genesis.result.hash, context(), candidates))
+    other = await executor.request(build(genesis.result.hash, context(2, available={1: sent}), candidates[:1]))
+    final = await executor.request(work.Finalize(built.result.hash))
+    await executor.request(work.SetFinalized(1))
     await add_block(executor, [transfer(GENESIS, 0, 1)], 3)
-    undone = await executor.ask(work.Truncate(built.result.hash))
+    undone = await executor.request(work.Truncate(built.result.hash))
     assert [block.number for block in undone] == [2]
     logged, posted = (keccak256(candidates[i][0]) for i in (1, 2))
     root = built.result.hash
-    (outgoing,) = await executor.ask(reads.OutgoingOf(posted))
-    head = await executor.ask(work.Head())
+    (outgoing,) = await executor.request(reads.OutgoingOf(posted))
+    head = await executor.request(work.Head())
     answers = [
         built.block, without_time(built.result), built.rejected, other.block, final, head.finalized_number, undone, outgoing,
-        await executor.ask(execute(built.block, available={1: sent})) == built.result,
-        await executor.ask(work.ResultOf(root)) == built.result,
-        await executor.ask(reads.OutgoingIn(root)) == (outgoing,),
+        await executor.request(execute(built.block, available={1: sent})) == built.result,
+        await executor.request(work.ResultOf(root)) == built.result,
+        await executor.request(reads.OutgoingIn(root)) == (outgoing,),
     ]  # fmt: skip
     questions = [
         work.Body(root), work.Blocks(1, 9), work.UserTransactions(root), work.OutgoingBundle(1, 0, 9),
@@ -89,8 +89,8 @@ async def everything(executor):
         calls.Search(address(0), 99, 3, before=True), calls.SentBy(address(0), 0), calls.Creator(LOGGER),
         calls.Simulate("latest", (BlockToSimulate(9, 9999, calls=(CALL,)),), False, True),
     ]  # fmt: skip
-    answers += [await executor.ask(question) for question in questions]
-    await executor.ask(work.PruneOutgoing(1, 1))
+    answers += [await executor.request(question) for question in questions]
+    await executor.request(work.PruneOutgoing(1, 1))
     return answers
 
 
@@ -109,8 +109,8 @@ async def test_many_accounts_are_answered_in_the_order_asked(tmp_path, kind):
     async with started(make(kind, tmp_path)) as executor:
         built, _ = await add_block(executor, [transfer(GENESIS, 0, 0)])
         wanted = (*((i % 2, address(i)) for i in range(40)), (77, address(0)), (built.result.hash, address(1)))
-        found = await executor.ask(reads.Accounts(wanted))
-        assert found == tuple([await executor.ask(reads.Account(*one)) for one in wanted])
+        found = await executor.request(reads.Accounts(wanted))
+        assert found == tuple([await executor.request(reads.Account(*one)) for one in wanted])
         assert [i for i, account in enumerate(found) if account is None] == [40]
 
 
@@ -118,17 +118,17 @@ async def test_many_accounts_are_answered_in_the_order_asked(tmp_path, kind):
 async def test_errors_keep_their_type(tmp_path, kind):
     async with started(make(kind, tmp_path, call_deadline_ms=50)) as executor:
         with pytest.raises(InvalidBlock) as block:
-            await executor.ask(execute(b""))
+            await executor.request(execute(b""))
         assert block.value.reason is BlockReason.MALFORMED
         with pytest.raises(InvalidTransaction) as transaction:
-            await executor.ask(calls.Call("latest", request(LOGGER, value=big(2 * RICH))))
+            await executor.request(calls.Call("latest", request(LOGGER, value=big(2 * RICH))))
         assert transaction.value.reason is TransactionReason.INSUFFICIENT_FUNDS
         assert RICH in transaction.value.details.values()
         with pytest.raises(InvalidQuery) as query:
-            await executor.ask(calls.Logs(LogFilter(0, 9)))
+            await executor.request(calls.Logs(LogFilter(0, 9)))
         assert query.value.reason is QueryReason.BEYOND_HEAD
         with pytest.raises(Interrupted) as interrupted:
-            await executor.ask(calls.Call("latest", request(LOOP)))
+            await executor.request(calls.Call("latest", request(LOOP)))
         assert interrupted.value.limit == "call_deadline_ms"
 
 
@@ -137,13 +137,13 @@ async def test_a_peer_that_sends_another_state_ends_no_executor(tmp_path, kind):
     wanted = RequiredStorage(LOGGER, EMPTY_CODE_HASH, keccak256(b"storage"), 1)
     part = (int(Kind.STORAGE), wanted.storage_root)
     async with started(make(kind, tmp_path)) as executor:
-        step = await executor.ask(work.CopyStorage(wanted, (), b"", 1, True))
+        step = await executor.request(work.CopyStorage(wanted, (), b"", 1, True))
         assert step.wanted == ((part,),)
         for nodes in (join([b"another node"]), b"no nodes"):
             with pytest.raises(InvalidEncoding) as refused:
-                await executor.ask(work.CopyStorage(wanted, (part,), nodes, 1, False))
+                await executor.request(work.CopyStorage(wanted, (part,), nodes, 1, False))
             assert refused.value.reason is EncodingReason.MALFORMED
-            step = await executor.ask(work.CopyStorage(wanted, (), b"", 1, False))
+            step = await executor.request(work.CopyStorage(wanted, (), b"", 1, False))
             assert step.wanted == ((part,),), "it is asked for again"
 
 
@@ -153,7 +153,7 @@ async def test_an_endless_call_delays_no_block_and_no_question(tmp_path, kind):
 
     async def call_forever(executor):
         with pytest.raises(Interrupted):
-            await executor.ask(calls.Call("latest", request(LOOP)))
+            await executor.request(calls.Call("latest", request(LOOP)))
         order.append("call")
 
     async with trio.open_nursery() as nursery:
@@ -162,7 +162,7 @@ async def test_an_endless_call_delays_no_block_and_no_question(tmp_path, kind):
             for view in range(1, 4):
                 _, block = await add_block(executor, [transfer(GENESIS, 0, view - 1)], view)
                 order.append(block.number)
-                assert small((await executor.ask(reads.Account("latest", address(0)))).balance) < RICH
+                assert small((await executor.request(reads.Account("latest", address(0)))).balance) < RICH
     assert order == [1, 2, 3, "call"]
 
 
@@ -172,22 +172,22 @@ async def test_an_endless_block_is_taken_back_and_leaves_nothing(tmp_path, kind)
 
     async def execute_forever(executor, block, number):
         with pytest.raises(Interrupted) as interrupted:
-            await executor.ask(execute(block, number))
+            await executor.request(execute(block, number))
         withdrawn.append((number, interrupted.value.limit))
 
     async with started(InlineExecutor(GENESIS, 0, MemoryDatabase())) as other, started(make(kind, tmp_path)) as executor:
-        first = await other.ask(build((await other.ask(work.Head())).result.hash, context(), [transfer(GENESIS, 0, 0)]))
+        first = await other.request(build((await other.request(work.Head())).result.hash, context(), [transfer(GENESIS, 0, 0)]))
         endless = committing(ShardBlock.decode(first.block), transactions=(transfer(GENESIS, 0, 0, LOOP, 0, 2**39)[0],))
         for number in (1, 3):
             async with trio.open_nursery() as nursery:
                 nursery.start_soon(execute_forever, executor, endless, number)
                 await trio.testing.wait_all_tasks_blocked()
                 # answered after the block was given to its lane
-                await executor.ask(reads.Account("latest", address(0)))
-                await executor.ask(work.WithdrawExecutions(number))
-            result = await executor.ask(execute(first.block, number + 1))
+                await executor.request(reads.Account("latest", address(0)))
+                await executor.request(work.WithdrawExecutions(number))
+            result = await executor.request(execute(first.block, number + 1))
             assert without_time(result) == without_time(first.result)
-        assert await executor.ask(work.Body(keccak256(ShardBlock.decode(endless).header))) is None
+        assert await executor.request(work.Body(keccak256(ShardBlock.decode(endless).header))) is None
     assert withdrawn == [(1, "execution_withdrawn"), (3, "execution_withdrawn")]
 
 
@@ -197,15 +197,15 @@ async def test_an_endless_block_does_not_keep_an_executor_from_stopping(tmp_path
 
     async def execute_forever(executor, block):
         with pytest.raises((Interrupted, ExecutorLost)):
-            await executor.ask(execute(block, 1))
+            await executor.request(execute(block, 1))
         ended.append(block)
 
     async with trio.open_nursery() as nursery, started(make(kind, tmp_path)) as executor:
-        first = await executor.ask(build((await executor.ask(work.Head())).result.hash, context(), [transfer(GENESIS, 0, 0)]))
+        first = await executor.request(build((await executor.request(work.Head())).result.hash, context(), [transfer(GENESIS, 0, 0)]))
         endless = committing(ShardBlock.decode(first.block), transactions=(transfer(GENESIS, 0, 0, LOOP, 0, 2**39)[0],))
         nursery.start_soon(execute_forever, executor, endless)
         await trio.testing.wait_all_tasks_blocked()
-        await executor.ask(reads.Account("latest", address(0)))
+        await executor.request(reads.Account("latest", address(0)))
     assert ended == [endless]
 
 
@@ -216,7 +216,7 @@ async def test_calls_beyond_the_queue_are_refused(tmp_path, kind):
 
         async def call():
             try:
-                await executor.ask(calls.Call("latest", request(LOOP)))
+                await executor.request(calls.Call("latest", request(LOOP)))
             except (Busy, Interrupted) as error:
                 outcomes.append(error.limit)
 
@@ -225,7 +225,7 @@ async def test_calls_beyond_the_queue_are_refused(tmp_path, kind):
                 nursery.start_soon(call)
         assert set(outcomes) == {"call_queue_max", "call_deadline_ms"}
         assert QUEUE_MAX[Lane.CALL] <= outcomes.count("call_deadline_ms") <= QUEUE_MAX[Lane.CALL] + 1
-        assert (await executor.ask(work.Head())).result.number == 0
+        assert (await executor.request(work.Head())).result.number == 0
 
 
 async def test_calls_that_nobody_waits_for_leave_their_places_to_others(tmp_path):
@@ -233,7 +233,7 @@ async def test_calls_that_nobody_waits_for_leave_their_places_to_others(tmp_path
 
     async def call(executor):
         try:
-            await executor.ask(calls.Call("latest", request(LOOP)))
+            await executor.request(calls.Call("latest", request(LOOP)))
         except (Busy, Interrupted) as error:
             refused.append(error.limit)
 
@@ -244,9 +244,9 @@ async def test_calls_that_nobody_waits_for_leave_their_places_to_others(tmp_path
                     nursery.start_soon(call, executor)
                 await trio.testing.wait_all_tasks_blocked()
                 # answered after what was refused before it
-                await executor.ask(reads.Account("latest", address(0)))
+                await executor.request(reads.Account("latest", address(0)))
                 nursery.cancel_scope.cancel()
-        assert (await executor.ask(calls.Call("latest", request(LOGGER)))).success, "of the endless ones none runs any more"
+        assert (await executor.request(calls.Call("latest", request(LOGGER)))).success, "of the endless ones none runs any more"
     assert refused == []
 
 
@@ -255,16 +255,16 @@ async def test_calls_go_as_deep_as_their_gas(tmp_path, kind):
     # a transaction may take half of the build budget, and this machine may be busy
     patient = GENESIS.model_copy(update={"parameters": GENESIS.parameters.model_copy(update={"build_budget_ms": NEVER_MS})})
     async with started(make(kind, tmp_path, genesis=patient)) as executor:
-        assert (await executor.ask(calls.Call("latest", request(RECURSION)))).success
+        assert (await executor.request(calls.Call("latest", request(RECURSION)))).success
         built, _ = await add_block(executor, [transfer(GENESIS, 0, 0, RECURSION, 0, 50_000_000)])
-        assert (await executor.ask(reads.Receipt(built.result.transaction_hashes[0]))).status == 1
+        assert (await executor.request(reads.Receipt(built.result.transaction_hashes[0]))).status == 1
 
 
 @pytest.mark.parametrize("kind", ["inline", "link"])
 async def test_traces_go_as_deep_as_calls(tmp_path, kind):
     async with started(make(kind, tmp_path)) as executor:
         for tracer, mark in (("callTracer", b'"type"'), ("flat", b'"depth"'), ("", b'"op":"CALL"')):
-            trace = await executor.ask(calls.TraceCall("latest", request(RECURSION), TraceConfig(tracer=tracer)))
+            trace = await executor.request(calls.TraceCall("latest", request(RECURSION), TraceConfig(tracer=tracer)))
             assert trace.count(mark) == 1025
 
 
@@ -272,12 +272,12 @@ async def test_traces_go_as_deep_as_calls(tmp_path, kind):
 async def test_a_restart_goes_on_where_it_was(tmp_path, kind):
     async with started(make(kind, tmp_path)) as executor:
         await add_block(executor, [transfer(GENESIS, 0, 0)])
-        await executor.ask(work.SetFinalized(1))
-        head = await executor.ask(work.Head())
+        await executor.request(work.SetFinalized(1))
+        head = await executor.request(work.Head())
     with pytest.raises(ExecutorLost):
-        await executor.ask(work.Head())
+        await executor.request(work.Head())
     async with started(make(kind, tmp_path)) as executor:
-        assert await executor.ask(work.Head()) == head
+        assert await executor.request(work.Head()) == head
         assert (head.result.number, head.finalized_number) == (1, 1)
         _, block = await add_block(executor, view=2)
         assert block.number == 2
@@ -295,7 +295,7 @@ async def test_the_process_takes_no_code_from_the_working_directory(tmp_path, mo
     (tmp_path / "node.py").write_text("raise SystemExit(9)")
     monkeypatch.chdir(tmp_path)
     async with started(make("link", tmp_path)) as executor:
-        assert (await executor.ask(work.Head())).result.number == 0
+        assert (await executor.request(work.Head())).result.number == 0
 
 
 async def test_data_in_use_is_refused(tmp_path):
@@ -307,12 +307,12 @@ async def test_data_in_use_is_refused(tmp_path):
 async def test_a_killed_process_comes_back_with_its_state(tmp_path):
     async with started(make("link", tmp_path)) as executor:
         await add_block(executor, [transfer(GENESIS, 0, 0)])
-        pending = await executor.ask(build((await executor.ask(work.Head())).result.hash, context(2), [transfer(GENESIS, 0, 1)]))
-        head, lost = await executor.ask(work.Head()), []
+        pending = await executor.request(build((await executor.request(work.Head())).result.hash, context(2), [transfer(GENESIS, 0, 1)]))
+        head, lost = await executor.request(work.Head()), []
 
         async def call():
             with pytest.raises(ExecutorLost):
-                await executor.ask(calls.Call("latest", request(LOOP)))
+                await executor.request(calls.Call("latest", request(LOOP)))
             lost.append("call")
 
         for restarts in range(2):
@@ -320,19 +320,19 @@ async def test_a_killed_process_comes_back_with_its_state(tmp_path):
                 nursery.start_soon(call)
                 await trio.testing.wait_all_tasks_blocked()
                 os.kill(executor.process_id, signal.SIGKILL)
-            assert await executor.ask(work.Head()) == head
+            assert await executor.request(work.Head()) == head
             assert executor.restarts == restarts + 1
         assert lost == ["call"] * 2
-        (block,) = await executor.ask(work.Finalize(pending.result.hash))
+        (block,) = await executor.request(work.Finalize(pending.result.hash))
         assert block.number == 2
 
 
 async def test_a_bug_ends_the_process_which_comes_back(tmp_path):
     async with started(make("link", tmp_path)) as executor:
-        head = await executor.ask(work.Head())
+        head = await executor.request(work.Head())
         with pytest.raises(ExecutorLost):
-            await executor.ask(work.Finalize(b"\5" * 32))
-        assert await executor.ask(work.Head()) == head
+            await executor.request(work.Finalize(b"\5" * 32))
+        assert await executor.request(work.Head()) == head
         assert executor.restarts == 1
 
 
@@ -340,8 +340,8 @@ async def test_a_bug_met_in_answering_a_client_ends_nothing(tmp_path, capfd):
     async with started(make("link", tmp_path)) as executor:
         for nonsense in (b"latest", None):
             with pytest.raises(QuestionFailed):
-                await executor.ask(calls.Call("latest", nonsense))
-        assert await executor.ask(calls.Call("latest", request(address(1))))
+                await executor.request(calls.Call("latest", nonsense))
+        assert await executor.request(calls.Call("latest", request(address(1))))
         assert executor.restarts == 0
     assert "Traceback" in capfd.readouterr().err
 
@@ -354,7 +354,7 @@ async def test_a_process_that_cannot_come_back_is_waited_for_only_so_long(tmp_pa
         os.kill(executor.process_id, signal.SIGKILL)
         for _ in range(3):
             with pytest.raises(ExecutorLost):
-                await executor.ask(work.Head())
+                await executor.request(work.Head())
     assert executor.process_id is None
 
 

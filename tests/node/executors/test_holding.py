@@ -20,41 +20,41 @@ async def test_a_database_that_is_held_may_be_another_afterwards(kind, tmp_path)
     (tmp_path / "kept").mkdir()
     async with started(make(kind, tmp_path, call_deadline_ms=LATE_MS)) as executor:
         first, _ = await add_block(executor, [transfer(GENESIS, 0, 0)])
-        await executor.ask(work.Settle())
+        await executor.request(work.Settle())
         await executor.hold()
         shutil.copytree(tmp_path / "shard", tmp_path / "kept", dirs_exist_ok=True)
         assert (await executor.resume()).result.hash == first.result.hash
         second, _ = await add_block(executor, [transfer(GENESIS, 0, 1)], 2)
-        assert (await executor.ask(reads.Account("latest", address(0)))).nonce == 2
+        assert (await executor.request(reads.Account("latest", address(0)))).nonce == 2
 
         outcome = []
 
         async def call():
             try:
-                await executor.ask(calls.Call("latest", request(LOOP)))
+                await executor.request(calls.Call("latest", request(LOOP)))
             except Interrupted as error:
                 outcome.append(error.limit)
 
         async def ask():
-            outcome.append((await executor.ask(reads.Account("latest", address(0)))).nonce)
+            outcome.append((await executor.request(reads.Account("latest", address(0)))).nonce)
 
         async with trio.open_nursery() as nursery:
             for _ in range(3):
                 nursery.start_soon(call)  # is ended, at work or not begun yet
             await trio.testing.wait_all_tasks_blocked()
             # answered after the calls have reached their lane
-            await executor.ask(reads.Account("latest", address(0)))
-            await executor.ask(work.Settle())
+            await executor.request(reads.Account("latest", address(0)))
+            await executor.request(work.Settle())
             await executor.hold()
             nursery.start_soon(ask)  # waits
             shutil.rmtree(tmp_path / "shard")
             shutil.copytree(tmp_path / "kept", tmp_path / "shard")
             assert (await executor.resume()).result.hash == first.result.hash
         assert sorted(outcome, key=str) == [1, *["executor_stopping"] * 3]
-        assert await executor.ask(work.ResultOf(second.result.hash)) is None
+        assert await executor.request(work.ResultOf(second.result.hash)) is None
         again, _ = await add_block(executor, [transfer(GENESIS, 0, 1)], 3)
         assert again.result.number == 2
-        assert (await executor.ask(calls.Call("latest", request(LOGGER)))).success
+        assert (await executor.request(calls.Call("latest", request(LOGGER)))).success
 
 
 async def test_a_process_that_is_lost_while_its_database_is_held_opens_it_afterwards(tmp_path, monkeypatch):
@@ -64,7 +64,7 @@ async def test_a_process_that_is_lost_while_its_database_is_held_opens_it_afterw
         await executor.hold()
         with pytest.RaisesGroup(ExecutorLost):
             async with trio.open_nursery() as nursery:
-                nursery.start_soon(executor.ask, reads.Code("latest", LOGGER))
+                nursery.start_soon(executor.request, reads.Code("latest", LOGGER))
                 await trio.testing.wait_all_tasks_blocked()
                 os.kill(executor.process_id, signal.SIGKILL)
         (tmp_path / "shard").rename(tmp_path / "away")

@@ -12,7 +12,7 @@ import trio
 from node.core.sync.ranges import WALK_BLOCKS_MAX
 from node.executors.requests.calls import Call
 from node.peers import forwarding
-from node.peers.forwarding import Forwarder, PeerRpc, read_answers
+from node.peers.forwarding import Forwarder, PeerRpc, decode_responses
 from node.rpc.errors import RpcError
 from node.rpc.forwarding import LOCAL_ONLY, PEER_METHODS, with_forwarding
 from node.rpc.limits import BRACKETS_UNCHECKED_MAX, NESTING_MAX
@@ -212,11 +212,11 @@ async def test_bytes_that_are_no_answer_at_all_are_the_peers_fault() -> None:
 
 async def test_deep_answers_that_a_trace_may_give_are_taken() -> None:
     deep = b'[{"jsonrpc":"2.0","id":0,"result":' + b"[" * 1500 + b'"]]]"' + b"]" * 1500 + b"}]"
-    assert len(await read_answers(deep, 1)) == 1
+    assert len(await decode_responses(deep, 1)) == 1
     wide = b'[{"jsonrpc":"2.0","id":0,"result":[' + b",".join([b"[]"] * 10_000) + b"]}]"
-    assert len(await read_answers(wide, 1)) == 1
+    assert len(await decode_responses(wide, 1)) == 1
     with pytest.raises(InvalidEncoding):
-        await read_answers(b'[{"jsonrpc":"2.0","id":0,"result":' + b"[" * 3000 + b"]" * 3000 + b"}]", 1)
+        await decode_responses(b'[{"jsonrpc":"2.0","id":0,"result":' + b"[" * 3000 + b"]" * 3000 + b"}]", 1)
 
 
 async def test_a_request_that_a_host_refuses_as_a_whole_is_its_users_error_and_not_the_hosts_fault() -> None:
@@ -229,7 +229,7 @@ async def test_a_request_that_a_host_refuses_as_a_whole_is_its_users_error_and_n
         "jsonrpc": "2.0", "id": 7, "error": {"code": -32700, "message": "parse error: arrays and objects nest deeper than 16 levels"}
     }  # fmt: skip
     assert guest.blamed == []
-    refused = await read_answers(b'{"jsonrpc":"2.0","id":null,"error":{"code":-32700,"message":"no"}}', 2)
+    refused = await decode_responses(b'{"jsonrpc":"2.0","id":null,"error":{"code":-32700,"message":"no"}}', 2)
     assert [(error.code, error.message) for error in refused if isinstance(error, RpcError)] == [(-32700, "no")] * 2
 
 
@@ -273,7 +273,7 @@ async def test_slow_calls_that_travel_together_are_answered_before_the_asker_giv
     began = trio.current_time()
     answers = await guest.ask(*(call(i, "eth_call", {"to": ADDRESS}) for i in range(5)))
     assert [answer.get("error", {}).get("code") for answer in answers] == [None, None, -32002, -32002, -32002]  # type: ignore[attr-defined]
-    assert trio.current_time() - began < forwarding.ANSWER_SECONDS_MAX
+    assert trio.current_time() - began < forwarding.RESPONSE_TIMEOUT_SECONDS
 
 
 async def test_no_more_of_a_batch_is_passed_on_when_its_time_is_up(

@@ -56,7 +56,7 @@ async def test_garbage_is_refused_with_a_type(payload):
 
 async def test_an_executor_that_is_away_is_an_empty_answer():
     class Away:
-        async def ask(self, request):
+        async def request(self, request):
             raise ExecutorLost("away")
 
     assert await server(Away()).answer("peer", encode_request(BlocksByRoot(0, (b"\1" * 32,)))) == b""
@@ -83,7 +83,7 @@ async def test_parts_of_a_state_are_read_one_at_a_time(autojump_clock):
     class Slow:
         reading = most = 0
 
-        async def ask(self, request):
+        async def request(self, request):
             self.reading += 1
             self.most = max(self.most, self.reading)
             await trio.sleep(0.05)

@@ -9,7 +9,17 @@ import trio
 from eth_account import Account as Key
 
 from node.backend.finality import FinalityView
-from node.backend.values import BeaconHead, BlockRef, Crossing, CrosslinkView, Heads, PoolCounts, PooledTransaction, PoolView, SupplyTerms
+from node.backend.values import (
+    BeaconHead,
+    BlockRef,
+    CrosslinkView,
+    Heads,
+    PoolCounts,
+    PooledTransaction,
+    PoolView,
+    ReceiptProgress,
+    SupplyTerms,
+)
 from node.executors.requests.calls import Call, CreateAccessList, DumpState, EstimateGas, FeeHistory, Logs
 from node.executors.requests.reads import (
     Account,
@@ -133,7 +143,7 @@ class FakeShard(Explored):
         refs = [BlockRef(n, self.blocks[n].hash) for n in (10, 10, 8)]
         return Heads(*refs, BASE_FEE, BASE_FEE + 5)
 
-    async def ask(self, request):
+    async def request(self, request):
         await self._take(request)
         answer = self.answers.get(type(request))
         return self._answer(request) if answer is None else await answer(request)
@@ -211,7 +221,7 @@ class FakeShard(Explored):
             raise InvalidQuery(QueryReason.UNKNOWN_BLOCK, "header not found")
 
     async def accounts(self, wanted) -> list[AccountView | None]:
-        return [await self.ask(Account(*one)) for one in wanted]
+        return [await self.request(Account(*one)) for one in wanted]
 
     async def transaction(self, hash) -> TransactionView | None:
         await self._take(hash)
@@ -299,7 +309,7 @@ class FakeNode:
         self.channels = FakeChannels()
         self.proof: bytes | None = b"\x01\x02"
         self.finalities: dict[int | None, FinalityView] = {}
-        self.crossed = Crossing(BlockRef(3, b"\x0c" * 32), GENESIS_TIME + 7, 1000 * (GENESIS_TIME + 6) + 250)
+        self.crossed = ReceiptProgress(BlockRef(3, b"\x0c" * 32), GENESIS_TIME + 7, 1000 * (GENESIS_TIME + 6) + 250)
         self.final, self.queued, self.arrived = {}, {}, {}
         self.arrived_at = lambda *receipt: self.arrived.get(receipt)
         self.final_at, self.queued_at = lambda *block: self.final.get(block), lambda hash: self.queued.get(hash)
@@ -313,10 +323,10 @@ class FakeNode:
     def shard(self, shard) -> FakeShard | None:
         return self.shards[shard]
 
-    def answers_for(self, shard) -> bool:
-        return self.keeps(shard) and self.shard(shard) is not None
+    def serves(self, shard) -> bool:
+        return self.always_hosts(shard) and self.shard(shard) is not None
 
-    def keeps(self, shard) -> bool:
+    def always_hosts(self, shard) -> bool:
         return self.shards[shard] is not None
 
     def beacon_head(self) -> BeaconHead:
@@ -342,7 +352,7 @@ class FakeNode:
     async def receipt_proof(self, receipt) -> bytes | None:
         return self.proof
 
-    async def crossing(self, receipt) -> Crossing:
+    async def receipt_progress(self, receipt) -> ReceiptProgress:
         return self.crossed
 
     def is_ready(self) -> bool:

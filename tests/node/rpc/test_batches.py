@@ -45,7 +45,7 @@ async def test_a_shard_is_asked_once_for_many(monkeypatch):
 
     async def accounts(wanted):
         asked.append(len(wanted))
-        return [await client.shard.ask(Account(*one)) for one in wanted]
+        return [await client.shard.request(Account(*one)) for one in wanted]
 
     client.shard.accounts = accounts
     answers = (await client.post([balance(i, WHO) for i in range(9)])).json
@@ -106,7 +106,7 @@ async def test_a_call_that_is_refused_says_nothing_of_the_others():
 
 async def test_a_shard_for_which_peers_should_answer_and_none_does_has_the_same_limits(autojump_clock):
     node = Guest()
-    node.client.node.answers_for = lambda shard: False
+    node.client.node.serves = lambda shard: False
     begun = refuses_every_other(node.client, BATCH_TIMEOUT_SECONDS / 4)
     answers = await node.ask(*(balance(i, {"to": NOBODY}, method="eth_call") for i in range(6)), path="/shard/0")
     assert ["result" in answer for answer in answers] == [True, False, True, False, False, False]
@@ -118,7 +118,7 @@ async def test_what_was_found_within_the_time_is_answered(autojump_clock):
 
     async def accounts(wanted):
         await trio.sleep(2 * BATCH_TIMEOUT_SECONDS)
-        return [await client.shard.ask(Account(*one)) for one in wanted]
+        return [await client.shard.request(Account(*one)) for one in wanted]
 
     client.shard.accounts = accounts
     answers = (await client.post([balance(0, WHO), balance(1, WHO), balance(2, method="eth_chainId")])).json

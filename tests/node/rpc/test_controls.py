@@ -5,7 +5,7 @@ import json
 
 import pytest
 
-from node.backend.controls_interface import Mining, Unsigned
+from node.backend.controls_interface import Mining, UnsignedTransaction
 from node.rpc.errors import INVALID_PARAMS
 from node.rpc.methods.controls import ALIASES, EVERYWHERE, METHODS
 from node.rpc.methods.registry import SHARD
@@ -161,7 +161,7 @@ async def test_an_impersonated_account_sends_and_what_is_left_out_is_chosen():
     await client.result("hardhat_impersonateAccount", WHO)
     assert await client.result("eth_sendTransaction", call, path="/shard/1") == "0x" + "5e" * 32
     base_fee = client.shard.heads().next_base_fee
-    wanted = Unsigned(ADDRESS, b"\x22" * 20, 7, b"\x01", 21_000, 2 * base_fee + 10**9, 10**9, None, ())
+    wanted = UnsignedTransaction(ADDRESS, b"\x22" * 20, 7, b"\x01", 21_000, 2 * base_fee + 10**9, 10**9, None, ())
     assert client.node.controls.orders == [("send", 1, wanted)]
     assert await client.result("eth_accounts") == [WHO]
     await client.result("hardhat_stopImpersonatingAccount", WHO)
@@ -180,7 +180,7 @@ async def test_what_a_transaction_says_is_kept():
     await client.result("eth_sendTransaction", {"from": WHO, "to": WHO, "gasPrice": hex(10**10), "gas": "0xffff"})
     await client.result("eth_sendTransaction", {"from": WHO, "to": WHO, "maxFeePerGas": "0x9", "gas": "0xffff"})
     first, second, third = (wanted for _, _, wanted in client.node.controls.orders)
-    assert first == Unsigned(ADDRESS, None, 0, b"\x60\x00", 0xFFFF, 10**10, 5, 9, ())
+    assert first == UnsignedTransaction(ADDRESS, None, 0, b"\x60\x00", 0xFFFF, 10**10, 5, 9, ())
     assert (second.fee, second.tip) == (10**10, None)
     assert (third.fee, third.tip) == (9, 9)
     for wrong in ({"to": WHO}, {"from": WHO, "nonce": 7}, {"from": WHO, "chainId": "0x1"}, {"from": WHO, "authorizationList": []}, 7):

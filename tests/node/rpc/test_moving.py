@@ -22,7 +22,7 @@ class Real(FakeShard):
         self._handlers = Handlers()
         add_reads(self._handlers, executor, Gate(10_000, lambda: 0.0))
 
-    async def ask(self, question):
+    async def request(self, question):
         return self._handlers.answer(question)
 
 

@@ -8,7 +8,7 @@ import trio
 from wsproto.connection import Connection, ConnectionType
 from wsproto.events import BytesMessage, CloseConnection, Pong, TextMessage
 
-from node.backend.values import BeaconHead, BlockRef, CrosslinkView, HeadMoved, PooledTransaction, TransactionPooled, WentBack
+from node.backend.values import BeaconHead, BlockRef, CrosslinkView, HeadMoved, PooledTransaction, Reverted, TransactionPooled
 from node.executors.requests.reads import BlockLogs
 from node.rpc.transport import server
 from node.rpc.transport.app import Application
@@ -144,7 +144,7 @@ class Node(FakeNode):
         fake = self.shards[shard]
         assert isinstance(fake, Chain)
         del fake.blocks[-count:]
-        self.feed.notify(WentBack())
+        self.feed.notify(Reverted())
 
     def crosslink(self, shard: int, number: int) -> None:
         self.links[shard] = BlockRef(number, b"\x0f" * 32)

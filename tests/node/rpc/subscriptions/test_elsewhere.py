@@ -7,7 +7,7 @@ import trio.testing
 from node.backend.values import BlockRef, HeadMoved
 from node.executors.requests.calls import Logs
 from node.executors.requests.reads import Block, Header
-from node.peers.forwarding import read_answers
+from node.peers.forwarding import decode_responses
 from node.rpc.errors import RpcError, Unhosted
 from node.rpc.remote_shards import ASK, POOLED, request_remote
 from node.rpc.subscriptions import pooled, stream
@@ -29,10 +29,10 @@ class Mover(Node):
     seats = frozenset()
     """Shards for which it answers besides."""
 
-    def answers_for(self, shard) -> bool:
+    def serves(self, shard) -> bool:
         return self.shards[shard] is not None and shard in self.kept | self.seats
 
-    def keeps(self, shard) -> bool:
+    def always_hosts(self, shard) -> bool:
         return shard in self.kept
 
     def hear(self, event: HeadMoved) -> None:
@@ -51,7 +51,7 @@ class Peers:
         for app in self.apps:
             answer = await app.handle_peer_request(shard, body)
             if answer is not None:
-                return await read_answers(answer, len(calls))
+                return await decode_responses(answer, len(calls))
         raise Unhosted(NOBODY)
 
 

@@ -24,7 +24,7 @@ SENT = {
 
 def watch(shard) -> trio.Event:
     """Set once a question's asker does not wait for its answer any more."""
-    shard.gate, ended, ask = trio.Event(), trio.Event(), shard.ask
+    shard.gate, ended, ask = trio.Event(), trio.Event(), shard.request
 
     async def cancellable(request):
         try:
@@ -33,7 +33,7 @@ def watch(shard) -> trio.Event:
             ended.set()
             raise
 
-    shard.ask = cancellable
+    shard.request = cancellable
     return ended
 
 

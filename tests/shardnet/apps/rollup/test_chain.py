@@ -93,7 +93,7 @@ async def test_calls_from_the_shard_that_read_much_stop_no_deposit_behind_them()
             pass
         assert ledger.head > before + 1
         assert ledger.entry(ledger.head).output.taken == 7
-        assert int.from_bytes((await executor.ask(Account("latest", address(2)))).balance, "big") == COIN
+        assert int.from_bytes((await executor.request(Account("latest", address(2)))).balance, "big") == COIN
         # the one that reads all of them has failed, and its coins go back to the shard
         assert [(each.to, each.amount) for each in ledger.withdrawals(0, 9)] == [(address(1), COIN)]
 
@@ -116,7 +116,7 @@ async def test_a_restart_takes_up_blocks_that_the_executor_lacks():
     state = MemoryDatabase({key: value for key, value in database.copy().items() if key[:1] in b"Yys"})
     async with opened(state) as (chain, _, executor):
         assert chain.heads.latest == latest
-        account = await executor.ask(Account("latest", address(0)))
+        account = await executor.request(Account("latest", address(0)))
         assert int.from_bytes(account.balance, "big") == 5 * COIN
         assert not await chain.make_block()
 
