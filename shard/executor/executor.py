@@ -9,12 +9,11 @@ from functools import partial
 import msgspec
 
 from primitives.blocks import BLOCK_VERSION, HEADER_BYTES_MAX, ExtraData, ShardBlock, ShardReference
-from primitives.errors import BlockReason, Interrupted, InvalidBlock, InvalidEncoding, InvalidTransaction, TransactionReason
+from primitives.errors import BlockReason, Interrupted, InvalidBlock, InvalidEncoding, InvalidTransaction
 from primitives.genesis import Genesis
 from primitives.hashing import keccak256
 from primitives.headers import ShardHeader
 from primitives.receipts import BUNDLE_RECEIPTS_MAX, Bundle, CrossShardReceipt, Summary, empty_summary
-from shard.body import check_body
 from shard.contracts import DEVELOPER
 from shard.database import Database
 from shard.engine.interface import BlockContext, BlockExecution, Engine, Meter
@@ -28,7 +27,8 @@ from shard.executor.schema import STORE_VERSION, StoredBlock, StoredGenesis
 from shard.executor.senders import Senders
 from shard.executor.store import BlockStore, finalized_of, genesis_body
 from shard.executor.terms import Terms, next_base_fee, terms_of
-from shard.inbound import check_inbound, choose_inbound, choose_more
+from shard.executor.validation import check_body_and_size, check_inbound_proven, execute_body
+from shard.inbound import choose_inbound, choose_more
 from shard.moving.openings import OpeningThrottle
 from shard.results import BlockResult, BuildContext, Built, Filled, FinalizedBlock, HeadInfo
 from shard.sync.storage import is_whole
@@ -299,16 +299,13 @@ class ShardExecutor:
         parent, parent_header, before = self._parent(header.parent_hash)
         terms = self._terms(parent_header, reference, coinbase)
         extra = check_header(header, parent_header, terms, self.parameters)
-        self._check_body(header, decoded, len(block))
+        check_body_and_size(header, decoded, len(block), self.parameters)
         if available is not None:
-            self._check_inbound(header.number, before, reference, decoded, extra.missing, available)
+            check_inbound_proven(header.number, before, reference, decoded, extra.missing, available, self.parameters, self.shard)
         transactions = self._recovered(decoded.transactions)
         execution = self._begin(header.parent_hash, parent_header, before, terms, header.timestamp, self.is_whole)
-        for receipt in decoded.inbound:
-            _ask(meter)
-            execution.deliver(receipt, meter)
-        self._apply(execution, transactions, meter)
-        # `_check_body` has compared the header's root with the body.
+        execute_body(execution, decoded.inbound, transactions, self.parameters.gas_limit, meter)
+        # `check_body_and_size` has compared the header's root with the body.
         executed = execution.finish(header.transactions_root)
         check_results(header, executed)
         done = Executed(header, block, decoded.inbound, reference.height, before, small(parent.supply), executed)
@@ -450,29 +447,6 @@ class ShardExecutor:
         )
         return self.engine.begin(parent.state_root, context)
 
-    def _check_body(self, header: ShardHeader, block: ShardBlock, size: int) -> None:
-        """Only a body that is not the header's is BAD_BODY, so that all other reasons condemn the header too."""
-        check_body(header, block, self.parameters.receipt_form)
-        # What is delivered is no proposer's choice; `inbound_bytes_max` keeps it well below.
-        if size > self.parameters.block_bytes_max:
-            raise InvalidBlock(BlockReason.BAD_TRANSACTION, f"{size} bytes, at most {self.parameters.block_bytes_max}")
-
-    def _check_inbound(
-        self,
-        height: int,
-        before: Summary,
-        reference: ShardReference,
-        block: ShardBlock,
-        missing: int,
-        available: Mapping[int, tuple[CrossShardReceipt, ...]],
-    ) -> None:
-        undecided = check_inbound(
-            height, before.incoming, reference.inbound, block.inbound, missing, self.parameters, shard=self.shard, available=available
-        )
-        if undecided:
-            source, nonce = min(undecided.items())
-            raise InvalidBlock(BlockReason.BAD_INBOUND, f"nothing proves receipt {nonce} of source {source}")
-
     def _decode(self, raw: bytes) -> Transaction:
         transaction = decode_transaction(raw, impersonation=self.parameters.developer_controls)
         self._check_stateless(transaction)
@@ -486,26 +460,8 @@ class ShardExecutor:
             raise InvalidBlock(BlockReason.BAD_TRANSACTION, str(error)) from error
         return list(zip(transactions, senders, strict=True))
 
-    def _apply(self, execution: BlockExecution, transactions: Sequence[tuple[Transaction, bytes]], meter: Meter | None) -> None:
-        for index, (transaction, sender) in enumerate(transactions):
-            if execution.gas_used + transaction.gas_limit > self.parameters.gas_limit:
-                raise InvalidBlock(BlockReason.BAD_TRANSACTION, f"transaction {index}: its gas limit does not fit the block")
-            _ask(meter)
-            try:
-                execution.apply(transaction, sender, meter)
-            except InvalidTransaction as error:
-                is_missing = error.reason is TransactionReason.STORAGE_MISSING
-                reason = BlockReason.STORAGE_MISSING if is_missing else BlockReason.BAD_TRANSACTION
-                raise InvalidBlock(reason, f"transaction {index}: {error}") from error
-
     def _keep(self, executed: Executed, started: float) -> BlockResult:
         milliseconds = round((self._monotonic() - started) * 1000)
         block, transactions, outgoing, load = records_of(executed, self.shard, self.parameters, milliseconds)
         self.store.put_block(block, executed.body, transactions, outgoing, executed.result.writes, load)
         return block.result
-
-
-def _ask(meter: Meter | None) -> None:
-    # a credit or a plain transfer has no step that asks
-    if meter is not None:
-        meter()

@@ -44,10 +44,6 @@ def supply_after(genesis_supply: int, summary: Summary, parameters: Parameters) 
     return genesis_supply + summary.net if parameters.rules.checks_block_supply else None
 
 
-def _refuse(reason: BlockReason, message: str) -> InvalidBlock:
-    return InvalidBlock(reason, message)
-
-
 def decode_header(data: bytes) -> ShardHeader:
     """The header encoded by `data`.
 
@@ -57,7 +53,7 @@ def decode_header(data: bytes) -> ShardHeader:
     try:
         return ShardHeader.decode(data)
     except InvalidEncoding as error:
-        raise _refuse(BlockReason.MALFORMED, str(error)) from error
+        raise InvalidBlock(BlockReason.MALFORMED, str(error)) from error
 
 
 def check_header(header: ShardHeader, parent: ShardHeader, terms: Terms, parameters: Parameters) -> ExtraData:
@@ -68,15 +64,15 @@ def check_header(header: ShardHeader, parent: ShardHeader, terms: Terms, paramet
             proposer's registered address) or BAD_HEADER.
     """
     if header.number != parent.number + 1:
-        raise _refuse(BlockReason.WRONG_HEIGHT, f"number {header.number} on a parent of number {parent.number}")
+        raise InvalidBlock(BlockReason.WRONG_HEIGHT, f"number {header.number} on a parent of number {parent.number}")
     if not parent.timestamp <= header.timestamp < 2**63:
-        raise _refuse(BlockReason.BAD_TIMESTAMP, f"timestamp {header.timestamp}, parent's is {parent.timestamp}")
+        raise InvalidBlock(BlockReason.BAD_TIMESTAMP, f"timestamp {header.timestamp}, parent's is {parent.timestamp}")
     if header.parent_beacon_block_root != terms.reference.root:
-        raise _refuse(BlockReason.BAD_REFERENCE, "the header references another beacon block than the one it is checked against")
+        raise InvalidBlock(BlockReason.BAD_REFERENCE, "the header references another beacon block than the one it is checked against")
     if header.prev_randao != terms.reference.mix:
-        raise _refuse(BlockReason.BAD_RANDAO, "prev_randao is not the referenced beacon block's mix")
+        raise InvalidBlock(BlockReason.BAD_RANDAO, "prev_randao is not the referenced beacon block's mix")
     if header.coinbase != terms.coinbase:
-        raise _refuse(BlockReason.WRONG_PROPOSER, f"coinbase 0x{header.coinbase.hex()} is not the proposer's 0x{terms.coinbase.hex()}")
+        raise InvalidBlock(BlockReason.WRONG_PROPOSER, f"coinbase 0x{header.coinbase.hex()} is not the proposer's 0x{terms.coinbase.hex()}")
     expected = {
         "gas_limit": terms.gas_limit,
         "base_fee_per_gas": terms.base_fee,
@@ -89,10 +85,10 @@ def check_header(header: ShardHeader, parent: ShardHeader, terms: Terms, paramet
     }
     for name, value in expected.items():
         if getattr(header, name) != value:
-            raise _refuse(BlockReason.BAD_HEADER, f"{name} is {getattr(header, name)!r}, not {value!r}")
+            raise InvalidBlock(BlockReason.BAD_HEADER, f"{name} is {getattr(header, name)!r}, not {value!r}")
     # what is delivered has to be, also where a developer has set a low limit
     if header.gas_used > (parameters.gas_limit if parameters.developer_controls else header.gas_limit):
-        raise _refuse(BlockReason.BAD_HEADER, f"gas_used {header.gas_used} is over the gas limit")
+        raise InvalidBlock(BlockReason.BAD_HEADER, f"gas_used {header.gas_used} is over the gas limit")
     return _extra(header, parameters)
 
 
@@ -100,11 +96,11 @@ def _extra(header: ShardHeader, parameters: Parameters) -> ExtraData:
     try:
         extra = header.extra()
     except InvalidEncoding as error:
-        raise _refuse(BlockReason.BAD_HEADER, f"extra_data: {error}") from error
+        raise InvalidBlock(BlockReason.BAD_HEADER, f"extra_data: {error}") from error
     if extra.version != BLOCK_VERSION:
-        raise _refuse(BlockReason.BAD_HEADER, f"version {extra.version}, this network is at {BLOCK_VERSION}")
+        raise InvalidBlock(BlockReason.BAD_HEADER, f"version {extra.version}, this network is at {BLOCK_VERSION}")
     if extra.missing >> parameters.shard_count + 1:
-        raise _refuse(BlockReason.BAD_HEADER, "extra_data marks sources as missing that do not exist")
+        raise InvalidBlock(BlockReason.BAD_HEADER, "extra_data marks sources as missing that do not exist")
     return extra
 
 
@@ -127,7 +123,7 @@ def check_results(header: ShardHeader, executed: ExecutionResult) -> None:
     for name, reason in _RESULTS:
         said, found = getattr(header, name), getattr(executed, name)
         if said != found:
-            raise _refuse(reason, f"{name}: the header says {_short(said)}, execution gives {_short(found)}")
+            raise InvalidBlock(reason, f"{name}: the header says {_short(said)}, execution gives {_short(found)}")
 
 
 def _short(value: int | bytes) -> str:
