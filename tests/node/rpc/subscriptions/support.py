@@ -136,7 +136,7 @@ class Node(FakeNode):
             fake.outgoing[receipt.id] = replace_view(receipt, block_number=number, block_hash=block_hash)
         event = HeadMoved(shard, number, block_hash, view.encode())
         if told:
-            self.feed.notify(event)
+            self.feed.tell(event)
         return event
 
     def go_back(self, count: int, shard: int = 0) -> None:
@@ -144,15 +144,15 @@ class Node(FakeNode):
         fake = self.shards[shard]
         assert isinstance(fake, Chain)
         del fake.blocks[-count:]
-        self.feed.notify(Reverted())
+        self.feed.tell(Reverted())
 
     def crosslink(self, shard: int, number: int) -> None:
         self.links[shard] = BlockRef(number, b"\x0f" * 32)
-        self.feed.notify(HeadMoved(BEACON, 13, b"\x0b" * 32, b""))
+        self.feed.tell(HeadMoved(BEACON, 13, b"\x0b" * 32, b""))
 
     def pool(self, raw: bytes = POOLED, shard: int = 0) -> bytes:
         hash = decode_transaction(raw).hash
-        self.feed.notify(TransactionPooled(shard, hash, PooledTransaction(raw, ALICE)))
+        self.feed.tell(TransactionPooled(shard, hash, PooledTransaction(raw, ALICE)))
         return hash
 
 

@@ -37,7 +37,7 @@ class Mover(Node):
 
     def hear(self, event: HeadMoved) -> None:
         """A head of shard 0 was gossiped."""
-        self.feed.notify(HeadMoved(event.chain, event.number, event.hash, b""))
+        self.feed.tell(HeadMoved(event.chain, event.number, event.hash, b""))
 
 
 class Peers:
@@ -207,7 +207,7 @@ async def test_while_a_kept_shard_joins_from_a_snapshot_peers_stand_in_for_it(pe
         assert (await socket.call("eth_blockNumber"))["result"] == "0xb"
         mover.shards[0] = peer.shards[0]
         event = peer.block(told=False)
-        mover.feed.notify(event)
+        mover.feed.tell(event)
         assert await numbers(socket, 1) == [12]
         assert not socket.messages
 

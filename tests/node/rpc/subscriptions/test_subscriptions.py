@@ -172,7 +172,7 @@ async def test_a_fault_of_one_block_is_logged_and_the_next_is_told(monkeypatch, 
     async with running() as it:
         socket = await it.socket()
         await socket.subscribe("eth_subscribe", "newHeads")
-        it.node.feed.notify(HeadMoved(0, 11, b"\1" * 32, b"not a header"))
+        it.node.feed.tell(HeadMoved(0, 11, b"\1" * 32, b"not a header"))
         await settled()
         assert "live_fault chain=0" in caplog.text
         it.node.block(told=False)
