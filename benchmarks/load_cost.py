@@ -25,7 +25,7 @@ from shard.engine.reference.computation import ShardComputation
 from shard.engine.reference.state import ShardState
 from shard.executor import records
 from shard.executor.executor import ShardExecutor
-from shard.executor.load import LoadCount
+from shard.executor.load import LoadCounter
 from shard.executor.schema import StateReader
 from shard.results import BuildContext
 from shard.transactions.rlp import creation_address
@@ -43,7 +43,7 @@ TOKEN, POOL = (creation_address(USERS[0].address, nonce) for nonce in range(2))
 SUPPLY, RESERVE = 10**24, 10**22
 DEPLOY_GAS, CALL_GAS = 3_000_000, 250_000
 COINS = bytes(20)
-MEASURING = ((ShardComputation, "_note_call"), (ShardState, "take_calls"), (records, "load_of"), (LoadCount, "finalized"))
+MEASURING = ((ShardComputation, "_note_call"), (ShardState, "take_calls"), (records, "load_of"), (LoadCounter, "finalized"))
 """The functions that note calls, make a block's record and count it."""
 
 Order = tuple[int, bytes, int, bytes]

@@ -17,7 +17,7 @@ from primitives.receipts import empty_summary
 from shard.engine.reference.code import without_pushes
 from shard.engine.reference.rollup import RollupEngine
 from shard.executor.rules import genesis_header
-from shard.rollup.replay import InvalidPosted, Recorder, encode_witness, judge, replay
+from shard.rollup.replay import InvalidRollupBlock, WitnessRecorder, encode_witness, execute_block, replay
 from shard.rollup.rules import ROLLUP, Output, PostedBlock, parameters_of
 
 CHAIN_ID, PRICE = 990_001, 10**9
@@ -57,10 +57,10 @@ def seconds_to_judge(program: Program, gas: int) -> float | None:
     nodes.update(state.writes)
     parent = genesis_header(parameters, 0, state.state_root, empty_summary(2))
     before, block = Output.of(parent, empty_summary(2)).id, PostedBlock(1, bytes(20), (), (_transaction(gas, program.data),)).encode()
-    reader = Recorder(nodes, len(block))
+    reader = WitnessRecorder(nodes, len(block))
     try:
-        judge(CHAIN_ID, gas, before, block, parent, reader)
-    except InvalidPosted:
+        execute_block(CHAIN_ID, gas, before, block, parent, reader)
+    except InvalidRollupBlock:
         return None
     witness = encode_witness(parent.encode(), reader.found)
     gc.collect()

@@ -19,7 +19,7 @@ _MASK32, _MASK160 = 2**32 - 1, 2**160 - 1
 
 
 @dataclass(frozen=True, slots=True)
-class Awaited:
+class PendingCallback:
     """A callback that is paid for and still to come."""
 
     sender: bytes
@@ -38,14 +38,14 @@ class Awaited:
         return self.gas * self.price
 
 
-def read_awaited(read: ReadWord, call_id: bytes) -> Awaited | None:
+def read_pending_callback(read: ReadWord, call_id: bytes) -> PendingCallback | None:
     """The callback awaited for a call; None when none is."""
     slot = _slot(call_id)
     first, second = read(OUTBOX, slot), read(OUTBOX, slot + 1)
     if not first:
         return None
     sender, refund_to = ((word & _MASK160).to_bytes(20, "big") for word in (first, second))
-    return Awaited(sender, first >> 160 & _MASK32, first >> 192, second >> 160, refund_to)
+    return PendingCallback(sender, first >> 160 & _MASK32, first >> 192, second >> 160, refund_to)
 
 
 def closed_words(call_id: bytes) -> dict[int, int]:
@@ -54,7 +54,7 @@ def closed_words(call_id: bytes) -> dict[int, int]:
     return {slot: 0, slot + 1: 0}
 
 
-def answered_words(read: ReadWord, sender: bytes) -> dict[int, int]:
+def result_count_words(read: ReadWord, sender: bytes) -> dict[int, int]:
     """Slots of Outbox once one more result has come for `sender`. Version 1 of the rules does not count them."""
     slot = int.from_bytes(keccak256(OUTBOX_CONTRACT.slots["callers"].to_bytes(32, "big") + sender.rjust(32, b"\0")), "big")
     return {slot: read(OUTBOX, slot) + (1 << 64)}

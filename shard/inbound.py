@@ -57,7 +57,7 @@ def _covers(recorded: ChannelTotals, count: int, value: int) -> bool:
 
 
 @dataclass(slots=True)
-class Room:
+class InboundBudget:
     """What a block still has left for inbound receipts."""
 
     receipt_gas_max: int
@@ -70,7 +70,7 @@ class Room:
     """Whether the rules know receipts of Mover."""
 
     @classmethod
-    def of(cls, parameters: Parameters) -> Room:
+    def of(cls, parameters: Parameters) -> InboundBudget:
         """The room of an empty block."""
         return cls(
             parameters.receipt_gas_max,
@@ -117,14 +117,14 @@ def choose_inbound(
     """
     missing = 0
 
-    def next_of(source: int, nonce: int, _room: Room) -> CrossShardReceipt | None:
+    def next_of(source: int, nonce: int, _budget: InboundBudget) -> CrossShardReceipt | None:
         nonlocal missing
-        receipt = _held(available, source, nonce)
+        receipt = _lookup(available, source, nonce)
         if receipt is None:
             missing |= 1 << source
         return receipt
 
-    return tuple(_in_order(height, _Progress.of(taken), recorded, next_of, Room.of(parameters))), missing
+    return tuple(_in_order(height, _Progress.of(taken), recorded, next_of, InboundBudget.of(parameters))), missing
 
 
 def choose_more(
@@ -141,9 +141,9 @@ def choose_more(
     """
     if not parameters.rules.has_optional_inbound:
         return iter(())
-    progress, room = _beyond(taken, chosen, parameters)
+    progress, budget = _beyond(taken, chosen, parameters)
     most = INBOUND_PER_BLOCK_MAX - len(chosen)
-    return _in_order(height, progress, recorded, lambda source, nonce, _room: _held(available, source, nonce), room, most)
+    return _in_order(height, progress, recorded, lambda source, nonce, _budget: _lookup(available, source, nonce), budget, most)
 
 
 def check_inbound(
@@ -180,7 +180,7 @@ def check_inbound(
     marked = 0
 
     # one that is not here may be one that nothing recorded pays for: whether it is rightly left out shows when it is
-    def next_of(source: int, nonce: int, room: Room) -> CrossShardReceipt | None:
+    def next_of(source: int, nonce: int, budget: InboundBudget) -> CrossShardReceipt | None:
         nonlocal marked
         queue = queues.get(source, ())
         position = nonce - taken[source].count
@@ -189,12 +189,12 @@ def check_inbound(
         if missing >> source & 1:
             marked |= 1 << source
             return None
-        receipt = _held(available, source, nonce)
-        if receipt is None and not room.fits_none:
+        receipt = _lookup(available, source, nonce)
+        if receipt is None and not budget.fits_none:
             needed.setdefault(source, nonce)
         return receipt
 
-    required = tuple(_in_order(height, _Progress.of(taken), recorded, next_of, Room.of(parameters)))
+    required = tuple(_in_order(height, _Progress.of(taken), recorded, next_of, InboundBudget.of(parameters)))
     more = receipts[len(required) :]
     if required != tuple(receipts[: len(required)]) or (more and not parameters.rules.has_optional_inbound):
         raise _bad("not the inbound order")
@@ -218,11 +218,11 @@ class _Progress:
     def of(cls, taken: Sequence[ChannelTotals]) -> _Progress:
         return cls([totals.count for totals in taken], [totals.value for totals in taken])
 
-    def take(self, receipt: CrossShardReceipt, recorded: ChannelTotals, room: Room) -> bool:
+    def take(self, receipt: CrossShardReceipt, recorded: ChannelTotals, budget: InboundBudget) -> bool:
         """Takes in a source's next receipt; False, and nothing happens, where it does not fit or nothing recorded pays for it."""
         source = receipt.source
         count, value = self.nonces[source] + 1, self.values[source] + receipt.amount + receipt.fee
-        if not _covers(recorded, count, value) or not room.take(receipt):
+        if not _covers(recorded, count, value) or not budget.take(receipt):
             return False
         self.nonces[source], self.values[source] = count, value
         return True
@@ -232,37 +232,39 @@ def _in_order(
     height: int,
     progress: _Progress,
     recorded: Sequence[ChannelTotals],
-    next_of: Callable[[int, int, Room], CrossShardReceipt | None],
-    room: Room,
+    next_of: Callable[[int, int, InboundBudget], CrossShardReceipt | None],
+    budget: InboundBudget,
     most: int = INBOUND_PER_BLOCK_MAX,
 ) -> Iterator[CrossShardReceipt]:
     """One receipt a source, round after round; a source that cannot go on is out for the rest of the block."""
     sources, nonces = len(recorded), progress.nonces
     active = [source for source in ((height + i) % sources for i in range(sources)) if nonces[source] < recorded[source].count]
     while active:
-        going_on = []
+        still_active = []
         for source in active:
             if most == 0:
                 return
-            receipt = next_of(source, nonces[source], room)
-            if receipt is None or not progress.take(receipt, recorded[source], room):
+            receipt = next_of(source, nonces[source], budget)
+            if receipt is None or not progress.take(receipt, recorded[source], budget):
                 continue
             yield receipt
             most -= 1
             if nonces[source] < recorded[source].count:
-                going_on.append(source)
-        active = going_on
+                still_active.append(source)
+        active = still_active
 
 
-def _beyond(taken: Sequence[ChannelTotals], required: Sequence[CrossShardReceipt], parameters: Parameters) -> tuple[_Progress, Room]:
+def _beyond(
+    taken: Sequence[ChannelTotals], required: Sequence[CrossShardReceipt], parameters: Parameters
+) -> tuple[_Progress, InboundBudget]:
     """Where a block stands once it has taken in what it has to: calls may then use all the gas that is left for receipts."""
-    progress, room = _Progress.of(taken), Room.of(parameters)
+    progress, budget = _Progress.of(taken), InboundBudget.of(parameters)
     for receipt in required:
-        room.take(receipt)
+        budget.take(receipt)
         progress.nonces[receipt.source] += 1
         progress.values[receipt.source] += receipt.amount + receipt.fee
-    room.call_gas = room.gas
-    return progress, room
+    budget.call_gas = budget.gas
+    return progress, budget
 
 
 def _check_more(
@@ -272,19 +274,19 @@ def _check_more(
     """Whether a block has room for what it takes in beyond what it has to. That it is genuine is checked with all the others."""
     if len(required) + len(more) > INBOUND_PER_BLOCK_MAX:
         raise _bad(f"more than {INBOUND_PER_BLOCK_MAX} receipts")
-    progress, room = _beyond(taken, required, parameters)
+    progress, budget = _beyond(taken, required, parameters)
     for receipt in more:
-        if not progress.take(receipt, recorded[receipt.source], room):
+        if not progress.take(receipt, recorded[receipt.source], budget):
             raise _bad(f"there is no room for receipt {receipt.nonce} of source {receipt.source}, or nothing recorded pays for it")
 
 
-def _held(available: Mapping[int, Sequence[CrossShardReceipt]], source: int, nonce: int) -> CrossShardReceipt | None:
-    held = available.get(source, ())
-    index = nonce - held[0].nonce if held else -1
-    if not 0 <= index < len(held):
+def _lookup(available: Mapping[int, Sequence[CrossShardReceipt]], source: int, nonce: int) -> CrossShardReceipt | None:
+    known = available.get(source, ())
+    index = nonce - known[0].nonce if known else -1
+    if not 0 <= index < len(known):
         return None
-    assert held[index].nonce == nonce, "receipts held are contiguous"
-    return held[index]
+    assert known[index].nonce == nonce, "receipts held are contiguous"
+    return known[index]
 
 
 def _by_source(receipts: Sequence[CrossShardReceipt], shard: int, shard_count: int) -> dict[int, list[CrossShardReceipt]]:
@@ -306,10 +308,10 @@ def _first_unknown(
     """Nonce of the first receipt of `queue` that may or may not be what its source sent."""
     unknown = None
     for nonce, receipt in enumerate(queue, taken.count):
-        held = _held(available, receipt.source, nonce)
-        if receipt.nonce != nonce or (held is not None and held != receipt):
+        known = _lookup(available, receipt.source, nonce)
+        if receipt.nonce != nonce or (known is not None and known != receipt):
             raise _bad(f"receipt {nonce} of source {receipt.source} is not what the source sent")
-        if held is None and unknown is None:
+        if known is None and unknown is None:
             unknown = nonce
     if unknown is None:
         return None

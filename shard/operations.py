@@ -123,7 +123,7 @@ def is_protected(address: bytes, rules: Rules) -> bool:
     return address in PROTECTED or is_built_in or (rules.has_staking and address in PROTECTED_SINCE_2)
 
 
-def complaint_about(operation: Operation, *, nonce: int, balance: int, is_empty: bool, bank: int, rules: Rules) -> str:
+def operation_error(operation: Operation, *, nonce: int, balance: int, is_empty: bool, bank: int, rules: Rules) -> str:
     """Why an operation cannot be done, as a sentence; empty where it can.
 
     Args:
@@ -136,7 +136,7 @@ def complaint_about(operation: Operation, *, nonce: int, balance: int, is_empty:
     """
     who = f"0x{operation.address.hex()}"
     if operation.kind is OperationKind.BLOCK:
-        return _complaint_about_block(operation, rules)
+        return _block_operation_error(operation, rules)
     if is_protected(operation.address, rules):
         return f"{who} is a system contract and cannot be changed"
     match operation.kind:
@@ -153,7 +153,7 @@ def complaint_about(operation: Operation, *, nonce: int, balance: int, is_empty:
     return ""
 
 
-def _complaint_about_block(operation: Operation, rules: Rules) -> str:
+def _block_operation_error(operation: Operation, rules: Rules) -> str:
     if operation.address != DEVELOPER or operation.slot not in set(BlockField):
         return "there is no such field of a block"
     if operation.slot == BlockField.BASE_FEE and operation.value > BASE_FEE_MAX:

@@ -79,7 +79,7 @@ class RejectedTransaction(msgspec.Struct, frozen=True):
     message: str
 
 
-class Filled(msgspec.Struct, frozen=True):
+class FillProgress(msgspec.Struct, frozen=True):
     """How far a block is that takes transactions still."""
 
     waiting: int
@@ -92,7 +92,7 @@ class Filled(msgspec.Struct, frozen=True):
     """Hashes of transactions that alone took too long."""
 
 
-class Built(msgspec.Struct, frozen=True):
+class BuiltBlock(msgspec.Struct, frozen=True):
     """A block this node has built and executed."""
 
     block: bytes

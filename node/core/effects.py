@@ -14,7 +14,7 @@ from p2p.topics import Topic
 from primitives.blocks import ShardReference
 from primitives.errors import InvalidBlock, Reason
 from primitives.receipts import Bundle
-from shard.results import BlockResult, BuildContext, Built, Filled, FinalizedBlock
+from shard.results import BlockResult, BuildContext, BuiltBlock, FillProgress, FinalizedBlock
 
 Peer = str
 """A peer's id as text."""
@@ -92,7 +92,7 @@ class BlockFilled:
     shard: int
     parent: bytes
     view: int
-    filled: Filled | None
+    filled: FillProgress | None
 
 
 @dataclass(frozen=True, slots=True)
@@ -102,7 +102,7 @@ class BlockBuilt:
     shard: int
     parent: bytes
     view: int
-    built: Built | None
+    built: BuiltBlock | None
 
 
 @dataclass(frozen=True, slots=True)

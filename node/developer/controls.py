@@ -24,7 +24,7 @@ from node.executors.requests.reads import Account, BlockReceipts
 from primitives.errors import ControlReason, Interrupted, InvalidControl
 from primitives.hashing import keccak256
 from shard.contracts import DEVELOPER
-from shard.operations import ONCE, Operation, OperationKind, complaint_about
+from shard.operations import ONCE, Operation, OperationKind, operation_error
 from shard.transactions import encode_impersonated
 from shard.transactions.model import intrinsic_gas_of
 from shard.views import AccountView, small
@@ -188,7 +188,7 @@ class Controls:
             is_empty = not account.nonce and not small(account.balance) and account.code_hash == _EMPTY_CODE
             data, fee = operation.encode(), FEE_MULTIPLE * base_fee + TIP_WEI
             gas = max(intrinsic_gas_of(data, False, (), 0))
-            complaint = complaint_about(
+            complaint = operation_error(
                 operation, nonce=account.nonce, balance=small(account.balance), is_empty=is_empty,
                 bank=max(0, small(bank.balance) - gas * fee), rules=self._core.context.parameters.rules,
             )  # fmt: skip

@@ -32,7 +32,7 @@ from primitives.blocks import ShardBlock
 from primitives.errors import BlockReason, Interrupted, InvalidBlock, Unavailable
 from primitives.headers import ShardHeader
 from primitives.receipts import Bundle
-from shard.results import Built, Filled
+from shard.results import BuiltBlock, FillProgress
 from shard.views import small
 
 Work = Execute | Build | BuildBoth | Finalize | Truncate | ReadOutgoing
@@ -121,14 +121,14 @@ class BlockWork:
         shard, parent, view = effect.shard, effect.parent, effect.context.view
         if effect.is_sealed:
             return BlockBuilt(shard, parent, view, await self._built(effect))
-        filled: Filled | None = None
+        filled: FillProgress | None = None
         try:
             filled = await self._executors[shard].request(work.Fill(parent, effect.context, effect.candidates, effect.budget_ms))
         except (Unavailable, InvalidBlock) as error:
             self._failed(shard, error)
         return BlockFilled(shard, parent, view, filled)
 
-    async def _built(self, effect: Build) -> Built | None:
+    async def _built(self, effect: Build) -> BuiltBlock | None:
         """Returns the block, or None if it cannot be built."""
         shard = effect.shard
         try:

@@ -14,14 +14,14 @@ from node.executors.requests.base import Request, Result
 from primitives.blocks import ShardReference
 from primitives.receipts import Bundle, CrossShardReceipt
 from shard.executor.audit import Auditor
+from shard.executor.block_simulation import BlockSimulator
+from shard.executor.call_simulation import CallSimulator
 from shard.executor.dump import Dumper
 from shard.executor.executor import ShardExecutor
-from shard.executor.history import History
+from shard.executor.history import AccountHistory
 from shard.executor.reads import ShardReader
 from shard.executor.schema import StateReader
-from shard.executor.simulating import Simulations
-from shard.executor.simulation import Simulator
-from shard.executor.tracing import Tracing
+from shard.executor.tracing import BlockTracer
 from shard.results import BlockResult
 from shard.sync.joining import ShardJoin
 from shard.sync.moving import StorageCopies, leaving
@@ -108,9 +108,9 @@ def add_block_work(handlers: Handlers, executor: ShardExecutor, gate: Gate) -> N
 def add_reads(handlers: Handlers, executor: ShardExecutor, gate: Gate) -> None:
     """Adds the handlers of clients' reads. Those that may take seconds ask a meter of the gate whether to go on."""
     reader = ShardReader(executor)
-    simulator, simulations = Simulator(executor, reader), Simulations(executor, reader)
-    tracing = Tracing(executor, reader, simulator)
-    history, auditor, dumper = History(executor, reader, tracing), Auditor(executor, reader), Dumper(executor, reader)
+    simulator, simulations = CallSimulator(executor, reader), BlockSimulator(executor, reader)
+    tracing = BlockTracer(executor, reader, simulator)
+    history, auditor, dumper = AccountHistory(executor, reader, tracing), Auditor(executor, reader), Dumper(executor, reader)
 
     def header(selector: BlockSelector) -> bytes | None:
         found = reader.header(selector)

@@ -11,7 +11,7 @@ import plyvel
 
 from primitives.errors import StartupRefused, StorageFailed
 from shard.database.interface import Item
-from shard.database.log import sound_length
+from shard.database.log import valid_length
 
 BLOCK_CACHE_BYTES = 2 * 1024 * 1024
 WRITE_BUFFER_BYTES = 8 * 1024 * 1024
@@ -46,21 +46,21 @@ class LevelDatabase:
         self._failure: StorageFailed | None = None
         try:
             path.mkdir(parents=True, exist_ok=True)
-            self._level = self._opened()
+            self._level = self._open_repaired()
             self._log = self._newest_log()
         except plyvel.CorruptionError as error:
             raise StartupRefused(self._damage(error)) from error
         except (plyvel.Error, OSError) as error:
-            if _is_held(path, _reason(error)):
+            if _is_locked(path, _reason(error)):
                 raise StartupRefused(f"{path} is in use by another process: stop that node, or choose another data folder") from error
             if os.strerror(errno.ENOSPC) in str(error):
                 raise self._failed(error) from error
             reason = f"{path} cannot be opened as a database ({_reason(error)})"
             raise StartupRefused(f"{reason}: put this right and start the node again") from error
 
-    def _opened(self) -> plyvel.DB:
+    def _open_repaired(self) -> plyvel.DB:
         """Opens the files with all checks on. The torn end that a crash leaves in a log is cut off if LevelDB takes it for damage."""
-        lengths = {log: sound_length(log.read_bytes()) for log in self._path.glob("*.log")}
+        lengths = {log: valid_length(log.read_bytes()) for log in self._path.glob("*.log")}
         for log, length in lengths.items():
             if length is None:
                 raise plyvel.CorruptionError(f"{log.name} cannot be read to its end")
@@ -170,11 +170,11 @@ class LevelDatabase:
 
 
 def _reason(error: Exception) -> str:
-    said = error.args[-1]
-    return said.decode(errors="replace") if isinstance(said, bytes) else str(said)
+    detail = error.args[-1]
+    return detail.decode(errors="replace") if isinstance(detail, bytes) else str(detail)
 
 
-def _is_held(path: Path, reason: str) -> bool:
+def _is_locked(path: Path, reason: str) -> bool:
     """Whether LevelDB could not open a folder because another process has its lock, or this one has."""
-    held = (os.strerror(errno.EAGAIN), "already held by process")
-    return any(reason.endswith(f"lock {path / 'LOCK'}: {why}") for why in held)
+    lock_errors = (os.strerror(errno.EAGAIN), "already held by process")
+    return any(reason.endswith(f"lock {path / 'LOCK'}: {why}") for why in lock_errors)

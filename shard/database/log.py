@@ -48,7 +48,7 @@ def _masked(crc: int) -> int:
     return ((crc >> 15 | crc << 17) + 0xA282EAD8) & 0xFFFFFFFF
 
 
-def sound_length(log: bytes) -> int | None:
+def valid_length(log: bytes) -> int | None:
     """Bytes up to the end of the last readable record; None if something unreadable is followed by a readable record.
 
     Checksums are computed only where the log may be torn. Those of the records before are left to LevelDB.

@@ -137,7 +137,7 @@ class ExecutionResult:
     """Inbound receipts first."""
     accounts: Mapping[bytes, AccountState]
     """Every account whose record this block wrote, as it is now; one that is gone reads as empty."""
-    drawn_on: frozenset[bytes]
+    debited: frozenset[bytes]
     """Those of them that can send transactions and have another nonce or a lower balance now. An account need not have sent one:
     authorizations (EIP-7702) and CREATE in delegated code raise its nonce too, and delegated code can pay from its balance."""
     writes: Mapping[bytes, bytes]
@@ -189,7 +189,7 @@ class BlockExecution(Protocol):
         """Gas counted so far."""
 
     @property
-    def is_judging(self) -> bool:
+    def is_replaying(self) -> bool:
         """Whether Replay works in the transaction that runs."""
 
     def deliver(self, receipt: CrossShardReceipt, meter: Meter | None = None) -> TransactionOutcome:
@@ -270,7 +270,7 @@ class Engine(Protocol):
         parent_state_root: bytes,
         context: BlockContext,
         items: Sequence[CrossShardReceipt | tuple[Transaction, bytes]],
-        wanted: Container[int],
+        indices: Container[int],
         config: TraceConfig,
         meter: Meter,
     ) -> tuple[bytes, ...]:
@@ -311,7 +311,7 @@ class Engine(Protocol):
     def summary(self, state_root: bytes) -> Summary:
         """The Summary as Outbox and Inbox hold it."""
 
-    def take_forgotten(self) -> int:
+    def take_evictions(self) -> int:
         """How many contracts' translations were forgotten for want of room since this was last asked."""
 
     def iterate_accounts(self, state_root: bytes, after: bytes = b"") -> Iterator[tuple[bytes, AccountState]]:

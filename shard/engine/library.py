@@ -19,13 +19,13 @@ CONTRACTS = (
 )  # fmt: skip
 
 
-class _Late(ModuleType):
+class _LazyModule(ModuleType):
     """Stands for the module until one of its contracts runs."""
 
 
-def _late(name: str) -> Callable[[Any], Any]:
+def _lazy_contract(name: str) -> Callable[[Any], Any]:
     def run(computation: Any) -> Any:
-        if isinstance(sys.modules.get(REPLACED), _Late):
+        if isinstance(sys.modules.get(REPLACED), _LazyModule):
             del sys.modules[REPLACED]
         return getattr(import_module(REPLACED), name)(computation)
 
@@ -33,6 +33,6 @@ def _late(name: str) -> Callable[[Any], Any]:
 
 
 if "eth.precompiles" not in sys.modules:
-    sys.modules[REPLACED] = _Late(REPLACED)
+    sys.modules[REPLACED] = _LazyModule(REPLACED)
     for _name in CONTRACTS:
-        setattr(sys.modules[REPLACED], _name, _late(_name))
+        setattr(sys.modules[REPLACED], _name, _lazy_contract(_name))

@@ -35,10 +35,10 @@ class Auditor:
         if header is None:
             raise InvalidQuery(QueryReason.UNKNOWN_BLOCK, "header not found")
         accounts, total, last = 0, 0, after or b""
-        wanted = max(1, min(count, PAGE_ACCOUNTS_MAX))
+        limit = max(1, min(count, PAGE_ACCOUNTS_MAX))
         for key, account in self._executor.engine.iterate_accounts(header.state_root, after or b""):
             meter()
             accounts, total, last = accounts + 1, total + account.balance, key
-            if accounts == wanted:
+            if accounts == limit:
                 return BalancePage(accounts, big(total), last)
         return BalancePage(accounts, big(total), None)

@@ -46,15 +46,15 @@ class Dumper:
             address = self._preimage(key)
             if is_protected(address, self._executor.parameters.rules):
                 continue
-            told = self._told(header, address, account, meter, DUMP_BYTES_MAX - size)
-            size += ACCOUNT_BYTES + len(str(told["code"])) + WORD_BYTES * len(told["storage"])  # type: ignore[arg-type]
+            entry = self._dump_account(header, address, account, meter, DUMP_BYTES_MAX - size)
+            size += ACCOUNT_BYTES + len(str(entry["code"])) + WORD_BYTES * len(entry["storage"])  # type: ignore[arg-type]
             if size > DUMP_BYTES_MAX:
                 raise _too_large()
-            accounts["0x" + address.hex()] = told
+            accounts["0x" + address.hex()] = entry
         state = {"accounts": accounts, "best_block_number": header.number, "blocks": [], "transactions": []}
         return gzip.compress(msgspec.json.encode(state), mtime=0)
 
-    def _told(self, header: ShardHeader, address: bytes, account: AccountState, meter: Meter, left: int) -> dict[str, object]:
+    def _dump_account(self, header: ShardHeader, address: bytes, account: AccountState, meter: Meter, left: int) -> dict[str, object]:
         storage: dict[str, str] = {}
         for key, encoded in Trie(self._read, account.storage_root).items():
             meter()

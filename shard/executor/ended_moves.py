@@ -10,24 +10,24 @@ import msgspec
 from primitives.headers import ShardHeader
 from shard.contracts import MOVER, MOVER_CONTRACT
 from shard.engine.interface import Engine
-from shard.executor.logs import Matcher
+from shard.executor.logs import LogMatcher
 from shard.executor.store import BlockStore
 from shard.moving.records import Stage, route_of, stage_of
 from shard.results import EndedMove, FinalizedBlock
 from shard.views import LogFilter
 
 OPENED, CANCELLED = MOVER_CONTRACT.topics["Opened"], MOVER_CONTRACT.topics["Cancelled"]
-_ENDS = Matcher(LogFilter(addresses=(MOVER,), topics=((OPENED, CANCELLED),)))
+_ENDS = LogMatcher(LogFilter(addresses=(MOVER,), topics=((OPENED, CANCELLED),)))
 
 
-def with_moves(told: FinalizedBlock, store: BlockStore, engine: Engine, shard: int) -> FinalizedBlock:
+def with_moves(finalized: FinalizedBlock, store: BlockStore, engine: Engine, shard: int) -> FinalizedBlock:
     """Adds the moves that end in a block. Each is counted on one shard: where it opens, or where it was requested if it does not leave."""
-    block = store.block(told.hash)
+    block = store.block(finalized.hash)
     assert block is not None, "it has just become canonical"
     header = ShardHeader.decode(block.result.header)
     if not _ENDS.may_match(header.logs_bloom):
-        return told
-    return msgspec.structs.replace(told, moves=tuple(_ended(store, engine, shard, told.hash, header.state_root)))
+        return finalized
+    return msgspec.structs.replace(finalized, moves=tuple(_ended(store, engine, shard, finalized.hash, header.state_root)))
 
 
 def _ended(store: BlockStore, engine: Engine, shard: int, block_hash: bytes, state_root: bytes) -> Iterator[EndedMove]:

@@ -18,19 +18,19 @@ from shard.contracts import DEVELOPER
 from shard.database import Database
 from shard.engine.interface import BlockContext, BlockExecution, Engine, Meter
 from shard.executor.ancestors import ancestor_hashes
-from shard.executor.building import TRANSACTION_MS_MAX, OpenBlock
+from shard.executor.building import TRANSACTION_TIMEOUT_MS, OpenBlock
 from shard.executor.ended_moves import with_moves
-from shard.executor.load import LoadCount
-from shard.executor.records import Executed, records_of
+from shard.executor.load import LoadCounter
+from shard.executor.records import ExecutedBlock, records_of
 from shard.executor.rules import check_header, check_results, child_header, decode_header, genesis_header, supply_after
 from shard.executor.schema import STORE_VERSION, StoredBlock, StoredGenesis
-from shard.executor.senders import Senders
+from shard.executor.senders import SenderCache
 from shard.executor.store import BlockStore, finalized_of, genesis_body
-from shard.executor.terms import Terms, next_base_fee, terms_of
+from shard.executor.terms import HeaderTerms, next_base_fee, terms_of
 from shard.executor.validation import check_body_and_size, check_inbound_proven, execute_body
 from shard.inbound import choose_inbound, choose_more
 from shard.moving.openings import OpeningThrottle
-from shard.results import BlockResult, BuildContext, Built, Filled, FinalizedBlock, HeadInfo
+from shard.results import BlockResult, BuildContext, BuiltBlock, FillProgress, FinalizedBlock, HeadInfo
 from shard.sync.storage import is_whole
 from shard.transactions import Transaction, check_stateless, decode_transaction
 from shard.views import big, small
@@ -54,7 +54,7 @@ class Draft:
     parent_header: ShardHeader
     before: Summary
     context: BuildContext
-    terms: Terms
+    terms: HeaderTerms
     extra: ExtraData
     timestamp: int
     inbound: tuple[CrossShardReceipt, ...]
@@ -92,11 +92,11 @@ class ShardExecutor:
         self.parameters = genesis.parameters
         self.shard = shard
         self.engine = engine
-        self.store, self.senders = BlockStore(database), Senders()
+        self.store, self.senders = BlockStore(database), SenderCache()
         self.is_whole = partial(is_whole, database)
         """Whether a contract from another shard can run here, by its storage root and code hash."""
         self._openings = OpeningThrottle(self.is_whole)
-        self._monotonic, self._worked = monotonic, worked or monotonic
+        self._monotonic, self._cpu_time = monotonic, worked or monotonic
         parameters = self.parameters
         self._check_stateless = partial(
             check_stateless, chain_id=parameters.chain_id(shard), chain_id_base=parameters.chain_id_base,
@@ -107,7 +107,7 @@ class ShardExecutor:
         """The newest canonical block; replaced as a whole, so that readers see one or the next."""
         self.finalized_number = self.store.finalized_height()
         """Height of the newest crosslinked block."""
-        self.load = LoadCount(self.store, shard, parameters)
+        self.load = LoadCounter(self.store, shard, parameters)
         self._draft: Draft | None = None
         self._ahead_until = 0.0
         """When `work_ahead` ends, in seconds of `monotonic`."""
@@ -163,7 +163,7 @@ class ShardExecutor:
         block = self.store.block(block_hash)
         return None if block is None else block.result
 
-    def fill(self, parent_hash: bytes, context: BuildContext, candidates: Sequence[tuple[bytes, bytes]], budget_ms: float) -> Filled:
+    def fill(self, parent_hash: bytes, context: BuildContext, candidates: Sequence[tuple[bytes, bytes]], budget_ms: float) -> FillProgress:
         """Executes transactions in the block that is being put together, which is begun where it is another one.
 
         Only one block is open at a time, and only here: it leaves no trace unless `build` seals it.
@@ -182,9 +182,9 @@ class ShardExecutor:
         self._work_on(draft, candidates, budget_ms, leave=len(candidates) // 2 if len(candidates) >= MANY_CANDIDATES else 0)
         self._ahead_until = self._monotonic() + AHEAD_MS_MAX / 1000
         block = draft.block
-        return Filled(block.waiting, block.is_full, block.worked_ms, *block.take_refused())
+        return FillProgress(block.waiting, block.is_full, block.worked_ms, *block.take_rejected())
 
-    def build(self, parent_hash: bytes, context: BuildContext, candidates: Sequence[tuple[bytes, bytes]], budget_ms: float) -> Built:
+    def build(self, parent_hash: bytes, context: BuildContext, candidates: Sequence[tuple[bytes, bytes]], budget_ms: float) -> BuiltBlock:
         """As `fill`; then seals the block, and keeps it as an executed one."""
         draft = self._draft_of(parent_hash, context)
         self._work_on(draft, candidates, budget_ms, is_last=True)
@@ -193,10 +193,10 @@ class ShardExecutor:
         executed = block.execution.finish()
         header = child_header(draft.parent_header, draft.terms, timestamp=draft.timestamp, extra=draft.extra, executed=executed)
         body = ShardBlock(header.encode(), draft.inbound, tuple(block.transactions)).encode()
-        done = Executed(header, body, draft.inbound, draft.terms.reference.height, draft.before, small(draft.parent.supply), executed)
-        result = self._keep(done, started - draft.spent_seconds)
+        done = ExecutedBlock(header, body, draft.inbound, draft.terms.reference.height, draft.before, small(draft.parent.supply), executed)
+        result = self._store_block(done, started - draft.spent_seconds)
         self._openings.seal(result)
-        return Built(body, result, *block.take_refused(), received_more=len(draft.inbound) - draft.required)
+        return BuiltBlock(body, result, *block.take_rejected(), received_more=len(draft.inbound) - draft.required)
 
     def work_ahead(self) -> bool:
         """Goes on with the open block for a moment, when nothing else is to be done. Returns whether there is more to do."""
@@ -230,15 +230,15 @@ class ShardExecutor:
         execution = self._begin(parent_hash, parent_header, before, terms, timestamp, may_open)
         for receipt in chosen:
             execution.deliver(receipt)
-        worked, required = self._worked(), len(chosen)
+        worked, required = self._cpu_time(), len(chosen)
         more = choose_more(parent_header.number + 1, before.incoming, reference.inbound, context.receipts(), chosen, self.parameters)
         chosen = (*chosen, *self._deliver_more(execution, more, context.work_ms_max))
         room = self.parameters.block_bytes_max - len(ShardBlock(bytes(HEADER_BYTES_MAX), tuple(chosen), ()).encode())
-        transaction_ms_max = max(TRANSACTION_MS_MAX, self.parameters.build_budget_ms / 2)
+        transaction_timeout_ms = max(TRANSACTION_TIMEOUT_MS, self.parameters.build_budget_ms / 2)
         block = OpenBlock(
-            execution, terms.gas_limit, room, context.work_ms_max, transaction_ms_max, self._decode, self._monotonic, self._worked
+            execution, terms.gas_limit, room, context.work_ms_max, transaction_timeout_ms, self._decode, self._monotonic, self._cpu_time
         )
-        block.worked_ms = 1000 * (self._worked() - worked)
+        block.worked_ms = 1000 * (self._cpu_time() - worked)
         spent = self._monotonic() - started
         self._draft = Draft(parent, parent_header, before, context, terms, extra, timestamp, tuple(chosen), required, block, spent)
         return self._draft
@@ -308,8 +308,8 @@ class ShardExecutor:
         # `check_body_and_size` has compared the header's root with the body.
         executed = execution.finish(header.transactions_root)
         check_results(header, executed)
-        done = Executed(header, block, decoded.inbound, reference.height, before, small(parent.supply), executed)
-        return self._keep(done, started)
+        done = ExecutedBlock(header, block, decoded.inbound, reference.height, before, small(parent.supply), executed)
+        return self._store_block(done, started)
 
     def finalize(self, block_hash: bytes) -> tuple[FinalizedBlock, ...]:
         """Makes an executed block and its ancestors canonical, synced; returns those that were not, lowest first.
@@ -332,12 +332,12 @@ class ShardExecutor:
             self.latest = path[-1]
         for made in path:
             self._openings.accept(made.result.hash)
-        told = [with_moves(self.load.finalized(made), self.store, self.engine, self.shard) for made in path]
-        if told:
-            told[-1] = msgspec.structs.replace(
-                told[-1], programs_forgotten=self.engine.take_forgotten(), senders_recovered=self.senders.take_recovered()
+        blocks = [with_moves(self.load.finalized(made), self.store, self.engine, self.shard) for made in path]
+        if blocks:
+            blocks[-1] = msgspec.structs.replace(
+                blocks[-1], programs_forgotten=self.engine.take_evictions(), senders_recovered=self.senders.take_recovered()
             )
-        return tuple(told)
+        return tuple(blocks)
 
     def truncate(self, block_hash: bytes) -> tuple[FinalizedBlock, ...]:
         """Ends the canonical chain in `block_hash`, synced (a forced close, PROTOCOL 3); returns the blocks undone, highest first.
@@ -361,7 +361,7 @@ class ShardExecutor:
         if undone:
             self.latest = newest
             self.store.undo_canonical(undone, block_hash)
-            self.load, self._openings = LoadCount(self.store, self.shard, self.parameters), OpeningThrottle(self.is_whole)
+            self.load, self._openings = LoadCounter(self.store, self.shard, self.parameters), OpeningThrottle(self.is_whole)
         return tuple(finalized_of(gone) for gone in undone)
 
     def set_finalized(self, height: int) -> None:
@@ -425,11 +425,11 @@ class ShardExecutor:
             raise InvalidBlock(BlockReason.WRONG_PARENT, f"parent 0x{parent_hash.hex()} was never executed here")
         return parent.result, ShardHeader.decode(parent.result.header), Summary.decode(parent.result.summary)
 
-    def _terms(self, parent: ShardHeader, reference: ShardReference, coinbase: bytes) -> Terms:
+    def _terms(self, parent: ShardHeader, reference: ShardReference, coinbase: bytes) -> HeaderTerms:
         return terms_of(self.parameters, parent, reference, coinbase, lambda slot: self.engine.storage(parent.state_root, DEVELOPER, slot))
 
     def _begin(
-        self, parent_hash: bytes, parent: ShardHeader, before: Summary, terms: Terms, timestamp: int,
+        self, parent_hash: bytes, parent: ShardHeader, before: Summary, terms: HeaderTerms, timestamp: int,
         may_open: Callable[[bytes, bytes], bool],
     ) -> BlockExecution:  # fmt: skip
         ancestors = ancestor_hashes(self.store, parent, parent_hash)
@@ -460,7 +460,7 @@ class ShardExecutor:
             raise InvalidBlock(BlockReason.BAD_TRANSACTION, str(error)) from error
         return list(zip(transactions, senders, strict=True))
 
-    def _keep(self, executed: Executed, started: float) -> BlockResult:
+    def _store_block(self, executed: ExecutedBlock, started: float) -> BlockResult:
         milliseconds = round((self._monotonic() - started) * 1000)
         block, transactions, outgoing, load = records_of(executed, self.shard, self.parameters, milliseconds)
         self.store.put_block(block, executed.body, transactions, outgoing, executed.result.writes, load)

@@ -11,15 +11,15 @@ from shard.executor.executor import ShardExecutor
 from shard.executor.index import PARTY, occurrences
 from shard.executor.reads import ShardReader, receipt_view
 from shard.executor.schema import StoredBlock, StoredTransaction
-from shard.executor.tracing import Tracing
+from shard.executor.tracing import BlockTracer
 from shard.transactions import read_transaction
 from shard.views import ReceiptView, SearchPage
 
 
-class History:
+class AccountHistory:
     """Answers of one shard, of its canonical chain."""
 
-    def __init__(self, executor: ShardExecutor, reader: ShardReader, tracing: Tracing) -> None:
+    def __init__(self, executor: ShardExecutor, reader: ShardReader, tracing: BlockTracer) -> None:
         self._executor, self._reader = executor, reader
         self._tracing = tracing
 

@@ -21,7 +21,7 @@ EMITTER = 0x65
 _HEIGHT_BYTES, _PLACE_BYTES = 8, 4
 _TABLES = [b"X" + bytes((kind,)) for kind in range(256)]
 _digest = hashlib.blake2b
-_KEYS_PER_LOOK = 256
+_KEYS_PER_METER_CALL = 256
 """Keys read between two looks at the meter."""
 
 
@@ -67,7 +67,7 @@ def occurrences(
 
 
 def places(
-    database: Database, wanted: Sequence[tuple[int, frozenset[bytes]]], first: int, last: int, meter: Meter
+    database: Database, constraints: Sequence[tuple[int, frozenset[bytes]]], first: int, last: int, meter: Meter
 ) -> list[tuple[int, tuple[int, ...]]]:
     """(height, places) of the transactions that may have a log with one of the values of each constraint, by rising height.
 
@@ -81,12 +81,12 @@ def places(
         last: height.
         meter: called before each value is looked up and after every so many keys read.
     """
-    readers = [_Reader(database, kind, values, first, last, meter) for kind, values in wanted]
+    readers = [_Reader(database, kind, values, first, last, meter) for kind, values in constraints]
     rarest = next(reader for reader in itertools.cycle(readers) if reader.read_part())
-    others = [(kind, value) for kind, values in wanted if len(values) == 1 and kind != rarest.kind for value in values]
+    others = [(kind, value) for kind, values in constraints if len(values) == 1 and kind != rarest.kind for value in values]
     found = []
     for read, (height, at) in enumerate(sorted(rarest.found.items())):
-        if read % _KEYS_PER_LOOK == 0:
+        if read % _KEYS_PER_METER_CALL == 0:
             meter()
         for kind, value in others:
             # a transaction that has all values has each of them, though perhaps in different logs
@@ -114,8 +114,8 @@ class _Reader:
         """Whether all is read now."""
         self._meter()
         read = 0
-        for height, at in itertools.islice(self._entries, _KEYS_PER_LOOK):
+        for height, at in itertools.islice(self._entries, _KEYS_PER_METER_CALL):
             read += 1
             known = self.found.get(height)
             self.found[height] = frozenset(at) if known is None else known.union(at)
-        return read < _KEYS_PER_LOOK
+        return read < _KEYS_PER_METER_CALL

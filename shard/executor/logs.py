@@ -17,12 +17,12 @@ def _bloom_bits(value: bytes) -> int:
     return bits
 
 
-class Matcher:
+class LogMatcher:
     """A filter, prepared for many blocks and logs."""
 
-    def __init__(self, wanted: LogFilter) -> None:
-        self._addresses = frozenset(wanted.addresses)
-        self._topics = tuple(frozenset(choices or ()) for choices in wanted.topics)
+    def __init__(self, log_filter: LogFilter) -> None:
+        self._addresses = frozenset(log_filter.addresses)
+        self._topics = tuple(frozenset(choices or ()) for choices in log_filter.topics)
         self._masks = [self._masks_of(choices) for choices in (self._addresses, *self._topics) if choices]
 
     def constraints(self) -> list[tuple[int, frozenset[bytes]]]:

@@ -10,9 +10,9 @@ from primitives.headers import ShardHeader
 from shard.engine.interface import Meter
 from shard.executor.executor import ShardExecutor
 from shard.executor.index import places
-from shard.executor.logs import Matcher
+from shard.executor.logs import LogMatcher
 from shard.executor.rules import EMPTY_BLOOM
-from shard.executor.schema import Place, StoredBlock, StoredOutgoing, StoredTransaction
+from shard.executor.schema import BlockLocation, StoredBlock, StoredOutgoing, StoredTransaction
 from shard.views import (
     AccountProof,
     AccountView,
@@ -128,7 +128,7 @@ class ShardReader:
             return None
         return tuple(receipt_view(block, i, t) for i, t in enumerate(self._store.transactions(block.result.hash)))
 
-    def logs(self, wanted: LogFilter, meter: Meter) -> tuple[LogView, ...]:
+    def logs(self, query: LogFilter, meter: Meter) -> tuple[LogView, ...]:
         """Logs that match, in chain order.
 
         Raises:
@@ -136,11 +136,11 @@ class ShardReader:
                 `LOG_RESULTS_MAX`, `LOG_BYTES_MAX`).
             Interrupted: raised by `meter`, which is called as the range is looked through and at every transaction that is read.
         """
-        matcher = Matcher(wanted)
+        matcher = LogMatcher(query)
         found: list[LogView] = []
         size = 0
-        is_range = wanted.block_hash is None and self._height(wanted.first) != self._height(wanted.last)
-        for at, index, transaction in self._log_transactions(wanted, matcher, meter):
+        is_range = query.block_hash is None and self._height(query.first) != self._height(query.last)
+        for at, index, transaction in self._log_transactions(query, matcher, meter):
             meter()
             matching = [log for log in _log_views(at, index, transaction) if matcher.matches(log)]
             found += matching
@@ -164,11 +164,11 @@ class ShardReader:
         header = self.header(selector)
         return None if header is None else self._account(header.state_root, address)
 
-    def accounts(self, wanted: Iterable[tuple[BlockSelector, bytes]]) -> tuple[AccountView | None, ...]:
+    def accounts(self, query: Iterable[tuple[BlockSelector, bytes]]) -> tuple[AccountView | None, ...]:
         """Many accounts, each at a block of its own; a block is looked up once."""
         roots: dict[BlockSelector, bytes | None] = {}
         found: list[AccountView | None] = []
-        for selector, address in wanted:
+        for selector, address in query:
             if selector not in roots:
                 header = self.header(selector)
                 roots[selector] = None if header is None else header.state_root
@@ -251,15 +251,17 @@ class ShardReader:
         block, transaction = self._store.block(place[0]), self._store.transaction(*place)
         return None if block is None or transaction is None else (block, place[1], transaction)
 
-    def _log_transactions(self, wanted: LogFilter, matcher: Matcher, meter: Meter) -> Iterator[tuple[Place, int, StoredTransaction]]:
+    def _log_transactions(
+        self, query: LogFilter, matcher: LogMatcher, meter: Meter
+    ) -> Iterator[tuple[BlockLocation, int, StoredTransaction]]:
         """(block, index, transaction) of those that may hold a log that matches, in chain order."""
-        if wanted.block_hash is not None:
-            block = self._whole(wanted.block_hash)
+        if query.block_hash is not None:
+            block = self._whole(query.block_hash)
             if block is None:
                 raise InvalidQuery(QueryReason.UNKNOWN_BLOCK, "unknown block")
             yield from self._all_of(_place(block))
             return
-        first, last = self._height(wanted.first), self._height(wanted.last)
+        first, last = self._height(query.first), self._height(query.last)
         if first > last:
             raise InvalidQuery(QueryReason.BAD_RANGE, "invalid block range params")
         if last > self._executor.latest.result.number:
@@ -284,7 +286,7 @@ class ShardReader:
                 if transaction is not None:
                     yield indexed, index, transaction
 
-    def _all_of(self, at: Place) -> Iterator[tuple[Place, int, StoredTransaction]]:
+    def _all_of(self, at: BlockLocation) -> Iterator[tuple[BlockLocation, int, StoredTransaction]]:
         return ((at, index, transaction) for index, transaction in enumerate(self._store.transactions(at.hash)))
 
     def _height(self, selector: BlockSelector) -> int:
@@ -304,11 +306,11 @@ def _transaction_view(block: StoredBlock, index: int, transaction: StoredTransac
     )  # fmt: skip
 
 
-def _place(block: StoredBlock) -> Place:
-    return Place(block.result.number, block.result.hash, block.result.timestamp)
+def _place(block: StoredBlock) -> BlockLocation:
+    return BlockLocation(block.result.number, block.result.hash, block.result.timestamp)
 
 
-def _log_views(place: Place, index: int, transaction: StoredTransaction) -> tuple[LogView, ...]:
+def _log_views(place: BlockLocation, index: int, transaction: StoredTransaction) -> tuple[LogView, ...]:
     number, block_hash, timestamp = place
     return tuple(
         LogView(log.address, log.topics, log.data, number, block_hash, transaction.hash, index, transaction.first_log + position, timestamp)

@@ -21,7 +21,7 @@ from shard.views import big
 
 
 @dataclass(frozen=True, slots=True)
-class Executed:
+class ExecutedBlock:
     """A valid block and what it did."""
 
     header: ShardHeader
@@ -38,7 +38,7 @@ class Executed:
 
 
 def records_of(
-    executed: Executed, shard: int, parameters: Parameters, execution_ms: int
+    executed: ExecutedBlock, shard: int, parameters: Parameters, execution_ms: int
 ) -> tuple[StoredBlock, tuple[StoredTransaction, ...], tuple[StoredOutgoing, ...], BlockLoad]:
     """The records of a block of `shard`."""
     header, received = executed.header, len(executed.inbound)
@@ -69,10 +69,10 @@ def records_of(
     return block, _transactions(outcomes), outgoing, load
 
 
-def _senders(executed: Executed, users: tuple[TransactionOutcome, ...]) -> dict[bytes, tuple[int, bytes]]:
+def _senders(executed: ExecutedBlock, users: tuple[TransactionOutcome, ...]) -> dict[bytes, tuple[int, bytes]]:
     accounts = executed.result.accounts
     changed = {outcome.sender for outcome in users} | {target for outcome in users if (target := _target(outcome)) in accounts}
-    changed |= executed.result.drawn_on
+    changed |= executed.result.debited
     return {address: (accounts[address].nonce, big(accounts[address].balance)) for address in sorted(changed)}
 
 
@@ -82,7 +82,7 @@ def _target(outcome: TransactionOutcome) -> bytes:
     return b"" if operation is None else operation.address
 
 
-def _sent(executed: Executed) -> dict[int, tuple[int, int]]:
+def _sent(executed: ExecutedBlock) -> dict[int, tuple[int, int]]:
     pairs = zip(executed.before.outgoing, executed.result.summary.outgoing, strict=True)
     return {chain: (old.count, new.count) for chain, (old, new) in enumerate(pairs) if old.count != new.count}
 
@@ -112,7 +112,7 @@ def _transactions(outcomes: tuple[TransactionOutcome, ...]) -> tuple[StoredTrans
 
 
 def _outgoing(
-    executed: Executed, shard: int, form: ReceiptForm, block_hash: bytes, sent: list[tuple[bytes, CrossShardReceipt]]
+    executed: ExecutedBlock, shard: int, form: ReceiptForm, block_hash: bytes, sent: list[tuple[bytes, CrossShardReceipt]]
 ) -> tuple[StoredOutgoing, ...]:
     """The records of what a block sent. Adds each receipt, with the hash of its transaction, to `sent`."""
     stored: list[StoredOutgoing] = []

@@ -10,7 +10,7 @@ from primitives.parameters import Parameters
 from primitives.receipts import Summary
 from primitives.types import ZERO_ADDRESS, ZERO_ROOT
 from shard.engine.interface import ExecutionResult
-from shard.executor.terms import Terms
+from shard.executor.terms import HeaderTerms
 
 EMPTY_BLOOM = b"\0" * 256
 EMPTY_NONCE = b"\0" * 8
@@ -27,7 +27,7 @@ def genesis_header(parameters: Parameters, timestamp: int, state_root: bytes, su
     )  # fmt: skip
 
 
-def child_header(parent: ShardHeader, terms: Terms, *, timestamp: int, extra: ExtraData, executed: ExecutionResult) -> ShardHeader:
+def child_header(parent: ShardHeader, terms: HeaderTerms, *, timestamp: int, extra: ExtraData, executed: ExecutionResult) -> ShardHeader:
     """Header of the block that `executed` describes, a child of `parent`."""
     return ShardHeader(
         parent_hash=parent.hash(), uncles_hash=EMPTY_UNCLES_HASH, coinbase=terms.coinbase, state_root=executed.state_root,
@@ -56,7 +56,7 @@ def decode_header(data: bytes) -> ShardHeader:
         raise InvalidBlock(BlockReason.MALFORMED, str(error)) from error
 
 
-def check_header(header: ShardHeader, parent: ShardHeader, terms: Terms, parameters: Parameters) -> ExtraData:
+def check_header(header: ShardHeader, parent: ShardHeader, terms: HeaderTerms, parameters: Parameters) -> ExtraData:
     """Checks all that a header says before execution; returns its part for the agreement.
 
     Raises:
@@ -121,8 +121,8 @@ def check_results(header: ShardHeader, executed: ExecutionResult) -> None:
         InvalidBlock: BAD_BODY (transactions root) or BAD_STATE_ROOT.
     """
     for name, reason in _RESULTS:
-        said, found = getattr(header, name), getattr(executed, name)
-        if said != found:
+        claimed, found = getattr(header, name), getattr(executed, name)
+        if claimed != found:
             raise InvalidBlock(reason, f"{name}: the header says {_short(said)}, execution gives {_short(found)}")
 
 

@@ -62,7 +62,7 @@ class StoredBlock(msgspec.Struct, frozen=True, array_like=True):
     """Bytes of the encoded block."""
 
 
-class Place(NamedTuple):
+class BlockLocation(NamedTuple):
     """A canonical block, as far as its logs tell of it."""
 
     number: int
@@ -154,9 +154,9 @@ def place_value(hash: bytes, timestamp: int, bloom: bytes) -> bytes:
     return hash + timestamp.to_bytes(8, "big") + bloom
 
 
-def parse_place(number: int, value: bytes) -> tuple[Place, bytes]:
+def parse_place(number: int, value: bytes) -> tuple[BlockLocation, bytes]:
     """(block, bloom) of an N value."""
-    return Place(number, value[:32], int.from_bytes(value[32:40], "big")), value[40:]
+    return BlockLocation(number, value[:32], int.from_bytes(value[32:40], "big")), value[40:]
 
 
 class StateReader:

@@ -15,7 +15,7 @@ RECOVERY_THREADS_FROM_TRANSACTIONS = 16
 """Below this many, threads cost more than they gain."""
 
 
-class Senders:
+class SenderCache:
     """Learns in one thread and is asked in another."""
 
     def __init__(self) -> None:

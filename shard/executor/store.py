@@ -20,13 +20,13 @@ from shard.database import Database, Item
 from shard.executor import schema
 from shard.executor.index import entries_of
 from shard.executor.rules import EMPTY_BLOOM
-from shard.executor.schema import Place, StoredBlock, StoredGenesis, StoredOutgoing, StoredTransaction
+from shard.executor.schema import BlockLocation, StoredBlock, StoredGenesis, StoredOutgoing, StoredTransaction
 from shard.placement.record import BlockLoad
 from shard.results import BlockResult, FinalizedBlock
 
-LOSERS_KEPT_HEIGHTS = 64
+FORK_RETENTION_HEIGHTS = 64
 """Heights below the newest canonical block for which blocks that lost stay stored."""
-LOADS_KEPT_HEIGHTS = 1_024
+LOAD_RETENTION_HEIGHTS = 1_024
 """Newest canonical blocks whose recorded load is kept: 17 epochs at full speed, and at most 140 MB."""
 RECENT_BLOCKS_MAX = 16
 """Blocks kept decoded."""
@@ -168,12 +168,12 @@ class BlockStore:
         value = self.database.get(schema.height_key(height))
         return None if value is None else value[:32]
 
-    def place(self, height: int) -> Place | None:
+    def place(self, height: int) -> BlockLocation | None:
         """The canonical block of a height."""
         value = self.database.get(schema.height_key(height))
         return None if value is None else schema.parse_place(height, value)[0]
 
-    def canonical_blooms(self, first: int, last: int) -> Iterator[tuple[Place, bytes]]:
+    def canonical_blooms(self, first: int, last: int) -> Iterator[tuple[BlockLocation, bytes]]:
         """(block, logs bloom or empty) of the canonical blocks first .. last."""
         for key, value in self.database.iterate(schema.height_key(first), schema.height_key(last + 1)):
             yield schema.parse_place(int.from_bytes(key[1:], "big"), value)
@@ -234,13 +234,13 @@ class BlockStore:
         items: list[Item] = []
         for block in blocks:
             items += self._canonical_items(block)
-            old = self.canonical(block.result.number - LOADS_KEPT_HEIGHTS) if block.result.number > LOADS_KEPT_HEIGHTS else None
+            old = self.canonical(block.result.number - LOAD_RETENTION_HEIGHTS) if block.result.number > LOAD_RETENTION_HEIGHTS else None
             if old is not None:
                 items.append((schema.LOAD_TABLE + old, None))
         newest = blocks[-1].result
         items.append((schema.LATEST_KEY, newest.hash))
         chosen = {block.result.number: block.result.hash for block in blocks}
-        items += self._pruning_items(newest.number - LOSERS_KEPT_HEIGHTS, chosen)
+        items += self._pruning_items(newest.number - FORK_RETENTION_HEIGHTS, chosen)
         self.database.write_batch(items, sync=True)
 
     def undo_canonical(self, blocks: list[StoredBlock], newest: bytes) -> None:

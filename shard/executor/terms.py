@@ -26,7 +26,7 @@ def next_base_fee(parent: ShardHeader) -> int:
 
 
 @dataclass(frozen=True, slots=True)
-class Terms:
+class HeaderTerms:
     """Of one block."""
 
     gas_limit: int
@@ -37,12 +37,14 @@ class Terms:
     """Its `mix` is the header's prev_randao."""
 
     @classmethod
-    def usual(cls, parameters: Parameters, parent: ShardHeader, reference: ShardReference, coinbase: bytes) -> Terms:
+    def usual(cls, parameters: Parameters, parent: ShardHeader, reference: ShardReference, coinbase: bytes) -> HeaderTerms:
         """Those of a child of `parent` where no developer has set any."""
         return cls(parameters.gas_limit, next_base_fee(parent), coinbase, reference)
 
 
-def terms_of(parameters: Parameters, parent: ShardHeader, reference: ShardReference, coinbase: bytes, read: Callable[[int], int]) -> Terms:
+def terms_of(
+    parameters: Parameters, parent: ShardHeader, reference: ShardReference, coinbase: bytes, read: Callable[[int], int]
+) -> HeaderTerms:
     """The terms of a child of `parent`.
 
     Args:
@@ -53,20 +55,20 @@ def terms_of(parameters: Parameters, parent: ShardHeader, reference: ShardRefere
         read: a word of the developer account's storage after the parent; asked only where genesis grants developer_controls, as nobody
             else can have written one (shard/operations.py).
     """
-    terms = Terms.usual(parameters, parent, reference, coinbase)
+    terms = HeaderTerms.usual(parameters, parent, reference, coinbase)
     if not parameters.developer_controls:
         return terms
 
-    def wanted(field: BlockField) -> int | None:
+    def override(field: BlockField) -> int | None:
         word = read(block_slot(field, parent.number + 1))
         return (word - 1) % 2**256 if word else None
 
-    if (gas_limit := wanted(BlockField.GAS_LIMIT)) is not None:
+    if (gas_limit := override(BlockField.GAS_LIMIT)) is not None:
         terms = replace(terms, gas_limit=min(max(gas_limit, GAS_LIMIT_MIN), parameters.gas_limit))
-    if (base_fee := wanted(BlockField.BASE_FEE)) is not None:
+    if (base_fee := override(BlockField.BASE_FEE)) is not None:
         terms = replace(terms, base_fee=base_fee)
-    if (address := wanted(BlockField.COINBASE)) is not None:
+    if (address := override(BlockField.COINBASE)) is not None:
         terms = replace(terms, coinbase=address.to_bytes(20, "big"))
-    if (mix := wanted(BlockField.PREV_RANDAO)) is not None:
+    if (mix := override(BlockField.PREV_RANDAO)) is not None:
         terms = replace(terms, reference=replace(reference, mix=mix.to_bytes(32, "big")))
     return terms

@@ -12,10 +12,10 @@ from primitives.headers import ShardHeader
 from primitives.receipts import EMPTY_CHANNEL, CrossShardReceipt, Summary
 from shard.engine.interface import BlockContext, Meter
 from shard.executor.ancestors import ancestor_hashes
+from shard.executor.call_simulation import CallSimulator
 from shard.executor.executor import ShardExecutor
 from shard.executor.reads import ShardReader
 from shard.executor.schema import StoredBlock
-from shard.executor.simulation import Simulator
 from shard.results import BlockResult
 from shard.transactions import Transaction, read_transaction
 from shard.views import BlockSelector, CallRequest, TraceConfig
@@ -33,10 +33,10 @@ class _Operation(msgspec.Struct, rename={"sender": "from"}):
 _internal = msgspec.json.Decoder(list[_Operation]).decode
 
 
-class Tracing:
+class BlockTracer:
     """Runs blocks and calls again; the answers are JSON as clients get it, which is quickest written where a trace comes up."""
 
-    def __init__(self, executor: ShardExecutor, reader: ShardReader, simulator: Simulator) -> None:
+    def __init__(self, executor: ShardExecutor, reader: ShardReader, simulator: CallSimulator) -> None:
         self._executor = executor
         self._reader = reader
         self._simulator = simulator
@@ -101,7 +101,7 @@ class Tracing:
                     return transaction.hash, bytes.fromhex(operation.sender[2:])
         return None
 
-    def _traces(self, block: StoredBlock, wanted: Container[int], count: int, config: TraceConfig, meter: Meter) -> tuple[bytes, ...]:
+    def _traces(self, block: StoredBlock, indices: Container[int], count: int, config: TraceConfig, meter: Meter) -> tuple[bytes, ...]:
         """Of those of the first `count` transactions that are wanted."""
         store = self._executor.store
         header, parent = ShardHeader.decode(block.result.header), store.block(block.result.parent)
@@ -114,7 +114,7 @@ class Tracing:
         items += [(read_transaction(raw), sender) for raw, sender in zip(decoded.transactions, senders, strict=True)]
         parent_header = ShardHeader.decode(parent.result.header)
         context = self._context(header, parent_header, parent.result)
-        return self._executor.engine.trace_block(parent_header.state_root, context, items[:count], wanted, config, meter)
+        return self._executor.engine.trace_block(parent_header.state_root, context, items[:count], indices, config, meter)
 
     def _context(self, header: ShardHeader, parent: ShardHeader, before: BlockResult) -> BlockContext:
         # A block is given its beacon block's terms and cursors. The terms are what its state holds; nothing that runs reads the cursors.

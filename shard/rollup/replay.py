@@ -20,8 +20,8 @@ from shard.engine.interface import BadWitness, BlockContext, ExecutionResult, Me
 from shard.engine.reference.rollup import RollupEngine
 from shard.engine.trie import MissingNodeError
 from shard.executor.rules import child_header
-from shard.executor.terms import Terms
-from shard.inbound import Room
+from shard.executor.terms import HeaderTerms
+from shard.inbound import InboundBudget
 from shard.rollup.rules import CONTRACT, EXTRA, ROLLUP, Output, PostedBlock, parameters_of, reference_of
 from shard.transactions import check_stateless, decode_transaction, recover_sender
 from shard.transactions.rlp import items, outer_list, text
@@ -36,11 +36,11 @@ _SYSTEM = (OUTBOX, INBOX, BEACON_ROOTS, BLOCK_HASHES)
 """Their code runs with much gas, so it must be the genuine one."""
 
 
-class InvalidPosted(ValueError):
+class InvalidRollupBlock(ValueError):
     """The block is invalid, and its output zero."""
 
 
-class Judged(NamedTuple):
+class ReplayedBlock(NamedTuple):
     """A valid block."""
 
     header: ShardHeader
@@ -48,7 +48,7 @@ class Judged(NamedTuple):
     result: ExecutionResult
 
 
-class Recorder:
+class WitnessRecorder:
     """Counts what a block reads, and keeps it for a witness."""
 
     def __init__(self, reader: NodeReader, size: int) -> None:
@@ -65,7 +65,7 @@ class Recorder:
             self.found[key] = node
             self._size += len(node)
             if self._size > READ_BYTES_MAX:
-                raise InvalidPosted("it reads too much")
+                raise InvalidRollupBlock("it reads too much")
         return node
 
 
@@ -109,14 +109,14 @@ def replay(chain_id: int, gas_limit: int, before: bytes, block: bytes, witness: 
     except Exception as error:
         raise BadWitness(str(error)) from error
     try:
-        return judge(chain_id, gas_limit, before, block, parent, Recorder(found, len(block)), meter).output.id
-    except InvalidPosted:
+        return execute_block(chain_id, gas_limit, before, block, parent, WitnessRecorder(found, len(block)), meter).output.id
+    except InvalidRollupBlock:
         return ZERO_ROOT
 
 
-def judge(
-    chain_id: int, gas_limit: int, before: bytes, block: bytes, parent: ShardHeader, reader: Recorder, meter: Meter | None = None
-) -> Judged:
+def execute_block(
+    chain_id: int, gas_limit: int, before: bytes, block: bytes, parent: ShardHeader, reader: WitnessRecorder, meter: Meter | None = None
+) -> ReplayedBlock:
     """As `replay`, with the parent's header and the state from a reader.
 
     Raises:
@@ -140,21 +140,21 @@ def judge(
         raise BadWitness(str(error)) from error
     except Exception as error:
         # Whatever else stops it, a refusal or an impossible state: no honest sequencer posts such a block.
-        raise InvalidPosted(str(error)) from error
+        raise InvalidRollupBlock(str(error)) from error
 
 
-def _run(engine: RollupEngine, parent: ShardHeader, data: bytes, meter: Meter | None) -> Judged:
+def _run(engine: RollupEngine, parent: ShardHeader, data: bytes, meter: Meter | None) -> ReplayedBlock:
     parameters, block = engine.parameters, PostedBlock.decode(data)
     genuine = {account.address: keccak256(account.code) for account in system.genesis_contracts(parameters, ROLLUP)}
     if any(engine.account(parent.state_root, address).code_hash != genuine[address] for address in _SYSTEM):
         raise ValueError("a system contract has other code")
     if not parent.timestamp <= block.timestamp < 2**63:
         raise ValueError("a block is older than its parent")
-    terms = Terms.usual(parameters, parent, reference_of(parent.hash()), block.coinbase)
+    terms = HeaderTerms.usual(parameters, parent, reference_of(parent.hash()), block.coinbase)
     context = BlockContext(
         parent.number + 1, block.timestamp, block.coinbase, terms.gas_limit, terms.base_fee, parent.hash(), terms.reference, lambda _: None
     )
-    execution, room = engine.begin(parent.state_root, context), Room.of(parameters)
+    execution, room = engine.begin(parent.state_root, context), InboundBudget.of(parameters)
     for receipt in block.receipts:
         if (receipt.source, receipt.destination) != (CONTRACT, ROLLUP) or not room.take(receipt):
             raise ValueError("a deposit that does not belong here")
@@ -169,4 +169,4 @@ def _run(engine: RollupEngine, parent: ShardHeader, data: bytes, meter: Meter | 
         execution.apply(transaction, recover_sender(transaction), meter)
     executed = execution.finish()
     header = child_header(parent, terms, timestamp=block.timestamp, extra=EXTRA, executed=executed)
-    return Judged(header, Output.of(header, executed.summary), executed)
+    return ReplayedBlock(header, Output.of(header, executed.summary), executed)

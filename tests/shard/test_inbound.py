@@ -10,7 +10,7 @@ from primitives.errors import BlockReason, InvalidBlock
 from primitives.parameters import Parameters
 from primitives.receipts import EMPTY_CHANNEL, CrossShardReceipt, ReceiptKind
 from primitives.rules import DRAFT, NEWEST
-from shard.inbound import Room, check_inbound, choose_inbound, choose_more, counted_gas
+from shard.inbound import InboundBudget, check_inbound, choose_inbound, choose_more, counted_gas
 
 SHARD, SHARDS = 0, 3
 PARAMETERS = Parameters(
@@ -87,10 +87,10 @@ def test_bytes_bound_a_block_as_gas_does():
 @pytest.mark.parametrize(
     ("room", "none_fits"),
     [
-        (Room(200_000, 200_000, 200_000, 4_480), False),
-        (Room(200_000, 21_000, 0, 384), False),
-        (Room(200_000, 20_999, 0, 384), True),
-        (Room(200_000, 21_000, 0, 383), True),
+        (InboundBudget(200_000, 200_000, 200_000, 4_480), False),
+        (InboundBudget(200_000, 21_000, 0, 384), False),
+        (InboundBudget(200_000, 20_999, 0, 384), True),
+        (InboundBudget(200_000, 21_000, 0, 383), True),
     ],
 )
 def test_what_is_left_tells_whether_something_unknown_fits(room, none_fits):
@@ -109,7 +109,7 @@ def test_what_mover_says_counts_as_a_call_where_the_rules_know_it():
     """A corrupted shard decides how much there is of it, and each takes longer than a credit."""
     moves = [message(1, nonce, ReceiptKind.MOVE) for nonce in range(40)]
     for version, draft, most in ((1, 0, 40), (NEWEST, DRAFT, 10)):
-        room = Room.of(Parameters(rules_version=version, rules_draft=draft))
+        room = InboundBudget.of(Parameters(rules_version=version, rules_draft=draft))
         assert sum(room.take(move) for move in moves) == most
 
 
@@ -123,7 +123,7 @@ def test_counted_gas():
 
 @pytest.mark.parametrize(("kind", "fits"), [(0, True), (1, False), (2, False), (3, False), (4, False), (5, True)])
 def test_whatever_may_run_code_counts_as_a_call(kind, fits):
-    room = Room(200_000, 400_000, 100_000, 4_480)
+    room = InboundBudget(200_000, 400_000, 100_000, 4_480)
     assert room.take(message(1, 0, kind, 150_000)) == fits
     assert room.call_gas == 100_000
 

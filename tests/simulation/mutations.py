@@ -30,7 +30,7 @@ from primitives.parameters import Parameters
 from primitives.receipts import ReceiptKind
 from primitives.votes import VoteKind
 from shard.contracts import OUTBOX
-from shard.engine.reference import cover
+from shard.engine.reference import supply_guard
 from shard.inbound import choose_inbound
 from shardnet.simulator.drawn import draw_personas
 from shardnet.simulator.executors import ledger, standin
@@ -396,7 +396,9 @@ MUTATIONS: dict[str, Mutation] = {
         Sampled(corrupted.Forgers, liars=3, nodes=12, shards=3, height=12, is_forged=True),
     ),
     "invented coins leave": Mutation(
-        "no more leaves a shard than the beacon chain knows of", replaced(cover.Cover, "bears", lambda self, more: True), Invented()
+        "no more leaves a shard than the beacon chain knows of",
+        replaced(supply_guard.SupplyGuard, "covers", lambda self, more: True),
+        Invented(),
     ),
     "old proposals kept": Mutation(
         "books are pruned", replaced(proposals.ProposalBook, "prune", lambda self, below: None), Scenario(faults="light", views=40)

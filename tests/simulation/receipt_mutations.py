@@ -93,7 +93,7 @@ def working(name: str, change: Callable[..., Any]) -> Callable[[], AbstractConte
     """With another way to do one of the things that the engine does for Mover; `change` gets the right way first."""
     works = {
         selector: (called, kinds, partial(change, work) if called == name else work)
-        for selector, (called, kinds, work) in moving._WORK.items()
+        for selector, (called, kinds, work) in moving._HANDLERS.items()
     }
     return replaced(moving, "_WORK", works)
 
@@ -131,7 +131,7 @@ def keep_group(state: Any, receipt: Any, parameters: Any, shard: int) -> Any:
     return msgspec.structs.replace(delivered, logs=())
 
 
-plain_tell = delivery._tell_mover
+plain_tell = delivery._deliver_to_mover
 
 
 def lose_all(self: Any, items: Any, sync: bool) -> None:

@@ -252,7 +252,7 @@ class ReceiptWorld(Network):
         return executor.engine.storage(ShardHeader.decode(executor.latest.result.header).state_root, account, slot)
 
     def _awaited(self, shard, identity):
-        return callbacks.read_awaited(lambda account, slot: self._word(shard, account, slot), identity)
+        return callbacks.read_pending_callback(lambda account, slot: self._word(shard, account, slot), identity)
 
     def _check_ended(self, shard, identity, outcome):
         """The callback ran, or Outbox keeps the record of its result."""

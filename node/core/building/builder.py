@@ -11,7 +11,7 @@ from node.core.building.pending_block import Assembly
 from node.core.context import Context
 from primitives.types import Address
 from shard.pool import DropReason, Pool
-from shard.results import BlockResult, BuildContext, Built, Filled
+from shard.results import BlockResult, BuildContext, BuiltBlock, FillProgress
 
 STAYS_POOLED = frozenset({"nonce_too_low", "nonce_too_high", "fee_below_base"})
 """Why a candidate may be refused on one parent and still be good: it stays in the pool."""
@@ -57,7 +57,7 @@ class Builder:
         if self._pool.discard(transaction_hash, DropReason.DROPPED, self._context.now.monotonic_ms):
             self.end()
 
-    def drop_refused(self, told: Filled | Built) -> None:
+    def drop_refused(self, told: FillProgress | BuiltBlock) -> None:
         """Drops the transactions that the executor found could not be in this block or any other."""
         now_ms = self._context.now.monotonic_ms
         for rejected in told.rejected:

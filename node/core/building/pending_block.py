@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from node.core.effects import Build
 from shard.pool import Draw
-from shard.results import BuildContext, Filled
+from shard.results import BuildContext, FillProgress
 
 CANDIDATES_WAITING_MAX = 4096
 """Transactions that wait at the executor; more follow as it gets on."""
@@ -55,7 +55,7 @@ class Assembly:
         more = sum(map(len, fresh.available.values())) > sum(map(len, self.context.available.values()))
         return more and self._worked_ms <= RESTART_WORKED_MS_MAX
 
-    def filled(self, filled: Filled) -> None:
+    def filled(self, filled: FillProgress) -> None:
         """The executor's answer to `Build` where the block is not sealed."""
         self._waiting, self._is_full, self._worked_ms = filled.waiting, filled.is_full, filled.worked_ms
 

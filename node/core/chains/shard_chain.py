@@ -36,7 +36,7 @@ from shard.body import check_body
 from shard.contracts import DEVELOPER, OUTBOX
 from shard.inbound import check_inbound
 from shard.pool import Pool
-from shard.results import BlockResult, BuildContext, Built, Filled, FinalizedBlock, HeadInfo
+from shard.results import BlockResult, BuildContext, BuiltBlock, FillProgress, FinalizedBlock, HeadInfo
 from shard.views import small
 
 
@@ -250,7 +250,7 @@ class ShardChain(ForkingChain[ShardOutcome]):
         is_operation = self.context.interval_ms is not None and self.times.is_operation and parent.info.height < self.mine_until
         return self.builder.begin(parent.outcome.result, above_head, context, DEVELOPER if is_operation else None)
 
-    def block_filled(self, parent_root: bytes, view: View, filled: Filled | None) -> None:
+    def block_filled(self, parent_root: bytes, view: View, filled: FillProgress | None) -> None:
         """The executor's answer to `Build` where the block takes more."""
         self._desk.answered()
         if filled is not None:
@@ -266,7 +266,7 @@ class ShardChain(ForkingChain[ShardOutcome]):
         if begun.is_due:
             again.seal_by(self.context.now.monotonic_ms + self.context.parameters.build_budget_ms)
 
-    def block_built(self, parent_root: bytes, view: View, built: Built | None) -> None:
+    def block_built(self, parent_root: bytes, view: View, built: BuiltBlock | None) -> None:
         """The executor's answer to `Build` where the block is sealed."""
         self._desk.answered()
         begun = self.builder.assembly

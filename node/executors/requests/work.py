@@ -7,7 +7,7 @@ from collections.abc import Mapping
 from node.executors.requests.base import BlockWork, Control, OwnRead
 from primitives.receipts import CrossShardReceipt
 from shard.moving.records import RequiredStorage
-from shard.results import BlockResult, BuildContext, Built, CopyStep, Filled, FinalizedBlock, HeadInfo, JoinStep, MovingStorage
+from shard.results import BlockResult, BuildContext, BuiltBlock, CopyStep, FillProgress, FinalizedBlock, HeadInfo, JoinStep, MovingStorage
 
 Receipts = dict[int, tuple[bytes, ...]]
 """Inbound receipts by source chain, each as SSZ of `primitives.receipts.CrossShardReceipt`."""
@@ -18,7 +18,7 @@ def encode_receipts(available: Mapping[int, tuple[CrossShardReceipt, ...]]) -> R
     return {source: tuple(receipt.encode() for receipt in receipts) for source, receipts in available.items()}
 
 
-class Fill(BlockWork[Filled], frozen=True):
+class Fill(BlockWork[FillProgress], frozen=True):
     """Executes transactions in the block that is being put together. See `ShardExecutor.fill`. Calls go on beside it.
 
     Raises:
@@ -34,7 +34,7 @@ class Fill(BlockWork[Filled], frozen=True):
     budget_ms: float
 
 
-class Build(BlockWork[Built], frozen=True):
+class Build(BlockWork[BuiltBlock], frozen=True):
     """As `Fill`, then seals the block. See `ShardExecutor.build`."""
 
     parent_hash: bytes

@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from node.core.effects import Build
 from primitives.types import Root
 from primitives.votes import Certificate, Proposal
-from shard.results import Built
+from shard.results import BuiltBlock
 
 SECOND_BLOCKS_MAX = 64
 """Second blocks that a persona keeps. The oldest goes first."""
@@ -21,7 +21,7 @@ class BuildBoth:
     """The order to build the block that the core asked for and one for the persona. The core hears of its own when both are built."""
 
     extra: Build
-    keep: Callable[[Built], None]
+    keep: Callable[[BuiltBlock], None]
     """Receives the extra block. It is not called if building fails."""
     honest: Build
 
@@ -40,7 +40,7 @@ class SecondBlocks:
     """Second blocks by shard, parent and view of the honest block."""
 
     def __init__(self) -> None:
-        self._blocks: OrderedDict[tuple[int, bytes, int], tuple[Built, Certificate | None]] = OrderedDict()
+        self._blocks: OrderedDict[tuple[int, bytes, int], tuple[BuiltBlock, Certificate | None]] = OrderedDict()
 
     def build(self, extra: Build, honest: Build, parent: Certificate | None = None) -> BuildBoth:
         """Returns the order to build both blocks.
@@ -52,7 +52,7 @@ class SecondBlocks:
         """
         return BuildBoth(extra, functools.partial(self._keep, honest, parent), honest)
 
-    def _keep(self, honest: Build, parent: Certificate | None, built: Built) -> None:
+    def _keep(self, honest: Build, parent: Certificate | None, built: BuiltBlock) -> None:
         self._blocks[honest.shard, honest.parent, honest.context.view] = (built, parent)
         if len(self._blocks) > SECOND_BLOCKS_MAX:
             self._blocks.popitem(last=False)

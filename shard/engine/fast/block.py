@@ -12,7 +12,7 @@ from shard.engine.interface import Call, Log, Meter, TransactionOutcome
 from shard.engine.reference import messages
 from shard.engine.reference.account import EMPTY_CODE_HASH, Account, is_delegation
 from shard.engine.reference.block import ReferenceBlock
-from shard.engine.reference.messages import REFUND_QUOTIENT, Ran
+from shard.engine.reference.messages import REFUND_QUOTIENT, MessageResult
 from shard.engine.reference.precompiles import PRECOMPILES
 from shard.transactions import Transaction
 
@@ -50,7 +50,7 @@ class FastBlock(ReferenceBlock):
             or transaction.authorization_list
             or to is None
             or to in _NOT_SIMPLE
-            or not self._cover.bears(transaction.gas_limit * self._base_fee)
+            or not self._guard.covers(transaction.gas_limit * self._base_fee)
         ):
             return super().apply(transaction, sender, meter)
         tip = transaction.effective_tip(self._base_fee)
@@ -95,13 +95,13 @@ class FastBlock(ReferenceBlock):
             accounts.end_transaction()
             raise
         ending = messages.effects_of(frame).destroyed if frame.has_effects else ()
-        if not self._cover.bears(gas_limit * price + sum(map(accounts.get_balance, ending))):
+        if not self._guard.covers(gas_limit * price + sum(map(accounts.get_balance, ending))):
             # Perhaps more than may leave the shard: the reference's way is exact.
             accounts.revert(0)
             accounts.end_transaction()
             return super().apply(transaction, sender, meter)
         if OUTBOX in accounts.warm_addresses:
-            self._cover.note_sent()
+            self._guard.refresh_sent()
         is_success = frame._error is None
         refund = frame.get_gas_refund() if frame.has_effects else frame._gas_meter.gas_refunded if is_success else 0
         gas_used = gas_limit - frame._gas_meter.gas_remaining
@@ -116,7 +116,7 @@ class FastBlock(ReferenceBlock):
             accounts.credit(self._coinbase, gas_used * tip)
         messages.delete_accounts(state, frame)
         accounts.end_transaction()
-        return self._conclude(transaction, sender, Ran(is_success, gas_used, messages.logs_of(frame), b"", ""), tip)
+        return self._conclude(transaction, sender, MessageResult(is_success, gas_used, messages.logs_of(frame), b"", ""), tip)
 
     def _conclude_simple(
         self, transaction: Transaction, sender: bytes, gas_used: int, tip: int, *, is_success: bool = True, logs: tuple[Log, ...] = (),
@@ -125,7 +125,7 @@ class FastBlock(ReferenceBlock):
         """As `_conclude`, for a transaction that left no account to be removed. It pays the tip, too."""
         if tip:
             self._fast_accounts.credit(self._coinbase, gas_used * tip)
-        self._cover.base_fees += gas_used * self._base_fee
+        self._guard.base_fees += gas_used * self._base_fee
         total = self._gas_used = self._gas_used + gas_used
         kind, status = transaction.type, int(is_success)
         bloom = bloom_of(logs) if logs else EMPTY_BLOOM

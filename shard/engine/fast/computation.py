@@ -11,7 +11,7 @@ from eth.exceptions import InsufficientFunds, StackDepthLimit, VMError
 from eth.vm.memory import Memory
 from eth.vm.stack import Stack
 
-from shard.engine.fast.frames import FrameGas, OutermostCall, PlainContext, made_on_demand
+from shard.engine.fast.frames import FrameGas, OutermostCall, PlainContext, lazy_attribute
 from shard.engine.fast.interpreter import END, interpret
 from shard.engine.fast.programs import Program, Programs
 from shard.engine.interface import Meter
@@ -50,13 +50,13 @@ class FastComputation(ShardComputation):
     _stack: Any
     _log_entries: Any
 
-    code = made_on_demand(lambda frame: Code(frame.msg.code))
-    children = made_on_demand(lambda _: [])
-    accounts_to_delete = made_on_demand(lambda _: [])
+    code = lazy_attribute(lambda frame: Code(frame.msg.code))
+    children = lazy_attribute(lambda _: [])
+    accounts_to_delete = lazy_attribute(lambda _: [])
     # SELFDESTRUCT touches its beneficiary, which the transaction removes if it is empty
-    beneficiaries = made_on_demand(_note_beneficiaries)
-    contracts_created = made_on_demand(lambda _: [])
-    _effects = made_on_demand(lambda _: Effects())
+    beneficiaries = lazy_attribute(_note_beneficiaries)
+    contracts_created = lazy_attribute(lambda _: [])
+    _effects = lazy_attribute(lambda _: Effects())
 
     def __init__(self, state: Any, message: Any, transaction_context: Any) -> None:
         """Sets what most frames use."""
@@ -136,25 +136,25 @@ class FastComputation(ShardComputation):
             return
         program = programs.of(code)
         translations, stack, gas_meter, meter = program.translations, self._stack.values, self._gas_meter, self.meter
-        place = 0
-        while place != END:
+        pc = 0
+        while pc != END:
             if meter is not None:
                 meter()
-            translation = translations.get(place) or programs.come_to(program, place)
+            translation = translations.get(pc) or programs.visit(program, pc)
             if translation is not None:
-                place = translation(self, stack, gas_meter)
+                pc = translation(self, stack, gas_meter)
             else:
-                after, count = interpret(self, program.padded, program.marks, place)
-                programs.interpreted(program, place, after, count)
-                place = after
+                after, count = interpret(self, program.padded, program.marks, pc)
+                programs.interpreted(program, pc, after, count)
+                pc = after
 
     def _interpret(self, program: Program) -> None:
         """Runs code that will not run again."""
-        place, meter = 0, self.meter
-        while place != END:
+        pc, meter = 0, self.meter
+        while pc != END:
             if meter is not None:
                 meter()
-            place, _ = interpret(self, program.padded, program.marks, place)
+            pc, _ = interpret(self, program.padded, program.marks, pc)
 
 
 class FastMeteredComputation(FastComputation, MeteredComputation):

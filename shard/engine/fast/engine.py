@@ -23,7 +23,7 @@ class FastEngine(ReferenceEngine):
         super().__init__(parameters, shard, reader, replay)
         # Calls come in another thread than blocks, and what clients ask for must not push out what blocks run.
         self.programs, self.call_programs = Programs(), Programs()
-        self._forgotten = 0
+        self._evictions = 0
 
     def begin(self, parent_state_root: bytes, context: BlockContext) -> FastBlock:
         """See `Engine.begin`."""
@@ -36,10 +36,10 @@ class FastEngine(ReferenceEngine):
         accounts = SimulatedAccounts(self._reader, state_root)
         return simulate(FastState(accounts, context, self._chain_id, self._replay, self.call_programs), request, meter)
 
-    def take_forgotten(self) -> int:
+    def take_evictions(self) -> int:
         """See `Engine.take_forgotten`."""
-        before, self._forgotten = self._forgotten, self.programs.forgotten + self.call_programs.forgotten
-        return self._forgotten - before
+        before, self._evictions = self._evictions, self.programs.evictions + self.call_programs.evictions
+        return self._evictions - before
 
     def access_list(self, state_root: bytes, context: BlockContext, request: CallRequest, meter: Meter | None = None) -> AccessOutcome:
         """See `Engine.access_list`; what frames that fail accessed belongs to it, so they must fail just where the reference's do."""

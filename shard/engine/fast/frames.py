@@ -11,7 +11,7 @@ from eth.vm.gas_meter import GasMeter, allow_negative_refund_strategy
 from eth.vm.message import Message
 
 
-class _MadeOnDemand:
+class _LazyAttribute:
     """An attribute that an object gets when it is first asked for; one that is set before is never made."""
 
     def __init__(self, make: Callable[[Any], Any]) -> None:
@@ -25,9 +25,9 @@ class _MadeOnDemand:
         return made
 
 
-def made_on_demand(make: Callable[[Any], Any]) -> Any:
+def lazy_attribute(make: Callable[[Any], Any]) -> Any:
     """An attribute of a class whose value `make` gives for each instance, once."""
-    return _MadeOnDemand(make)
+    return _LazyAttribute(make)
 
 
 class OutermostCall(Message):

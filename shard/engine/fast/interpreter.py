@@ -25,7 +25,7 @@ _SIMPLE = {opcode: (e.gas, e.pops, FUNCTIONS[opcode]) for opcode, e in EXPRESSIO
 """Gas, words taken, and the function from them to a word, or where none are taken from the computation."""
 
 
-def interpret(computation: Any, padded: bytes, marks: bytes, place: int) -> tuple[int, int]:
+def interpret(computation: Any, padded: bytes, marks: bytes, pc: int) -> tuple[int, int]:
     """Runs from `place` up to the next jump, taken or not, or the frame's end; where to go on, or END, and how many instructions ran.
 
     `padded` is the frame's code with zeros for what lies beyond its end, `marks` the code without what is pushed. The stack holds
@@ -35,9 +35,9 @@ def interpret(computation: Any, padded: bytes, marks: bytes, place: int) -> tupl
     meter = computation._gas_meter
     gas: int = meter.gas_remaining
     # Moved on by what is pushed, so that its distance from the end is the number of instructions.
-    start = place
+    start = pc
     while True:
-        opcode = padded[place]
+        opcode = padded[pc]
         simple = _SIMPLE.get(opcode)
         if simple is not None:
             price, pops, function = simple
@@ -51,55 +51,55 @@ def interpret(computation: Any, padded: bytes, marks: bytes, place: int) -> tupl
                     stack.append(function(stack.pop(), stack.pop(), stack.pop()))
                 else:
                     stack.append(function(computation))
-                place += 1
+                pc += 1
                 continue
         elif _PUSH0 < opcode <= _PUSH32:
             if gas >= 3 and len(stack) < _STACK_MAX:
                 gas -= 3
                 size = opcode - _PUSH0
-                stack.append(int.from_bytes(padded[place + 1 : place + 1 + size], "big"))
-                place += size + 1
+                stack.append(int.from_bytes(padded[pc + 1 : pc + 1 + size], "big"))
+                pc += size + 1
                 start += size
                 continue
         elif _DUP1 <= opcode <= _SWAP16:
             if gas >= 3 and _move(stack, opcode):
                 gas -= 3
-                place += 1
+                pc += 1
                 continue
         elif opcode == _JUMPDEST and gas >= 1:
             gas -= 1
-            place += 1
+            pc += 1
             continue
         elif opcode == _POP and gas >= 2 and stack:
             stack.pop()
             gas -= 2
-            place += 1
+            pc += 1
             continue
         elif opcode == _JUMP or opcode == _JUMPI:
-            to = _jump(stack, gas, opcode, place, marks)
+            to = _jump(stack, gas, opcode, pc, marks)
             if to >= 0:
                 meter.gas_remaining = gas - (8 if opcode == _JUMP else 10)
-                return to, place + 1 - start
+                return to, pc + 1 - start
         elif opcode == _MLOAD or opcode == _MSTORE:
             if gas >= 3 and _access(stack, computation._memory._bytes, opcode):
                 gas -= 3
-                place += 1
+                pc += 1
                 continue
         elif opcode == _STOP:
             meter.gas_remaining = gas
-            return END, place + 1 - start
+            return END, pc + 1 - start
         meter.gas_remaining = gas
-        next_place = _by_library(computation, stack, opcode, place)
-        if next_place == END or opcode == _JUMP or opcode == _JUMPI:
-            return next_place, place + 1 - start
+        next_pc = _by_library(computation, stack, opcode, pc)
+        if next_pc == END or opcode == _JUMP or opcode == _JUMPI:
+            return next_pc, pc + 1 - start
         gas = meter.gas_remaining
-        place = next_place
+        pc = next_pc
 
 
-def _by_library(computation: Any, stack: list[Any], opcode: int, place: int) -> int:
+def _by_library(computation: Any, stack: list[Any], opcode: int, pc: int) -> int:
     """The general case, and whatever fails; where to go on."""
     code = computation.code
-    code.program_counter = place + 1
+    code.program_counter = pc + 1
     try:
         (computation.opcodes.get(opcode) or InvalidOpcode(opcode))(computation)
     except Halt:
@@ -125,7 +125,7 @@ def _move(stack: list[int], opcode: int) -> bool:
     return True
 
 
-def _jump(stack: list[int], gas: int, opcode: int, place: int, marks: bytes) -> int:
+def _jump(stack: list[int], gas: int, opcode: int, pc: int, marks: bytes) -> int:
     """Where JUMP or JUMPI at `place` leads; -1 where the library has to see to it."""
     if opcode == _JUMP:
         if gas < 8 or not stack:
@@ -137,7 +137,7 @@ def _jump(stack: list[int], gas: int, opcode: int, place: int, marks: bytes) -> 
         return to
     if gas < 10 or len(stack) < 2:
         return -1
-    to = stack[-1] if stack[-2] else place + 1
+    to = stack[-1] if stack[-2] else pc + 1
     if stack[-2] and (to >= len(marks) or marks[to] != _JUMPDEST):
         return -1
     del stack[-2:]

@@ -5,10 +5,10 @@ Contracts use memory as scratch space for hashes, logs and results. Where all of
 
 from __future__ import annotations
 
-from shard.engine.fast.text import Operand
+from shard.engine.fast.emitter import Operand
 
 WORD_BYTES = 32
-WAITING_MAX = 16
+PENDING_WRITES_MAX = 16
 """Words that may wait to be written, as each way out has to write them all."""
 
 
@@ -33,77 +33,77 @@ class KnownMemory:
     def __init__(self, *, is_empty: bool) -> None:
         self.size: int | None = 0 if is_empty else None
         """Its size in bytes, if that is known exactly."""
-        self.size_least = 0
+        self.min_size = 0
         """A size that it has at least."""
         self._written_size = 0
         """If the exact size is known: the size of the real memory, which `writes` brings up to date."""
         self._words: dict[int, Operand] = {}
         """Words by their place."""
-        self._waiting: set[int] = set()
+        self._pending: set[int] = set()
         """Places of words that are not written yet."""
 
     @property
-    def waiting_count(self) -> int:
+    def pending_count(self) -> int:
         """How many words are not written yet."""
-        return len(self._waiting)
+        return len(self._pending)
 
-    def word(self, place: int) -> Operand | None:
+    def word(self, offset: int) -> Operand | None:
         """The word at `place`, if it is known."""
-        return self._words.get(place)
+        return self._words.get(offset)
 
-    def word_or_zero(self, place: int) -> Operand | None:
+    def word_or_zero(self, offset: int) -> Operand | None:
         """As `word`; 0 if memory does not reach to `place` yet."""
-        if self.size is not None and place >= self.size:
+        if self.size is not None and offset >= self.size:
             return 0
-        return self._words.get(place)
+        return self._words.get(offset)
 
     def words(self, start: int, size: int) -> tuple[Operand, ...] | None:
         """All words of a range, if they are known; a range that ends within a word is not."""
-        found = tuple(word for place in range(start, start + size, WORD_BYTES) if (word := self._words.get(place)) is not None)
+        found = tuple(word for offset in range(start, start + size, WORD_BYTES) if (word := self._words.get(offset)) is not None)
         return found if len(found) * WORD_BYTES == size else None
 
-    def can_hold(self, place: int) -> bool:
+    def can_defer(self, offset: int) -> bool:
         """Whether a word at `place` can wait, and overlaps no other one that does."""
-        if place in self._waiting:
+        if offset in self._pending:
             return True
-        return len(self._waiting) < WAITING_MAX and not self._overlaps_waiting(place, WORD_BYTES)
+        return len(self._pending) < PENDING_WRITES_MAX and not self._overlaps_pending(offset, WORD_BYTES)
 
     def is_up_to_date(self, start: int, size: int) -> bool:
         """Whether the real memory holds what a range of it should."""
         is_there = self.size is None or start + size <= self._written_size
-        return is_there and not self._overlaps_waiting(start, size)
+        return is_there and not self._overlaps_pending(start, size)
 
-    def _overlaps_waiting(self, start: int, size: int) -> bool:
-        return any(start - WORD_BYTES < other < start + size for other in self._waiting)
+    def _overlaps_pending(self, start: int, size: int) -> bool:
+        return any(start - WORD_BYTES < other < start + size for other in self._pending)
 
-    def hold(self, place: int, word: Operand) -> None:
+    def defer_write(self, offset: int, word: Operand) -> None:
         """Remembers a word that is to be written."""
-        self._words = {other: known for other, known in self._words.items() if abs(place - other) >= WORD_BYTES}
-        self._words[place] = word
-        self._waiting.add(place)
+        self._words = {other: known for other, known in self._words.items() if abs(offset - other) >= WORD_BYTES}
+        self._words[offset] = word
+        self._pending.add(offset)
 
-    def read(self, place: int, word: Operand) -> None:
+    def read(self, offset: int, word: Operand) -> None:
         """Remembers a word that was read from memory."""
-        self._words[place] = word
+        self._words[offset] = word
 
     def writes(self) -> str:
         """The statements that bring the real memory up to date."""
         lines = []
         if self.size is not None and self.size > self._written_size:
             lines.append(f"m.extend(bytes({self.size - self._written_size}))")
-        lines += [f"m[{place}:{place + WORD_BYTES}] = {bytes_of(self._words[place])}" for place in sorted(self._waiting)]
+        lines += [f"m[{place}:{place + WORD_BYTES}] = {bytes_of(self._words[place])}" for offset in sorted(self._pending)]
         return "\n".join(lines)
 
     def written(self) -> None:
         """Notes that `writes` has been carried out."""
-        self._waiting.clear()
+        self._pending.clear()
         if self.size is not None:
             self._written_size = self.size
 
     def forget_size(self) -> None:
         """Notes that memory, which is up to date, may grow in ways that are not known here."""
         if self.size is not None:
-            self.size_least, self.size = self.size, None
+            self.min_size, self.size = self.size, None
 
     def forget_words(self) -> None:
         """Notes that anything may have been written to memory."""

@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from shard.engine.fast.text import Operand, Text
+from shard.engine.fast.emitter import Emitter, Operand
 
 
 class KnownStack:
     """The stack of one frame against what it was when the translation was entered."""
 
-    def __init__(self, text: Text) -> None:
-        self._text = text
+    def __init__(self, text: Emitter) -> None:
+        self._emitter = text
         self._above: list[Operand] = []
         """What lies above the items that are still as they were."""
         self._taken = 0
@@ -25,7 +25,7 @@ class KnownStack:
         """An item of the stack as it was."""
         name = self._seen.get(depth)
         if name is None:
-            name = self._seen[depth] = self._text.assign(f"S[-{depth}]", "b")
+            name = self._seen[depth] = self._emitter.assign(f"S[-{depth}]", "b")
         return name
 
     def _have(self, count: int) -> None:

@@ -12,4 +12,4 @@ class Profiled(Protocol):
     marks: bytes
     padded: bytes
     runs: dict[int, int]
-    led_to: dict[int, int]
+    successors: dict[int, int]

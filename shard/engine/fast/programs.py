@@ -41,7 +41,18 @@ Translation = Callable[[Any, list[int], Any], int]
 class Program:
     """The code of one contract."""
 
-    __slots__ = ("calls", "calls_to_profile", "code", "is_kept", "led_to", "marks", "padded", "runs", "translated_size", "translations")
+    __slots__ = (
+        "calls",
+        "calls_to_profile",
+        "code",
+        "is_cached",
+        "marks",
+        "padded",
+        "runs",
+        "successors",
+        "translated_size",
+        "translations",
+    )
 
     def __init__(self, code: bytes) -> None:
         self.code = code
@@ -50,12 +61,12 @@ class Program:
         """The code without what is pushed; empty for code that no block can hold."""
         self.runs: dict[int, int] = {}
         """How often the place was come to while it was interpreted."""
-        self.led_to: dict[int, int] = {}
+        self.successors: dict[int, int] = {}
         """Where the way from the place mostly led at the next jump while it was interpreted."""
         self.translations: dict[int, Translation] = {}
         self.translated_size = 0
         self.calls, self.calls_to_profile = 0, PROFILED_AGAIN_AFTER_CALLS
-        self.is_kept = True
+        self.is_cached = True
         """Not forgotten, which a program may be while frames still run it: then no more of it is translated, as nothing counts it."""
 
 
@@ -70,7 +81,7 @@ class Programs:
         self._credit = 0
         self.translations = 0
         """Places translated."""
-        self.forgotten = 0
+        self.evictions = 0
         """Programs forgotten because there were too many, or too much of them was translated."""
 
     def of(self, code: bytes) -> Program:
@@ -79,7 +90,7 @@ class Programs:
         if program is None:
             program = self._programs[code] = Program(code)
             if len(self._programs) > PROGRAMS_MAX:
-                self._forget()
+                self._evict()
         else:
             self._programs.move_to_end(code)
             program.calls += 1
@@ -93,45 +104,45 @@ class Programs:
         program.translated_size = 0
         program.translations.clear()
         program.runs.clear()
-        program.led_to.clear()
+        program.successors.clear()
 
-    def interpreted(self, program: Program, place: int, after: int, count: int) -> None:
+    def interpreted(self, program: Program, pc: int, after: int, count: int) -> None:
         """Notes that `count` instructions were interpreted from `place` on, and that the way goes on at `after`."""
         self._credit = min(self._credit + count, CREDIT_MAX)
-        runs, led_to = program.runs, program.led_to
-        if place in runs and runs.get(after, 0) >= runs.get(led_to.get(place, after), 0):
-            led_to[place] = after
+        runs, successors = program.runs, program.successors
+        if pc in runs and runs.get(after, 0) >= runs.get(successors.get(pc, after), 0):
+            successors[pc] = after
 
-    def come_to(self, program: Program, place: int) -> Translation | None:
+    def visit(self, program: Program, pc: int) -> Translation | None:
         """Counts a run of a place that is not translated; its translation, if it is worth one by now."""
         runs = program.runs
-        count = runs.get(place, 0)
+        count = runs.get(pc, 0)
         if not count and len(runs) >= ENTRIES_MAX:
             return None
-        runs[place] = count + 1
+        runs[pc] = count + 1
         # The last translation is paid for. That this one may cost more than there is keeps the first places of a contract, which lead to
         # all the others and earn little by themselves, from waiting longest.
-        if count < self._hot_runs or self._credit < 0 or not program.is_kept:
+        if count < self._hot_runs or self._credit < 0 or not program.is_cached:
             return None
-        if place and runs.get(0, 0) > self._hot_runs and 0 not in program.translations:
+        if pc and runs.get(0, 0) > self._hot_runs and 0 not in program.translations:
             # The contract's beginning is hot too. From there the translation leads here by itself.
             return None
-        return self._translate(program, place)
+        return self._translate(program, pc)
 
-    def _translate(self, program: Program, place: int) -> Translation:
+    def _translate(self, program: Program, pc: int) -> Translation:
         translation: Translation
-        translation, size = translate(program, place, self._hot_runs // 2)
+        translation, size = translate(program, pc, self._hot_runs // 2)
         self._credit -= size * self._run_per_translated
-        program.translations[place] = translation
+        program.translations[pc] = translation
         program.translated_size += size
         self._translated_size += size
         self.translations += 1
         while self._translated_size > TRANSLATED_SIZE_MAX:
-            self._forget()
+            self._evict()
         return translation
 
-    def _forget(self) -> None:
+    def _evict(self) -> None:
         _, program = self._programs.popitem(last=False)
-        program.is_kept = False
+        program.is_cached = False
         self._translated_size -= program.translated_size
-        self.forgotten += 1
+        self.evictions += 1

@@ -9,13 +9,13 @@ from __future__ import annotations
 
 from typing import Any
 
+from shard.engine.fast.emitter import Emitter, Operand
 from shard.engine.fast.instructions import CONTEXT, EXPRESSIONS, VARYING, WORD_MAX, negated, value_of
 from shard.engine.fast.interpreter import END, interpret
 from shard.engine.fast.known_memory import WORD_BYTES, KnownMemory, bytes_of, growth_gas, joined
 from shard.engine.fast.known_stack import KnownStack
 from shard.engine.fast.profile import Profiled
 from shard.engine.fast.steps import STEP_NAMES
-from shard.engine.fast.text import Operand, Text
 
 TRANSLATION_SIZE_MAX = 2048
 """Instructions in one translation, and items of the stack it gives back wherever it can be left."""
@@ -35,35 +35,35 @@ _LIBRARY = {
 """Opcodes left to the library: words taken and given."""
 
 
-def translate(program: Profiled, place: int, warm: int) -> tuple[Any, int]:
+def translate(program: Profiled, pc: int, warm: int) -> tuple[Any, int]:
     """Translates from `place` on, into parts that ran at least `warm` times; the function, and its size (of `TRANSLATION_SIZE_MAX`)."""
-    source = _Source(program, place, warm)
+    source = _Translator(program, pc, warm)
     source.run()
     names = dict(STEP_NAMES, interpret=interpret, code=program.code, marks=program.marks, padded=program.padded)
     exec(compile(source.text(), f"<evm {place}>", "exec"), names)
     return names["run"], source.size
 
 
-class _Source:
+class _Translator:
     """A translation in the making."""
 
-    def __init__(self, program: Profiled, place: int, warm: int) -> None:
-        self._program, self._entry, self._warm = program, place, warm
+    def __init__(self, program: Profiled, pc: int, warm: int) -> None:
+        self._program, self._entry, self._warm = program, pc, warm
         self.size = 0
-        self._place = self._stretch = place
+        self._pc = self._stretch = pc
         """The next instruction, and the first one behind the last jump."""
         self._visits: dict[int, int] = {}
-        self._text = Text()
+        self._emitter = Emitter()
         self._tests: dict[str, str] = {}
         """Conditions that names are 1 or 0 by."""
-        self._stack = KnownStack(self._text)
+        self._stack = KnownStack(self._emitter)
         self._pop, self._push = self._stack.pop, self._stack.push
         # Only a frame that begins comes to the first place, unless code can jump there.
-        self._memory = KnownMemory(is_empty=place == 0 and program.padded[0] != _JUMPDEST)
+        self._memory = KnownMemory(is_empty=pc == 0 and program.padded[0] != _JUMPDEST)
         self._stored: dict[Operand, Operand] = {}
         """Words of storage that are known, by slot; these slots are warm."""
         self._is_over = False
-        self._comes_back = False
+        self._is_loop = False
         """Whether the way may lead to where it begins, with as many items on the stack."""
 
     # -- what is not written yet
@@ -71,7 +71,7 @@ class _Source:
     def _writes(self) -> str:
         """The statements that bring stack and memory up to date."""
         stack, size = self._stack.writes()
-        self.size += size + self._memory.waiting_count
+        self.size += size + self._memory.pending_count
         return "\n".join(line for line in (stack, self._memory.writes()) if line)
 
     def _write_stack(self) -> None:
@@ -79,35 +79,35 @@ class _Source:
         writes, size = self._stack.writes()
         self.size += size
         if writes:
-            self._text.do(writes)
+            self._emitter.do(writes)
         self._stack.written()
 
     def _write_memory(self) -> None:
         """Memory is as it stands from here on."""
         writes = self._memory.writes()
         if writes:
-            self._text.do(writes)
+            self._emitter.do(writes)
             self._memory.written()
 
     def _charge(self, gas: int) -> None:
         """Charges an instruction, before it takes anything from the stack."""
-        if not self._text.is_charging:
+        if not self._emitter.is_charging:
             fallback = f"{self._writes()}\nreturn interpret(C, padded, marks, {self._place - 1})[0]"
-            self._text.begin(fallback.lstrip())
-        self._text.charge(gas)
+            self._emitter.begin(fallback.lstrip())
+        self._emitter.charge(gas)
 
     def _leave(self, to: object) -> None:
-        self._text.settle()
-        self._text.leave("" if to == END else self._writes(), self._way(to))
+        self._emitter.settle()
+        self._emitter.leave("" if to == END else self._writes(), self._exit_statement(to))
         self._is_over = True
 
     def _leave_if(self, condition: object, to: object) -> None:
-        self._text.leave_if(condition, self._writes(), self._way(to))
+        self._emitter.leave_if(condition, self._writes(), self._exit_statement(to))
 
-    def _way(self, to: object) -> str:
+    def _exit_statement(self, to: object) -> str:
         """The statement that goes on at `to`."""
         if to == self._entry and not self._stack.height:
-            self._comes_back = True
+            self._is_loop = True
             return "continue"
         return f"return {to}"
 
@@ -117,24 +117,24 @@ class _Source:
         """Takes in instructions until the way ends or is no longer warm, or there are too many."""
         padded, end = self._program.padded, len(self._program.code)
         while not self._is_over:
-            place = self._place
-            if self.size >= TRANSLATION_SIZE_MAX or (padded[place] == _JUMPDEST and not self._may_pass(place)):
-                self._leave(place)
+            pc = self._pc
+            if self.size >= TRANSLATION_SIZE_MAX or (padded[pc] == _JUMPDEST and not self._may_pass(pc)):
+                self._leave(pc)
                 return
-            opcode = padded[place]
+            opcode = padded[pc]
             self.size += 1
-            self._place = place + 1
-            if place >= end:
+            self._pc = pc + 1
+            if pc >= end:
                 self._leave(END)
             else:
-                self._take(opcode)
+                self._translate_opcode(opcode)
 
-    def _may_pass(self, place: int) -> bool:
+    def _may_pass(self, pc: int) -> bool:
         """Whether the way goes on over a jump destination; counted."""
-        visits = self._visits[place] = self._visits.get(place, 0) + 1
+        visits = self._visits[pc] = self._visits.get(pc, 0) + 1
         return visits <= VISITS_MAX
 
-    def _take(self, opcode: int) -> None:
+    def _translate_opcode(self, opcode: int) -> None:
         if 0x5F <= opcode <= 0x7F:
             self._push_code(opcode - 0x5F)
         elif 0x80 <= opcode <= 0x8F:
@@ -148,7 +148,7 @@ class _Source:
         elif opcode in CONTEXT:
             gas, text = CONTEXT[opcode]
             self._charge(gas)
-            self._push(self._text.assign(text) if opcode in VARYING else self._text.value(text))
+            self._push(self._emitter.assign(text) if opcode in VARYING else self._emitter.value(text))
         elif opcode in _OWN:
             _OWN[opcode](self)
         elif 0xA0 <= opcode <= 0xA4:
@@ -160,17 +160,17 @@ class _Source:
             self._leave_to_interpreter()
 
     def _leave_to_interpreter(self) -> None:
-        self._text.settle()
+        self._emitter.settle()
         self._write_memory()
         self._write_stack()
-        self._text.do(f"G.gas_remaining = g\nreturn interpret(C, padded, marks, {self._place - 1})[0]")
+        self._emitter.do(f"G.gas_remaining = g\nreturn interpret(C, padded, marks, {self._place - 1})[0]")
         self._is_over = True
 
     def _push_code(self, count: int) -> None:
         self._charge(3 if count else 2)
-        start = self._place
+        start = self._pc
         self._push(int.from_bytes(self._program.padded[start : start + count].ljust(count, b"\0"), "big"))
-        self._place += count
+        self._pc += count
 
     def _express(self, opcode: int) -> None:
         expression = EXPRESSIONS[opcode]
@@ -184,7 +184,7 @@ class _Source:
             test = expression.text.format(**operands)
             if opcode == 0x15 and operands["a"] in self._tests:
                 test = negated(self._tests[str(operands["a"])])
-        name = self._text.value(f"1 if {test} else 0" if test else value_of(expression, **operands))
+        name = self._emitter.value(f"1 if {test} else 0" if test else value_of(expression, **operands))
         if test:
             self._tests[name] = test
         self._push(name)
@@ -198,19 +198,19 @@ class _Source:
 
     def _counter(self) -> None:
         self._charge(2)
-        self._push(self._place - 1)
+        self._push(self._pc - 1)
 
     def _memory_size(self) -> None:
         self._charge(2)
         if self._memory.size is not None:
             self._push(self._memory.size)
         else:
-            self._push(self._text.assign("len(m)"))
+            self._push(self._emitter.assign("len(m)"))
 
     def _gas_left(self) -> None:
         self._charge(2)
-        self._text.settle()
-        self._push(self._text.assign("g"))
+        self._emitter.settle()
+        self._push(self._emitter.assign("g"))
 
     # -- memory
 
@@ -219,14 +219,14 @@ class _Source:
         memory = self._memory
         end = (start + size + WORD_BYTES - 1) // WORD_BYTES * WORD_BYTES
         if memory.size is None:
-            if end > memory.size_least:
-                self._text.do_with_gas(f"if len(m) < {end}: g = grow(C, g, {end})")
-                memory.size_least = end
+            if end > memory.min_size:
+                self._emitter.do_with_gas(f"if len(m) < {end}: g = grow(C, g, {end})")
+                memory.min_size = end
         elif end > memory.size:
-            self._text.charge(growth_gas(memory.size // WORD_BYTES, end // WORD_BYTES))
+            self._emitter.charge(growth_gas(memory.size // WORD_BYTES, end // WORD_BYTES))
             memory.size = end
 
-    def _hand_memory_over(self, *, is_changed: bool) -> None:
+    def _flush_memory(self, *, is_changed: bool) -> None:
         """Brings memory up to date for a step that may make it grow, or also change it."""
         self._write_memory()
         self._memory.forget_size()
@@ -237,9 +237,9 @@ class _Source:
         self._charge(3)
         start = self._pop()
         if not isinstance(start, int):
-            self._hand_memory_over(is_changed=False)
-            name = self._text.name()
-            self._text.do_with_gas(f"g, {name} = mload(C, g, {start})")
+            self._flush_memory(is_changed=False)
+            name = self._emitter.name()
+            self._emitter.do_with_gas(f"g, {name} = mload(C, g, {start})")
             self._push(name)
             return
         word = self._memory.word(start)
@@ -247,7 +247,7 @@ class _Source:
             self._reach(start, WORD_BYTES)
             if not self._memory.is_up_to_date(start, WORD_BYTES):
                 self._write_memory()
-            word = self._text.assign(f"int.from_bytes(m[{start}:{start + WORD_BYTES}])")
+            word = self._emitter.assign(f"int.from_bytes(m[{start}:{start + WORD_BYTES}])")
             self._memory.read(start, word)
         self._push(word)
 
@@ -255,17 +255,17 @@ class _Source:
         self._charge(3)
         start, word = self._pop(), self._pop()
         if not isinstance(start, int):
-            self._hand_memory_over(is_changed=True)
-            self._text.do_with_gas(f"if len(m) < {start} + 32: g = grow(C, g, {start} + 32)")
-            self._text.do(f"m[{start}:{start} + 32] = {bytes_of(word)}")
+            self._flush_memory(is_changed=True)
+            self._emitter.do_with_gas(f"if len(m) < {start} + 32: g = grow(C, g, {start} + 32)")
+            self._emitter.do(f"m[{start}:{start} + 32] = {bytes_of(word)}")
         elif self._memory.word(start) != word:
             self._set_word(start, word)
 
     def _set_word(self, start: int, word: Operand) -> None:
         self._reach(start, WORD_BYTES)
-        if not self._memory.can_hold(start):
+        if not self._memory.can_defer(start):
             self._write_memory()
-        self._memory.hold(start, word)
+        self._memory.defer_write(start, word)
 
     def _range(self) -> tuple[Operand, Operand, tuple[Operand, ...] | None]:
         """Takes a range of memory from the stack: its start, its size, and its words if all are known."""
@@ -280,23 +280,23 @@ class _Source:
         self._charge(3)
         start = self._pop()
         end = start + WORD_BYTES if isinstance(start, int) else f"{start} + {WORD_BYTES}"
-        self._push(self._text.value(f"int.from_bytes({self._text.value('C.padded_data')}[{start}:{end}])"))
+        self._push(self._emitter.value(f"int.from_bytes({self._text.value('C.padded_data')}[{start}:{end}])"))
 
     def _hash(self) -> None:
         self._charge(30)
         start, size, words = self._range()
         if isinstance(start, int) and isinstance(size, int) and 0 < size <= SMALL_HASH_BYTES:
-            self._text.charge(6 * ((size + WORD_BYTES - 1) // WORD_BYTES))
+            self._emitter.charge(6 * ((size + WORD_BYTES - 1) // WORD_BYTES))
             if words is not None:
-                self._push(self._text.value(f"hash_words({', '.join(map(str, words))})"))
+                self._push(self._emitter.value(f"hash_words({', '.join(map(str, words))})"))
             else:
                 if not self._memory.is_up_to_date(start, size):
                     self._write_memory()
-                self._push(self._text.assign(f"hash_bytes(bytes(m[{start}:{start + size}]))"))
+                self._push(self._emitter.assign(f"hash_bytes(bytes(m[{start}:{start + size}]))"))
             return
-        self._hand_memory_over(is_changed=False)
-        name = self._text.name()
-        self._text.do_with_gas(f"g, {name} = hash_memory(C, g, {start}, {size})")
+        self._flush_memory(is_changed=False)
+        name = self._emitter.name()
+        self._emitter.do_with_gas(f"g, {name} = hash_memory(C, g, {start}, {size})")
         self._push(name)
 
     def _log(self, count: int) -> None:
@@ -304,27 +304,27 @@ class _Source:
         start, size, words = self._range()
         topics = "".join(f"{bytes_of(self._pop())}, " for _ in range(count))
         if words is not None:
-            self._text.charge(8 * WORD_BYTES * len(words))
-            self._text.settle()
-            self._text.do(f"log_data(C, {joined(words)}, ({topics}))")
+            self._emitter.charge(8 * WORD_BYTES * len(words))
+            self._emitter.settle()
+            self._emitter.do(f"log_data(C, {joined(words)}, ({topics}))")
             return
-        self._text.settle()
-        self._hand_memory_over(is_changed=False)
-        self._text.do(f"g = log(C, g, {start}, {size}, ({topics}))")
+        self._emitter.settle()
+        self._flush_memory(is_changed=False)
+        self._emitter.do(f"g = log(C, g, {start}, {size}, ({topics}))")
 
     def _copy_code(self) -> None:
         """CODECOPY. Compilers read tables in the code by it, a few bytes into one word of memory."""
         self._charge(3)
         to, start, size = self._pop(), self._pop(), self._pop()
         if isinstance(to, int) and isinstance(size, int) and 0 < size <= WORD_BYTES - to % WORD_BYTES:
-            place = to - to % WORD_BYTES
-            old = self._memory.word_or_zero(place)
+            offset = to - to % WORD_BYTES
+            old = self._memory.word_or_zero(offset)
             if old is not None:
-                self._text.charge(3)
-                shift = 8 * (place + WORD_BYTES - to - size)
+                self._emitter.charge(3)
+                shift = 8 * (offset + WORD_BYTES - to - size)
                 kept = WORD_MAX ^ ((1 << 8 * size) - 1 << shift)
                 rest = f" | {old} & {kept}" if old else ""
-                self._set_word(place, self._text.assign(f"int.from_bytes(padded[{start}:{start} + {size}]) << {shift}{rest}"))
+                self._set_word(offset, self._emitter.assign(f"int.from_bytes(padded[{start}:{start} + {size}]) << {shift}{rest}"))
                 return
         self._copy_from("C.msg.code", to, start, size)
 
@@ -333,22 +333,22 @@ class _Source:
         self._copy_from("C.msg.data", self._pop(), self._pop(), self._pop())
 
     def _copy_from(self, source: str, to: Operand, start: Operand, size: Operand) -> None:
-        self._hand_memory_over(is_changed=True)
-        self._text.do_with_gas(f"g = copy(C, g, {source}, {to}, {start}, {size})")
+        self._flush_memory(is_changed=True)
+        self._emitter.do_with_gas(f"g = copy(C, g, {source}, {to}, {start}, {size})")
 
     def _copy_with(self, step: str) -> None:
         self._charge(3)
-        self._text.settle()
+        self._emitter.settle()
         to, start, size = self._pop(), self._pop(), self._pop()
-        self._hand_memory_over(is_changed=True)
-        self._text.do(f"g = {step}(C, g, {to}, {start}, {size})")
+        self._flush_memory(is_changed=True)
+        self._emitter.do(f"g = {step}(C, g, {to}, {start}, {size})")
 
     # -- storage
 
     def _exponentiate(self) -> None:
         self._charge(10)
-        base, exponent, name = self._pop(), self._pop(), self._text.name()
-        self._text.do_with_gas(f"g, {name} = exponentiate(C, g, {base}, {exponent})")
+        base, exponent, name = self._pop(), self._pop(), self._emitter.name()
+        self._emitter.do_with_gas(f"g, {name} = exponentiate(C, g, {base}, {exponent})")
         self._push(name)
 
     def _load(self) -> None:
@@ -356,33 +356,33 @@ class _Source:
         slot = self._pop()
         word = self._stored.get(slot)
         if word is None:
-            word = self._stored[slot] = self._text.name()
-            self._text.do_with_gas(f"g, {word} = sload(C, g, {slot})")
+            word = self._stored[slot] = self._emitter.name()
+            self._emitter.do_with_gas(f"g, {word} = sload(C, g, {slot})")
         else:
-            self._text.charge(100)
+            self._emitter.charge(100)
         self._push(word)
 
     def _store(self) -> None:
-        self._text.settle()
+        self._emitter.settle()
         slot, word = self._pop(), self._pop()
         known = self._stored.get(slot)
         if known is None:
-            self._text.do(f"g = sstore(C, g, {slot}, {word})")
+            self._emitter.do(f"g = sstore(C, g, {slot}, {word})")
         else:
-            self._text.do(f"g = sstore_warm(C, g, {slot}, {known}, {word})")
+            self._emitter.do(f"g = sstore_warm(C, g, {slot}, {known}, {word})")
         # Another name may stand for the same slot.
         self._stored = {other: old for other, old in self._stored.items() if isinstance(other, int) and isinstance(slot, int)}
         self._stored[slot] = word
 
     def _load_transient(self) -> None:
         self._charge(100)
-        self._push(self._text.assign(f"tload(C, {self._pop()})"))
+        self._push(self._emitter.assign(f"tload(C, {self._pop()})"))
 
     def _store_transient(self) -> None:
         self._charge(100)
-        self._text.settle()
+        self._emitter.settle()
         slot, word = self._pop(), self._pop()
-        self._text.do(f"tstore(C, {slot}, {word})")
+        self._emitter.do(f"tstore(C, {slot}, {word})")
 
     # -- calls, and the end
 
@@ -392,30 +392,30 @@ class _Source:
     def _return(self) -> None:
         self._charge(0)
         start, size, words = self._range()
-        self._text.settle()
+        self._emitter.settle()
         if words is not None:
-            self._text.do(f"C._output = {joined(words)}\nG.gas_remaining = g\nreturn {END}")
+            self._emitter.do(f"C._output = {joined(words)}\nG.gas_remaining = g\nreturn {END}")
         else:
             self._write_memory()
-            self._text.do(f"G.gas_remaining = finish(C, g, {start}, {size})\nreturn {END}")
+            self._emitter.do(f"G.gas_remaining = finish(C, g, {start}, {size})\nreturn {END}")
         self._is_over = True
 
     def _revert(self) -> None:
-        self._text.settle()
+        self._emitter.settle()
         start, size = self._pop(), self._pop()
         self._write_memory()
-        self._text.do(f"revert(C, g, {start}, {size})")
+        self._emitter.do(f"revert(C, g, {start}, {size})")
         self._is_over = True
 
     def _library(self, opcode: int) -> None:
         pops, pushes = _LIBRARY[opcode]
-        self._text.settle()
+        self._emitter.settle()
         self._stack.need(pops)
         self._write_stack()
         self._stack.move(pushes - pops)
-        self._hand_memory_over(is_changed=True)
+        self._flush_memory(is_changed=True)
         self._stored.clear()
-        self._text.do(f"g = by_library(C, g, {opcode})\nm = C._memory._bytes")
+        self._emitter.do(f"g = by_library(C, g, {opcode})\nm = C._memory._bytes")
 
     # -- jumps
 
@@ -423,37 +423,37 @@ class _Source:
         marks = self._program.marks
         return to < len(marks) and marks[to] == _JUMPDEST
 
-    def _is_warm(self, place: int) -> bool:
-        return self._program.runs.get(place, 0) >= self._warm
+    def _is_warm(self, pc: int) -> bool:
+        return self._program.runs.get(pc, 0) >= self._warm
 
     def _jump(self) -> None:
         self._charge(8)
         to = self._pop()
         if isinstance(to, int) and self._is_destination(to):
-            self._go_on(to)
+            self._follow_jump(to)
             return
-        usual = self._program.led_to.get(self._stretch)
+        usual = self._program.successors.get(self._stretch)
         if isinstance(to, int) or usual is None or not self._is_destination(usual) or not self._is_warm(usual):
             self._leave(f"jump(code, marks, {to})")
             return
         self._leave_if(f"{to} != {usual}", f"jump(code, marks, {to})")
-        self._place = self._stretch = usual
+        self._pc = self._stretch = usual
 
-    def _go_on(self, to: int) -> None:
+    def _follow_jump(self, to: int) -> None:
         """Goes on at a jump destination if it is warm."""
         if self._is_warm(to):
-            self._place = self._stretch = to
+            self._pc = self._stretch = to
         else:
             self._leave(to)
 
     def _jump_if(self) -> None:
         self._charge(10)
         to, test = self._pop(), self._pop()
-        after = self._stretch = self._place
+        after = self._stretch = self._pc
         target: object = to if isinstance(to, int) and self._is_destination(to) else f"jump(code, marks, {to})"
         if isinstance(test, int):
             if test and isinstance(target, int):
-                self._go_on(target)
+                self._follow_jump(target)
             elif test:
                 self._leave(target)
             return
@@ -461,7 +461,7 @@ class _Source:
         runs = self._program.runs
         if isinstance(target, int) and runs.get(target, 0) > runs.get(after, 0) and self._is_warm(target):
             self._leave_if(negated(str(condition)), after)
-            self._place = self._stretch = target
+            self._pc = self._stretch = target
             return
         self._leave_if(condition, target)
         if not self._is_warm(after):
@@ -475,22 +475,22 @@ class _Source:
         lines.append(f" if not {-self._stack.least} <= len(S) <= {_STACK_MAX - self._stack.most}:")
         lines.append(f"  return interpret(C, padded, marks, {self._entry})[0]")
         pad = " "
-        if self._comes_back:
+        if self._is_loop:
             # A loop goes round here, as often as a translation may be long: that is how long nobody is asked whether to go on.
             lines.append(f" for _ in range({max(1, TRANSLATION_SIZE_MAX // self.size)}):")
             pad = "  "
-        lines.extend(pad + line.replace("\n", "\n" + pad) for line in self._text.without_dead_lines())
-        if self._comes_back:
+        lines.extend(pad + line.replace("\n", "\n" + pad) for line in self._emitter.without_dead_lines())
+        if self._is_loop:
             lines.append(f" G.gas_remaining = g\n return {self._entry}")
         return "\n".join(lines) + "\n"
 
 
 _OWN: dict[int, Any] = {
-    0x00: _Source._stop, 0x0A: _Source._exponentiate, 0x20: _Source._hash, 0x35: _Source._call_data_word,
-    0x37: _Source._copy_data, 0x39: _Source._copy_code,
-    0x3E: lambda source: source._copy_with("copy_returned"), 0x50: _Source._drop, 0x51: _Source._load_word, 0x52: _Source._store_word,
-    0x54: _Source._load, 0x55: _Source._store, 0x56: _Source._jump, 0x57: _Source._jump_if, 0x58: _Source._counter,
-    0x59: _Source._memory_size, 0x5A: _Source._gas_left, 0x5B: _Source._destination, 0x5C: _Source._load_transient,
-    0x5D: _Source._store_transient, 0x5E: lambda source: source._copy_with("copy_memory"), 0xF3: _Source._return, 0xFD: _Source._revert,
+    0x00: _Translator._stop, 0x0A: _Translator._exponentiate, 0x20: _Translator._hash, 0x35: _Translator._call_data_word,
+    0x37: _Translator._copy_data, 0x39: _Translator._copy_code,
+    0x3E: lambda source: source._copy_with("copy_returned"), 0x50: _Translator._drop, 0x51: _Translator._load_word, 0x52: _Translator._store_word,
+    0x54: _Translator._load, 0x55: _Translator._store, 0x56: _Translator._jump, 0x57: _Translator._jump_if, 0x58: _Translator._counter,
+    0x59: _Translator._memory_size, 0x5A: _Translator._gas_left, 0x5B: _Translator._destination, 0x5C: _Translator._load_transient,
+    0x5D: _Translator._store_transient, 0x5E: lambda source: source._copy_with("copy_memory"), 0xF3: _Translator._return, 0xFD: _Translator._revert,
 }  # fmt: skip
 """Instructions with a translation of their own."""

@@ -21,17 +21,17 @@ class SimulatedAccounts(Accounts):
         super().set_nonce(address, nonce % 2**64)
 
 
-class Accesses(SimulatedAccounts):
+class AccessListAccounts(SimulatedAccounts):
     """Remembers what the current transaction accessed, in frames that failed too."""
 
     def __init__(self, reader: NodeReader, state_root: bytes) -> None:
         super().__init__(reader, state_root)
         self._found: dict[bytes, set[int]] = {}
-        self._warm_by_itself: set[bytes] = set()
+        self._implicitly_warm: set[bytes] = set()
 
-    def listed(self, warm: Set[bytes]) -> AccessList:
+    def access_list(self, warm: Set[bytes]) -> AccessList:
         """What an access list would hold: of the accounts in `warm`, and of those made or delegating just now, only their slots."""
-        skipped = warm | self._warm_by_itself
+        skipped = warm | self._implicitly_warm
         return tuple(
             (address, tuple(slot.to_bytes(32, "big") for slot in sorted(slots)))
             for address, slots in sorted(self._found.items())
@@ -41,7 +41,7 @@ class Accesses(SimulatedAccounts):
     def end_transaction(self) -> None:
         """See `Accounts`."""
         self._found.clear()
-        self._warm_by_itself.clear()
+        self._implicitly_warm.clear()
         super().end_transaction()
 
     def mark_address_warm(self, address: bytes) -> None:
@@ -56,12 +56,12 @@ class Accesses(SimulatedAccounts):
 
     def set_code(self, address: bytes, code: bytes) -> None:
         """See `Accounts`."""
-        self._warm_by_itself.add(address)
+        self._implicitly_warm.add(address)
         super().set_code(address, code)
 
     def set_nonce(self, address: bytes, nonce: int) -> None:
         """See `Accounts`."""
         if not self.get_nonce(address):
             # a contract in the making, which may end up without code, or a first-time sender, which is warm too
-            self._warm_by_itself.add(address)
+            self._implicitly_warm.add(address)
         super().set_nonce(address, nonce)

@@ -285,7 +285,7 @@ class Accounts:
         """Wei by which all accounts together grew since the last commit."""
         return sum(self.get_balance(a) - (old.balance if old else 0) for a, old in self.before.items())
 
-    def drawn_on(self) -> frozenset[bytes]:
+    def debited(self) -> frozenset[bytes]:
         """See `ExecutionResult.drawn_on`."""
         return frozenset(
             address for address, old in self.before.items()

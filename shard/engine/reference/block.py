@@ -13,10 +13,10 @@ from shard.engine.interface import ExecutionResult, Log, Meter, TransactionOutco
 from shard.engine.list_root import list_root
 from shard.engine.reference import messages
 from shard.engine.reference.account import is_delegation
-from shard.engine.reference.cover import Cover
 from shard.engine.reference.delivery import deliver
-from shard.engine.reference.operations import perform, settle_next_block
+from shard.engine.reference.operations import apply_operation, settle_next_block
 from shard.engine.reference.state import ShardState
+from shard.engine.reference.supply_guard import SupplyGuard
 from shard.operations import PROTECTED_SINCE_2, is_operation
 from shard.transactions import Transaction, check_against_account
 
@@ -34,7 +34,7 @@ class ReferenceBlock:
         self._gas_used = 0
         self._incoming: dict[int, ChannelTotals] = {}
         self._finished = False
-        self._cover = Cover(self._accounts, parameters.shard_count, state.context.supply)
+        self._guard = SupplyGuard(self._accounts, parameters.shard_count, state.context.supply)
         self._start()
 
     def _start(self) -> None:
@@ -51,9 +51,9 @@ class ReferenceBlock:
         return self._gas_used
 
     @property
-    def is_judging(self) -> bool:
+    def is_replaying(self) -> bool:
         """See `BlockExecution`."""
-        return self._state.is_judging
+        return self._state.is_replaying
 
     def deliver(self, receipt: CrossShardReceipt, meter: Meter | None = None) -> TransactionOutcome:
         """See `BlockExecution.deliver`."""
@@ -62,16 +62,16 @@ class ReferenceBlock:
         before, self._state.calls = accounts.snapshot(), None
         self._state.use_inbound_prices(meter)
         try:
-            delivered = deliver(self._state, receipt, self._parameters, self._shard, self._cover)
+            delivered = deliver(self._state, receipt, self._parameters, self._shard, self._guard)
         except BaseException:
             # as for `apply`
             accounts.revert(before)
             accounts.end_transaction()
             raise
-        self._cover.taken_in += receipt.amount + receipt.fee
-        self._cover.base_fees += delivered.price * delivered.gas_used
+        self._guard.taken_in += receipt.amount + receipt.fee
+        self._guard.base_fees += delivered.price * delivered.gas_used
         if receipt.kind != ReceiptKind.CREDIT:
-            self._cover.note_sent()
+            self._guard.refresh_sent()
         source = receipt.source
         totals = self._incoming.get(source) or system.read_channel(self._accounts.get_storage, INBOX, source)
         assert receipt.nonce == totals.count, "receipts of a source come in order"
@@ -82,7 +82,7 @@ class ReferenceBlock:
             kind=form.transaction_type,
             sender=_delivered_by(receipt),
             to=receipt.to,
-            ran=messages.Ran(delivered.success, delivered.gas_used, delivered.logs, b"", ""),
+            result=messages.MessageResult(delivered.success, delivered.gas_used, delivered.logs, b"", ""),
             price=delivered.price,
         )
 
@@ -110,32 +110,32 @@ class ReferenceBlock:
         self._state.use_meter(meter)
         try:
             if self._parameters.developer_controls and is_operation(sender, transaction.to):
-                ran = perform(self._state, transaction, tip, self._parameters.rules)
+                result = apply_operation(self._state, transaction, tip, self._parameters.rules)
             else:
-                ran = messages.apply_transaction(self._state, transaction, sender, tip)
+                result = messages.apply_transaction(self._state, transaction, sender, tip)
             if meter is not None:
                 # what the last step took counts too
                 meter()
-            self._cover.check(transaction.gas_limit * self._context.base_fee)
+            self._guard.check(transaction.gas_limit * self._context.base_fee)
         except BaseException:
             # Interrupted, not covered, or a bug: in any case the block must not keep half a transaction.
             accounts.revert(before)
             accounts.end_transaction()
             raise
         accounts.end_transaction()
-        return self._conclude(transaction, sender, ran, tip)
+        return self._conclude(transaction, sender, result, tip)
 
-    def _conclude(self, transaction: Transaction, sender: bytes, ran: messages.Ran, tip: int) -> TransactionOutcome:
+    def _conclude(self, transaction: Transaction, sender: bytes, result: messages.MessageResult, tip: int) -> TransactionOutcome:
         """Counts what a user transaction paid and records it; `tip` is wei a gas."""
         base_fee = self._context.base_fee
-        self._cover.base_fees += ran.gas_used * base_fee
-        return self._record(transaction.raw, transaction.hash, transaction.type, sender, transaction.to, ran, base_fee + tip)
+        self._guard.base_fees += result.gas_used * base_fee
+        return self._record(transaction.raw, transaction.hash, transaction.type, sender, transaction.to, result, base_fee + tip)
 
     def _record(
-        self, raw: bytes, transaction_hash: bytes, kind: int, sender: bytes, to: bytes | None, ran: messages.Ran, price: int
+        self, raw: bytes, transaction_hash: bytes, kind: int, sender: bytes, to: bytes | None, result: messages.MessageResult, price: int
     ) -> TransactionOutcome:
-        self._gas_used += ran.gas_used
-        logs: tuple[Log, ...] = ran.logs
+        self._gas_used += result.gas_used
+        logs: tuple[Log, ...] = result.logs
         bloom = bloom_of(logs)
         outcome = TransactionOutcome(
             raw=raw,
@@ -143,14 +143,14 @@ class ReferenceBlock:
             type=kind,
             sender=sender,
             to=to,
-            status=int(ran.success),
-            gas_used=ran.gas_used,
+            status=int(result.success),
+            gas_used=result.gas_used,
             cumulative_gas_used=self._gas_used,
             effective_gas_price=price,
             logs=logs,
             logs_bloom=bloom,
-            contract_address=ran.contract_address if to is None else None,
-            receipt=encode_receipt(kind, int(ran.success), self._gas_used, bloom, logs),
+            contract_address=result.contract_address if to is None else None,
+            receipt=encode_receipt(kind, int(result.success), self._gas_used, bloom, logs),
             calls=self._state.take_calls(),
         )
         self._outcomes.append(outcome)
@@ -164,18 +164,18 @@ class ReferenceBlock:
         self._state.use_meter(None)
         if self._incoming:
             messages.system_call(self._state, INBOX, system.advance_call(self._incoming))
-        burned, fees = accounts.destroyed, self._cover.base_fees
+        burned, fees = accounts.destroyed, self._guard.base_fees
         if not self._parameters.rules.has_fee_pool:
             burned, fees = burned + fees, 0
         if burned or fees:
             messages.system_call(self._state, OUTBOX, system.end_call(burned, fees))
-        self._cover.note_sent()
-        sent = self._cover.sent
+        self._guard.refresh_sent()
+        sent = self._guard.sent
         if sent:
             accounts.set_balance(OUTBOX, accounts.get_balance(OUTBOX) - sent)
         balance_change = accounts.balance_change()
         summary = system.read_summary(read, self._parameters.shard_count)
-        touched, drawn_on = sorted(accounts.before), accounts.drawn_on()
+        touched, debited = sorted(accounts.before), accounts.debited()
         next_base_fee = None
         if self._parameters.developer_controls:
             users = [outcome for outcome in self._outcomes if outcome.type not in RECEIPT_TYPES]
@@ -191,14 +191,14 @@ class ReferenceBlock:
             gas_used=self._gas_used,
             summary=summary,
             requests_hash=summary.requests_hash(),
-            taken_in=self._cover.taken_in,
+            taken_in=self._guard.taken_in,
             sent=sent,
             burned=burned,
             fees=fees,
             balance_change=balance_change,
             outcomes=tuple(self._outcomes),
             accounts={address: accounts.state_of(address) for address in touched},
-            drawn_on=drawn_on,
+            debited=debited,
             writes=writes,
             next_base_fee=next_base_fee,
         )

@@ -5,9 +5,9 @@ from __future__ import annotations
 from primitives.errors import InvalidTransaction, TransactionReason
 from shard.engine.interface import Meter
 from shard.engine.reference import messages
-from shard.engine.reference.accesses import Accesses
+from shard.engine.reference.accesses import AccessListAccounts
 from shard.engine.reference.state import ShardState
-from shard.engine.reference.tracing.words import words_of
+from shard.engine.reference.tracing.errors import geth_error
 from shard.transactions.checks import check_fee, check_funds, check_intrinsic_gas
 from shard.transactions.model import INIT_CODE_BYTES_MAX, Authorization, Signature, Transaction, intrinsic_gas_of
 from shard.views import AccessOutcome, AccountOverride, CallOutcome, CallRequest, small
@@ -19,14 +19,14 @@ def simulate(state: ShardState, request: CallRequest, meter: Meter | None) -> Ca
     return run(state, request, meter)
 
 
-def simulate_accesses(state: ShardState, accesses: Accesses, request: CallRequest, meter: Meter | None) -> AccessOutcome:
+def simulate_accesses(state: ShardState, accesses: AccessListAccounts, request: CallRequest, meter: Meter | None) -> AccessOutcome:
     """As `simulate`, on a state that uses `accesses`; see `Engine.access_list`."""
     override(state, request.overrides, meter)
     target = request.to or messages.created_address(request.sender, accesses.get_nonce(request.sender))
     outcome = run(state, request, meter)
     # a list makes nothing warmer than it is by itself (EIP-2929, EIP-3651)
     warm = {request.sender, target, state.context.coinbase, *state.computation_class.get_precompiles()}
-    return AccessOutcome(accesses.listed(warm), outcome)
+    return AccessOutcome(accesses.access_list(warm), outcome)
 
 
 def run(state: ShardState, request: CallRequest, meter: Meter | None) -> CallOutcome:
@@ -39,14 +39,14 @@ def run(state: ShardState, request: CallRequest, meter: Meter | None) -> CallOut
     check_funds(transaction, accounts.get_balance(sender))
     check_intrinsic_gas(transaction)
     state.use_meter(meter)
-    ran = messages.run_transaction(state, transaction, sender, price, price - base_fee)
-    return outcome_of(ran)
+    result = messages.run_transaction(state, transaction, sender, price, price - base_fee)
+    return outcome_of(result)
 
 
-def outcome_of(ran: messages.Ran) -> CallOutcome:
+def outcome_of(result: messages.MessageResult) -> CallOutcome:
     """What a call did, in geth's words."""
-    error = words_of(ran.error)
-    return CallOutcome(success=ran.success, output=ran.output, gas_used=ran.gas_used, error=error)
+    error = geth_error(result.error)
+    return CallOutcome(success=result.success, output=result.output, gas_used=result.gas_used, error=error)
 
 
 def override(state: ShardState, overrides: tuple[AccountOverride, ...], meter: Meter | None) -> None:

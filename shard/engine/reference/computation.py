@@ -20,9 +20,9 @@ from shard.engine.interface import CALL_PAIRS_MAX, Log
 from shard.engine.reference.accounts import Accounts
 from shard.engine.reference.code import Code
 from shard.engine.reference.effects import Effects, NumberedLog
-from shard.engine.reference.moving import work_for_mover
+from shard.engine.reference.moving import run_accounts_opcode
 from shard.engine.reference.precompiles import INBOUND_PRECOMPILES, METERED_INBOUND_PRECOMPILES, METERED_PRECOMPILES, PRECOMPILES
-from shard.engine.reference.replay import judge_block
+from shard.engine.reference.replay import run_replay
 from shard.moving.stubs import ACCOUNTS_OPCODE
 
 _METERED = (
@@ -61,13 +61,13 @@ class ShardComputation(PragueComputation):
         # Not taken from the library's table, where it warns on every use.
         opcode_values.SELFDESTRUCT: as_opcode(ensure_no_static(_counting_selfdestruct), mnemonics.SELFDESTRUCT, GAS_SELFDESTRUCT_EIP150),
         # Traces name both as what they are for everybody else.
-        ACCOUNTS_OPCODE: as_opcode(work_for_mover, f"opcode {ACCOUNTS_OPCODE:#x} not defined", 0),
-        REPLAY_OPCODE: as_opcode(judge_block, f"opcode {REPLAY_OPCODE:#x} not defined", 0),
+        ACCOUNTS_OPCODE: as_opcode(run_accounts_opcode, f"opcode {ACCOUNTS_OPCODE:#x} not defined", 0),
+        REPLAY_OPCODE: as_opcode(run_replay, f"opcode {REPLAY_OPCODE:#x} not defined", 0),
     }
     _precompiles = cast(Any, PRECOMPILES)
     here: bytes
     """Whose storage it works on."""
-    is_obligatory = False
+    is_mandatory = False
     """Whether a block has to run it, or a challenge of a rollup's block: then it must not take long."""
     gas_of_calls = 0
     """Gas that other contracts used which this frame called."""
@@ -165,12 +165,12 @@ class MeteredComputation(ShardComputation):
 class InboundComputation(ShardComputation):
     """As ShardComputation, with what precompiled contracts cost in a call from another shard."""
 
-    is_obligatory = True
+    is_mandatory = True
     _precompiles = cast(Any, INBOUND_PRECOMPILES)
 
 
 class MeteredInboundComputation(MeteredComputation):
     """As InboundComputation, asking the state's meter like MeteredComputation."""
 
-    is_obligatory = True
+    is_mandatory = True
     _precompiles = cast(Any, METERED_INBOUND_PRECOMPILES)

@@ -13,10 +13,10 @@ from shard import system
 from shard.contracts import MOVER, MOVER_CONTRACT, OUTBOX
 from shard.engine.interface import Log
 from shard.engine.reference import messages
-from shard.engine.reference.cover import Cover
-from shard.engine.reference.messages import Delivered
+from shard.engine.reference.messages import DeliveryResult
 from shard.engine.reference.results import deliver_result
 from shard.engine.reference.state import ShardState
+from shard.engine.reference.supply_guard import SupplyGuard
 from shard.inbound import CREDIT_GAS, MOVE_GAS, PRICE_FLOOR_QUOTIENT, counted_gas
 from shard.transactions.model import intrinsic_gas_of
 
@@ -24,54 +24,54 @@ REASON_BYTES_MAX = 68
 """Of the error with which a group is refused: a selector and two words, as in mover.vy."""
 
 
-def deliver(state: ShardState, receipt: CrossShardReceipt, parameters: Parameters, shard: int, cover: Cover) -> Delivered:
+def deliver(state: ShardState, receipt: CrossShardReceipt, parameters: Parameters, shard: int, guard: SupplyGuard) -> DeliveryResult:
     """Delivers a receipt of a folded bundle; the wei of amount + fee is minted and goes somewhere whatever happens.
 
     A call that would take more away than `cover` bears fails.
     """
     if receipt.kind == ReceiptKind.CREDIT:
         messages.mint(state, receipt.to, receipt.amount + receipt.fee)
-        delivered = Delivered(True, CREDIT_GAS, 0, ())
+        delivered = DeliveryResult(True, CREDIT_GAS, 0, ())
     elif receipt.kind == ReceiptKind.RESULT:
-        delivered = deliver_result(state, receipt, parameters, cover)
+        delivered = deliver_result(state, receipt, parameters, guard)
     elif receipt.source == parameters.beacon and parameters.rules.has_staking:
-        delivered = _settle(state, receipt, parameters, cover)
+        delivered = _settle(state, receipt, parameters, guard)
     elif receipt.kind == ReceiptKind.MOVE and receipt.sender == MOVER and parameters.rules.has_contract_moves:
-        delivered = _tell_mover(state, receipt, parameters, shard)
-    elif _runs(receipt, parameters, state.context.base_fee):
-        delivered = _call(state, receipt, parameters, shard, cover)
+        delivered = _deliver_to_mover(state, receipt, parameters, shard)
+    elif _is_runnable(receipt, parameters, state.context.base_fee):
+        delivered = _call(state, receipt, parameters, shard, guard)
     else:
         logs = _send_back(state, receipt, receipt.amount + receipt.fee, parameters, shard)
-        delivered = Delivered(False, CREDIT_GAS, 0, logs)
+        delivered = DeliveryResult(False, CREDIT_GAS, 0, logs)
     state.accounts.end_transaction()
     return delivered
 
 
-def _settle(state: ShardState, receipt: CrossShardReceipt, parameters: Parameters, cover: Cover) -> Delivered:
+def _settle(state: ShardState, receipt: CrossShardReceipt, parameters: Parameters, guard: SupplyGuard) -> DeliveryResult:
     """What the beacon chain tells Staking. It follows from the beacon chain's state, so it is run in full and for nothing."""
     before = state.accounts.snapshot()
     logs = messages.system_message(state, STAKING, receipt.data, receipt.amount)
-    if not cover.bears(-receipt.amount):
+    if not guard.covers(-receipt.amount):
         # the order that would leave has coins that a corrupted committee invented: it stays
         state.accounts.revert(before)
         logs = messages.system_message(state, STAKING, system.without_order(receipt.data), receipt.amount)
-    return Delivered(True, counted_gas(receipt, parameters.receipt_gas_max), 0, logs)
+    return DeliveryResult(True, counted_gas(receipt, parameters.receipt_gas_max), 0, logs)
 
 
-def _tell_mover(state: ShardState, receipt: CrossShardReceipt, parameters: Parameters, shard: int) -> Delivered:
+def _deliver_to_mover(state: ShardState, receipt: CrossShardReceipt, parameters: Parameters, shard: int) -> DeliveryResult:
     """Hands Mover what the Mover of another shard says. A group that cannot arrive goes back, and what is no message as coins."""
     before, reason, gas = state.accounts.snapshot(), b"", min(MOVE_GAS, parameters.receipt_gas_max)
     for name in ("arrive", "refuse"):
         arguments = (receipt.source, receipt.data) if name == "arrive" else (receipt.source, receipt.data, reason[:REASON_BYTES_MAX])
         computation = messages.run_system_message(state, MOVER, MOVER_CONTRACT.encode_call(name, *arguments), receipt.amount + receipt.fee)
         if computation.is_success:
-            return Delivered(name == "arrive", gas, 0, messages.logs_of(computation))
+            return DeliveryResult(name == "arrive", gas, 0, messages.logs_of(computation))
         state.accounts.revert(before)
         reason = bytes(computation.output)
-    return Delivered(False, gas, 0, _send_back(state, receipt, receipt.amount + receipt.fee, parameters, shard))
+    return DeliveryResult(False, gas, 0, _send_back(state, receipt, receipt.amount + receipt.fee, parameters, shard))
 
 
-def _runs(receipt: CrossShardReceipt, parameters: Parameters, base_fee: int) -> bool:
+def _is_runnable(receipt: CrossShardReceipt, parameters: Parameters, base_fee: int) -> bool:
     if receipt.kind not in CALL_KINDS or receipt.source == parameters.beacon:
         return False
     if len(receipt.data) > parameters.data_max:
@@ -81,7 +81,7 @@ def _runs(receipt: CrossShardReceipt, parameters: Parameters, base_fee: int) -> 
     return PRICE_FLOOR_QUOTIENT * (receipt.fee // receipt.gas_limit) >= base_fee
 
 
-def _call(state: ShardState, receipt: CrossShardReceipt, parameters: Parameters, shard: int, cover: Cover) -> Delivered:
+def _call(state: ShardState, receipt: CrossShardReceipt, parameters: Parameters, shard: int, guard: SupplyGuard) -> DeliveryResult:
     accounts, data = state.accounts, call_data_of(receipt)
     intrinsic, floor = intrinsic_gas_of(data, False, (), 0)
     price = min(state.context.base_fee, receipt.fee // receipt.gas_limit)
@@ -104,11 +104,11 @@ def _call(state: ShardState, receipt: CrossShardReceipt, parameters: Parameters,
         messages.delete_accounts(state, computation, alias)
         # What the callee paid back to the alias goes home with the unused fee.
         paid_back = accounts.get_balance(alias)
-        is_good = cover.bears(paid_back - receipt.amount)
+        is_good = guard.covers(paid_back - receipt.amount)
     if not is_good:
         accounts.revert(before)
         logs = _send_back(state, receipt, receipt.amount + unused, parameters, shard, bytes(computation.output))
-        return Delivered(False, gas_used, price, logs)
+        return DeliveryResult(False, gas_used, price, logs)
     logs = messages.logs_of(computation)
     if paid_back:
         accounts.set_balance(alias, 0)
@@ -118,7 +118,7 @@ def _call(state: ShardState, receipt: CrossShardReceipt, parameters: Parameters,
         messages.mint(state, receipt.refund_to, unused + paid_back)
     else:
         logs += _send_back(state, receipt, unused + paid_back, parameters, shard, bytes(computation.output), success=True)
-    return Delivered(True, gas_used, price, logs)
+    return DeliveryResult(True, gas_used, price, logs)
 
 
 def _send_back(

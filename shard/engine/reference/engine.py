@@ -22,16 +22,16 @@ from shard.engine.interface import (
     SimulatedResult,
 )
 from shard.engine.proofs import prove
-from shard.engine.reference.accesses import Accesses, SimulatedAccounts
+from shard.engine.reference.accesses import AccessListAccounts, SimulatedAccounts
 from shard.engine.reference.account import EMPTY_CODE_HASH, decode_account, is_delegation
 from shard.engine.reference.accounts import Accounts
 from shard.engine.reference.block import ReferenceBlock
 from shard.engine.reference.calls import simulate, simulate_accesses
 from shard.engine.reference.state import ShardState
 from shard.engine.reference.tracing.replay import trace_items, trace_request
-from shard.engine.reference.tracing.simulate import Options, simulate_block
+from shard.engine.reference.tracing.simulate import SimulationOptions, simulate_block
 from shard.engine.reference.tracing.state import TracedState
-from shard.engine.reference.tracing.tracer import Budget
+from shard.engine.reference.tracing.tracer import TraceBudget
 from shard.engine.trie import MissingNodeError, Trie
 from shard.operations import developer_account
 from shard.simulations import BlockToSimulate
@@ -83,13 +83,17 @@ class ReferenceEngine:
 
     def access_list(self, state_root: bytes, context: BlockContext, request: CallRequest, meter: Meter | None = None) -> AccessOutcome:
         """See `Engine.access_list`."""
-        accesses = Accesses(self._reader, state_root)
+        accesses = AccessListAccounts(self._reader, state_root)
         state = ShardState(accesses, context, self._chain_id, self._replay)
         return simulate_accesses(state, accesses, request, meter)
 
     def simulation(self, validation: bool, transfers: bool, meter: Meter) -> SimulateBlock:
         """See `Engine.simulation`."""
-        reader, options, budget = _Overlay(self._reader), Options(validation, transfers, self._parameters.gas_limit), Budget()
+        reader, options, budget = (
+            _Overlay(self._reader),
+            SimulationOptions(validation, transfers, self._parameters.gas_limit),
+            TraceBudget(),
+        )
 
         def run(state_root: bytes, context: BlockContext, block: BlockToSimulate) -> SimulatedResult:
             state = TracedState(reader, context, self._chain_id, self._replay, state_root, meter)
@@ -106,14 +110,14 @@ class ReferenceEngine:
         parent_state_root: bytes,
         context: BlockContext,
         items: Sequence[CrossShardReceipt | tuple[Transaction, bytes]],
-        wanted: Container[int],
+        indices: Container[int],
         config: TraceConfig,
         meter: Meter,
     ) -> tuple[bytes, ...]:
         """See `Engine.trace_block`."""
         state = self._traced(parent_state_root, context, meter)
         block = ReferenceBlock(state, self._parameters, self._shard)
-        return tuple(trace_items(block, state, items, wanted, config, meter))
+        return tuple(trace_items(block, state, items, indices, config, meter))
 
     def _traced(self, state_root: bytes, context: BlockContext, meter: Meter) -> TracedState:
         return TracedState(self._reader, context, self._chain_id, self._replay, state_root, meter)
@@ -152,7 +156,7 @@ class ReferenceEngine:
         """See `Engine.summary`."""
         return system.read_summary(Accounts(self._reader, state_root).get_storage, self._parameters.shard_count)
 
-    def take_forgotten(self) -> int:
+    def take_evictions(self) -> int:
         """See `Engine.take_forgotten`."""
         return 0
 

@@ -30,7 +30,7 @@ AUTHORIZATION_REFUND_GAS = 12_500
 """EIP-7702: PER_EMPTY_ACCOUNT_COST - PER_AUTH_BASE_COST."""
 
 
-class Delivered(msgspec.Struct, frozen=True):
+class DeliveryResult(msgspec.Struct, frozen=True):
     """What delivering a cross-shard receipt did."""
 
     success: bool
@@ -40,7 +40,7 @@ class Delivered(msgspec.Struct, frozen=True):
     logs: tuple[Log, ...]
 
 
-class Ran(msgspec.Struct, frozen=True):
+class MessageResult(msgspec.Struct, frozen=True):
     """What a message did, its state changes made or undone."""
 
     success: bool
@@ -118,19 +118,21 @@ def delete_accounts(state: ShardState, computation: ComputationAPI, *others: byt
             accounts.delete_account(address)
 
 
-def result_of(computation: ComputationAPI, gas_used: int, gas_before_refunds: int) -> Ran:
+def result_of(computation: ComputationAPI, gas_used: int, gas_before_refunds: int) -> MessageResult:
     """What a computation did, as data."""
     error = "" if computation.is_success else type(computation.error).__name__
     created = computation.msg.storage_address if computation.msg.is_create else None
-    return Ran(computation.is_success, gas_used, logs_of(computation), bytes(computation.output), error, created, gas_before_refunds)
+    return MessageResult(
+        computation.is_success, gas_used, logs_of(computation), bytes(computation.output), error, created, gas_before_refunds
+    )
 
 
-def apply_transaction(state: ShardState, transaction: Transaction, sender: bytes, tip: int) -> Ran:
+def apply_transaction(state: ShardState, transaction: Transaction, sender: bytes, tip: int) -> MessageResult:
     """Executes a transaction that passed every check; `tip` and the base fee are what it pays a gas (wei)."""
     return run_transaction(state, transaction, sender, state.context.base_fee + tip, tip)
 
 
-def run_transaction(state: ShardState, transaction: Transaction, sender: bytes, price: int, tip: int) -> Ran:
+def run_transaction(state: ShardState, transaction: Transaction, sender: bytes, price: int, tip: int) -> MessageResult:
     """As `apply_transaction`, at any `price` a gas (wei), `tip` of it for the coinbase."""
     accounts = state.accounts
     accounts.set_balance(sender, accounts.get_balance(sender) - transaction.gas_limit * price)

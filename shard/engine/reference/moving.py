@@ -25,13 +25,13 @@ SLOT_GAS = 200
 """For each slot that the block has changed in a contract that leaves, because its storage root is needed at once."""
 
 
-def work_for_mover(computation: ComputationAPI) -> None:
+def run_accounts_opcode(computation: ComputationAPI) -> None:
     """The one instruction of the account `ACCOUNTS`, which ends its frame. It is invalid everywhere else, and so for everybody else."""
     message, state = computation.msg, cast(Any, computation.state)
     if bytes(message.sender) != MOVER or bytes(message.storage_address) != ACCOUNTS or message.is_static:
         InvalidOpcode(ACCOUNTS_OPCODE)(computation)
     data = bytes(message.data_as_bytes)
-    name, kinds, work = _WORK.get(data[:4], _UNKNOWN)
+    name, kinds, handler = _HANDLERS.get(data[:4], _UNKNOWN)
     computation.consume_gas(CHANGE_GAS, reason=name)
     try:
         # The account comes first.
@@ -45,7 +45,7 @@ def work_for_mover(computation: ComputationAPI) -> None:
         # What comes with the call is for the account.
         accounts.set_balance(ACCOUNTS, accounts.get_balance(ACCOUNTS) - message.value)
         accounts.set_balance(account, accounts.get_balance(account) + message.value)
-    computation.output = work(computation, accounts, account, *rest)
+    computation.output = handler(computation, accounts, account, *rest)
     raise Halt(name)
 
 
@@ -87,7 +87,7 @@ def _open(computation: ComputationAPI, accounts: Accounts, address: bytes, nonce
         # It never left.
         accounts.set_code(address, sign.behind)
         return b""
-    if cast(Any, computation).is_obligatory:
+    if cast(Any, computation).is_mandatory:
         # A block has to deliver a call from another shard, whatever its nodes hold.
         raise Revert(b"")
     if not cast(Any, computation.state).context.is_whole(storage_root, code_hash):
@@ -103,14 +103,14 @@ def _pay(_computation: ComputationAPI, _accounts: Accounts, _address: bytes) -> 
     return b""
 
 
-def _refuse(_computation: ComputationAPI, _accounts: Accounts, _address: bytes) -> bytes:
+def _revert(_computation: ComputationAPI, _accounts: Accounts, _address: bytes) -> bytes:
     raise Revert(b"")
 
 
-_UNKNOWN = "unknown", ("address",), _refuse
-_WORK: dict[bytes, tuple[str, tuple[str, ...], Callable[..., bytes]]] = {
-    keccak256(f"{name}({','.join(kinds)})".encode())[:4]: (name, kinds, work)
-    for name, kinds, work in (
+_UNKNOWN = "unknown", ("address",), _revert
+_HANDLERS: dict[bytes, tuple[str, tuple[str, ...], Callable[..., bytes]]] = {
+    keccak256(f"{name}({','.join(kinds)})".encode())[:4]: (name, kinds, handler)
+    for name, kinds, handler in (
         ("close", ("address", "uint32"), _close),
         ("sign", ("address", "bytes4", "uint32"), _sign),
         ("open", ("address", "uint64", "bytes32", "bytes32"), _open),

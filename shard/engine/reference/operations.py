@@ -5,15 +5,15 @@ from __future__ import annotations
 from primitives.rules import Rules
 from shard.contracts import DEVELOPER
 from shard.engine.reference.accounts import Accounts
-from shard.engine.reference.messages import Ran
+from shard.engine.reference.messages import MessageResult
 from shard.engine.reference.state import ShardState
-from shard.operations import ONCE, BlockField, Operation, OperationKind, block_slot, complaint_about, decode_operation
+from shard.operations import ONCE, BlockField, Operation, OperationKind, block_slot, decode_operation, operation_error
 from shard.transactions import Transaction
 
 UNKNOWN = "the data is no operation"
 
 
-def perform(state: ShardState, transaction: Transaction, tip: int, rules: Rules) -> Ran:
+def apply_operation(state: ShardState, transaction: Transaction, tip: int, rules: Rules) -> MessageResult:
     """Does what an operation says, or nothing; it pays for its intrinsic gas as every transaction does, `tip` wei a gas to the coinbase."""
     accounts, coinbase = state.accounts, state.context.coinbase
     gas = max(transaction.intrinsic_gas, transaction.floor_gas)
@@ -22,12 +22,12 @@ def perform(state: ShardState, transaction: Transaction, tip: int, rules: Rules)
     if tip:
         accounts.set_balance(coinbase, accounts.get_balance(coinbase) + gas * tip)
     operation = decode_operation(transaction.data)
-    error = UNKNOWN if operation is None else _complaint(accounts, operation, rules)
+    error = UNKNOWN if operation is None else _error_of(accounts, operation, rules)
     if operation is not None and not error:
         _change(accounts, operation, state.context.number)
         if accounts.account_exists(operation.address) and accounts.account_is_empty(operation.address):
             accounts.delete_account(operation.address)
-    return Ran(not error, gas, (), b"", error, gas_before_refunds=gas)
+    return MessageResult(not error, gas, (), b"", error, gas_before_refunds=gas)
 
 
 def settle_next_block(accounts: Accounts, number: int, *, is_used: bool) -> int | None:
@@ -38,13 +38,13 @@ def settle_next_block(accounts: Accounts, number: int, *, is_used: bool) -> int 
             if word and not accounts.get_storage(DEVELOPER, after):
                 accounts.set_storage(DEVELOPER, after, word)
         accounts.end_transaction()
-    wanted = accounts.get_storage(DEVELOPER, block_slot(BlockField.BASE_FEE, number + 1))
-    return wanted - 1 if wanted else None
+    stored = accounts.get_storage(DEVELOPER, block_slot(BlockField.BASE_FEE, number + 1))
+    return stored - 1 if stored else None
 
 
-def _complaint(accounts: Accounts, operation: Operation, rules: Rules) -> str:
+def _error_of(accounts: Accounts, operation: Operation, rules: Rules) -> str:
     address = operation.address
-    return complaint_about(
+    return operation_error(
         operation, nonce=accounts.get_nonce(address), balance=accounts.get_balance(address), is_empty=accounts.account_is_empty(address),
         bank=accounts.get_balance(DEVELOPER), rules=rules,
     )  # fmt: skip

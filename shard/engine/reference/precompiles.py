@@ -12,14 +12,14 @@ from shard.engine.precompiles import PRECOMPILES as CONTRACTS
 from shard.engine.precompiles import InvalidInput, Precompile
 from shard.inbound import PRECOMPILE_GAS_FACTORS
 
-Contract = Callable[[ComputationAPI], None]
+PrecompileFunction = Callable[[ComputationAPI], None]
 
 
 def _never_stop() -> None:
     """The meter of work that must come to its end."""
 
 
-def _contract(precompile: Precompile, factor: int, is_metered: bool) -> Contract:
+def _contract(precompile: Precompile, factor: int, is_metered: bool) -> PrecompileFunction:
     def run(computation: ComputationAPI) -> None:
         meter = cast(Any, computation.state).meter if is_metered else _never_stop
         meter()
@@ -33,7 +33,7 @@ def _contract(precompile: Precompile, factor: int, is_metered: bool) -> Contract
     return run
 
 
-def _table(*, is_metered: bool, is_inbound: bool) -> dict[bytes, Contract]:
+def _table(*, is_metered: bool, is_inbound: bool) -> dict[bytes, PrecompileFunction]:
     return {
         number.to_bytes(20, "big"): _contract(precompile, PRECOMPILE_GAS_FACTORS.get(number, 1) if is_inbound else 1, is_metered)
         for number, precompile in CONTRACTS.items()

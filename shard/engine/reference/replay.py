@@ -22,14 +22,14 @@ WITNESS_BYTE_GAS = 8
 INPUT_BYTES_MAX = 256 * 1024
 
 
-def judge_block(computation: ComputationAPI) -> None:
+def run_replay(computation: ComputationAPI) -> None:
     """Ends the frame with the output of the block. The instruction is invalid for everybody else.
 
     Raises:
         InvalidTransaction: REPLAY_TAKEN: another transaction of this block has called it.
     """
     message, state = computation.msg, cast(Any, computation.state)
-    if bytes(message.storage_address) != REPLAY or cast(Any, computation).is_obligatory:
+    if bytes(message.storage_address) != REPLAY or cast(Any, computation).is_mandatory:
         InvalidOpcode(REPLAY_OPCODE)(computation)
     data = bytes(message.data_as_bytes)
     gas = state.accounts.get_storage(REPLAY, REPLAY_GAS_SLOT)
@@ -39,7 +39,7 @@ def judge_block(computation: ComputationAPI) -> None:
     if state.replayed_by is not None:
         raise InvalidTransaction(TransactionReason.REPLAY_TAKEN, "this block judges a block of a rollup already: the transaction waits")
     state.replayed_by = computation.transaction_context
-    state.is_judging = True
+    state.is_replaying = True
     try:
         if len(data) > INPUT_BYTES_MAX:
             raise BadWitness("too large")
@@ -51,5 +51,5 @@ def judge_block(computation: ComputationAPI) -> None:
         # The ABI decoder overflows at a length of 2**63. Contracts can read revert data, so it must hold no text of a library.
         raise Revert(b"") from None
     finally:
-        state.is_judging = False
+        state.is_replaying = False
     raise Halt("replay")

@@ -9,46 +9,46 @@ from primitives.callbacks import Outcome
 from primitives.parameters import Parameters
 from primitives.receipts import CrossShardReceipt
 from shard import callbacks
-from shard.callbacks import Awaited
+from shard.callbacks import PendingCallback
 from shard.contracts import INBOX, OUTBOX
 from shard.engine.reference import messages
-from shard.engine.reference.cover import Cover
-from shard.engine.reference.messages import Delivered
+from shard.engine.reference.messages import DeliveryResult
 from shard.engine.reference.state import ShardState
+from shard.engine.reference.supply_guard import SupplyGuard
 from shard.inbound import CREDIT_GAS, PRICE_FLOOR_QUOTIENT, counted_gas
 
 
-def deliver_result(state: ShardState, receipt: CrossShardReceipt, parameters: Parameters, cover: Cover) -> Delivered:
+def deliver_result(state: ShardState, receipt: CrossShardReceipt, parameters: Parameters, guard: SupplyGuard) -> DeliveryResult:
     """Delivers a result. Only what this shard itself wrote down is believed of whom to call, with how much gas, and for what.
 
     A corrupted shard can lie about the outcome of calls that were sent to it, once each, and about nothing else.
     """
     accounts, value = state.accounts, receipt.amount + receipt.fee
     outcome = Outcome.decode(receipt.data, parameters.callback_data_max)
-    awaited = callbacks.read_awaited(accounts.get_storage, outcome.call_id) if outcome is not None else None
+    awaited = callbacks.read_pending_callback(accounts.get_storage, outcome.call_id) if outcome is not None else None
     if outcome is None or awaited is None or awaited.destination != receipt.source:
         messages.mint(state, receipt.refund_to, value)
-        return Delivered(False, CREDIT_GAS, 0, ())
+        return DeliveryResult(False, CREDIT_GAS, 0, ())
     # It is closed before any code runs: whatever the callback does, it comes once.
     _write(state, callbacks.closed_words(outcome.call_id))
     if parameters.rules.has_call_with_callback:
-        _write(state, callbacks.answered_words(accounts.get_storage, awaited.sender))
+        _write(state, callbacks.result_count_words(accounts.get_storage, awaited.sender))
     accounts.set_balance(OUTBOX, accounts.get_balance(OUTBOX) - awaited.escrow)
     messages.mint(state, awaited.refund_to, value)
-    delivered = Delivered(False, CREDIT_GAS, 0, ())
+    delivered = DeliveryResult(False, CREDIT_GAS, 0, ())
     # More gas than the block has counted for the receipt would undo the bound on its time.
     is_counted = awaited.gas <= counted_gas(receipt, parameters.receipt_gas_max)
-    is_covered = cover.bears(awaited.gas * min(state.context.base_fee, awaited.price) - value)
+    is_covered = guard.covers(awaited.gas * min(state.context.base_fee, awaited.price) - value)
     if is_counted and is_covered and PRICE_FLOOR_QUOTIENT * awaited.price >= state.context.base_fee:
-        delivered = _call(state, awaited, outcome, cover, value)
+        delivered = _call(state, awaited, outcome, guard, value)
     messages.mint(state, awaited.refund_to, awaited.escrow - delivered.price * delivered.gas_used)
     if delivered.success:
         return delivered
     _write(state, callbacks.failed_words(outcome))
-    return Delivered(False, delivered.gas_used, delivered.price, (callbacks.failed_log(outcome.call_id),))
+    return DeliveryResult(False, delivered.gas_used, delivered.price, (callbacks.failed_log(outcome.call_id),))
 
 
-def _call(state: ShardState, awaited: Awaited, outcome: Outcome, cover: Cover, value: int) -> Delivered:
+def _call(state: ShardState, awaited: PendingCallback, outcome: Outcome, guard: SupplyGuard, value: int) -> DeliveryResult:
     """`value` wei have come with the result."""
     accounts = state.accounts
     price = min(state.context.base_fee, awaited.price)
@@ -66,11 +66,11 @@ def _call(state: ShardState, awaited: Awaited, outcome: Outcome, cover: Cover, v
     is_good = not computation.is_error
     if is_good:
         messages.delete_accounts(state, computation)
-        is_good = cover.bears(gas_used * price - value)
+        is_good = guard.covers(gas_used * price - value)
     if not is_good:
         accounts.revert(before)
-        return Delivered(False, gas_used, price, ())
-    return Delivered(True, gas_used, price, messages.logs_of(computation))
+        return DeliveryResult(False, gas_used, price, ())
+    return DeliveryResult(True, gas_used, price, messages.logs_of(computation))
 
 
 def _write(state: ShardState, words: dict[int, int]) -> None:

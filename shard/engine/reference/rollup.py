@@ -11,7 +11,7 @@ from primitives.parameters import Parameters
 from primitives.receipts import CrossShardReceipt
 from shard.contracts import BLOCK_HASHES
 from shard.engine.interface import ANCESTORS_MAX, BlockContext, Meter, NodeReader, SimulateBlock, TransactionOutcome
-from shard.engine.reference.accesses import Accesses, SimulatedAccounts
+from shard.engine.reference.accesses import AccessListAccounts, SimulatedAccounts
 from shard.engine.reference.accounts import Accounts
 from shard.engine.reference.block import ReferenceBlock
 from shard.engine.reference.calls import simulate, simulate_accesses
@@ -22,14 +22,14 @@ from shard.engine.reference.storage import Storage
 from shard.engine.reference.tracing.state import TracedState
 from shard.views import AccessOutcome, CallOutcome, CallRequest
 
-HASHES_KEPT = 8191
+HISTORY_WINDOW = 8191
 """EIP-2935."""
 CALL_READ_BYTES_MAX = 40_000
 """A call from the shard that has read so much fails at its next read. With one more contract of 24 KiB, and what every block reads, a block
 that holds nothing else is still small enough for Replay (`READ_BYTES_MAX`). So no call can stop those after it."""
 CLEARED_WORD_BYTES = 600
 """Counted for a word that is set to zero: the end of the block may read the node beside it."""
-_STORING = "Write contract code for CREATE"
+_CODE_DEPOSIT_REASON = "Write contract code for CREATE"
 """The library's name for that charge."""
 
 
@@ -38,7 +38,7 @@ class RollupComputation(InboundComputation):
 
     def consume_gas(self, amount: int, reason: str) -> None:
         """See above."""
-        if reason != _STORING:
+        if reason != _CODE_DEPOSIT_REASON:
             self._gas_meter.consume_gas(amount, reason)
 
 
@@ -48,11 +48,11 @@ class MeteredRollupComputation(MeteredInboundComputation):
     consume_gas = RollupComputation.consume_gas
 
 
-class ReadsTooMuch(Exception):
+class ReadLimitExceeded(Exception):
     """A call from the shard does."""
 
 
-class CallReads:
+class ReadLimiter:
     """Counts what a call from the shard reads."""
 
     def __init__(self, reader: NodeReader) -> None:
@@ -71,7 +71,7 @@ class CallReads:
     def get(self, key: bytes) -> bytes | None:
         """See `NodeReader`."""
         if self._left is not None and self._left <= 0:
-            raise ReadsTooMuch
+            raise ReadLimitExceeded
         node = self._reader.get(key)
         self.count(len(node or b""))
         return node
@@ -80,7 +80,7 @@ class CallReads:
 class RollupAccounts(Accounts):
     """Accounts of a block in the making."""
 
-    def __init__(self, reads: CallReads, state_root: bytes) -> None:
+    def __init__(self, reads: ReadLimiter, state_root: bytes) -> None:
         super().__init__(reads, state_root)
         self._reads = reads
 
@@ -94,7 +94,7 @@ class RollupAccounts(Accounts):
 class RollupBlock(ReferenceBlock):
     """A block in which a call from the shard fails if it reads too much, and its coins go back."""
 
-    def __init__(self, state: ShardState, parameters: Parameters, shard: int, reads: CallReads) -> None:
+    def __init__(self, state: ShardState, parameters: Parameters, shard: int, reads: ReadLimiter) -> None:
         super().__init__(state, parameters, shard)
         self._reads = reads
 
@@ -104,7 +104,7 @@ class RollupBlock(ReferenceBlock):
         self._reads.limit(CALL_READ_BYTES_MAX)
         try:
             return super().deliver(receipt, meter)
-        except ReadsTooMuch:
+        except ReadLimitExceeded:
             self._reads.limit(None)
             # as a call that names more gas than it may have
             self._parameters = parameters.model_copy(update={"receipt_gas_max": 0})
@@ -128,7 +128,7 @@ class RollupState(ShardState):
         """As the contract of EIP-2935 has it, because a block that is judged comes without earlier headers."""
         if not max(0, self.context.number - ANCESTORS_MAX) <= block_number < self.context.number:
             return Hash32(b"")
-        return Hash32(self.accounts.get_storage(BLOCK_HASHES, block_number % HASHES_KEPT).to_bytes(32, "big"))
+        return Hash32(self.accounts.get_storage(BLOCK_HASHES, block_number % HISTORY_WINDOW).to_bytes(32, "big"))
 
 
 class RollupEngine(ReferenceEngine):
@@ -145,7 +145,7 @@ class RollupEngine(ReferenceEngine):
 
     def access_list(self, state_root: bytes, context: BlockContext, request: CallRequest, meter: Meter | None = None) -> AccessOutcome:
         """See `Engine.access_list`."""
-        accesses = Accesses(self._reader, state_root)
+        accesses = AccessListAccounts(self._reader, state_root)
         return simulate_accesses(self._on(accesses, context), accesses, request, meter)
 
     def simulation(self, validation: bool, transfers: bool, meter: Meter) -> SimulateBlock:
@@ -157,7 +157,7 @@ class RollupEngine(ReferenceEngine):
 
     def begin(self, parent_state_root: bytes, context: BlockContext) -> ReferenceBlock:
         """See `Engine.begin`."""
-        reads = CallReads(self._reader)
+        reads = ReadLimiter(self._reader)
         return RollupBlock(self._on(RollupAccounts(reads, parent_state_root), context), self._parameters, self._shard, reads)
 
     def _state(self, root: bytes, context: BlockContext) -> RollupState:

@@ -26,7 +26,7 @@ class ShardState(PragueState):
         """Number and gas of the calls between contracts in the transaction that runs, by caller and called contract."""
         self.replayed_by: object = None
         """The transaction that has called Replay in this block."""
-        self.is_judging = False
+        self.is_replaying = False
         """Whether it works."""
         self.use_meter(None)
         self.execution_context = ExecutionContext(

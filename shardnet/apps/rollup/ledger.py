@@ -17,7 +17,7 @@ from shard.database import Database, MemoryDatabase
 from shard.engine.reference.rollup import RollupEngine
 from shard.executor.rules import genesis_header
 from shard.executor.schema import STATE_TABLE, StateReader
-from shard.rollup.replay import InvalidPosted, Judged, Recorder, encode_witness, judge, replay
+from shard.rollup.replay import InvalidRollupBlock, ReplayedBlock, WitnessRecorder, encode_witness, execute_block, replay
 from shard.rollup.rules import CONTRACT, ROLLUP, Output, PostedBlock, genesis_of, parameters_of
 from shard.system import receipt_of_log
 
@@ -74,13 +74,13 @@ class Ledger:
         assert found is not None, "the ledger has no gaps"
         return msgspec.msgpack.decode(found, type=Entry)
 
-    def judge(self, number: int, data: bytes, note: Callable[[Recorder], None] = lambda _: None) -> Judged | None:
+    def execute_block(self, number: int, data: bytes, note: Callable[[WitnessRecorder], None] = lambda _: None) -> ReplayedBlock | None:
         """Executes a child of the block before `number`; None if it is invalid. `note` gets what it read."""
         parent = self.entry(number - 1)
-        reader = Recorder(self._reader, len(data))
+        reader = WitnessRecorder(self._reader, len(data))
         try:
-            return judge(self._chain_id, self._gas_limit, parent.id, data, ShardHeader.decode(parent.header), reader)
-        except InvalidPosted as error:
+            return execute_block(self._chain_id, self._gas_limit, parent.id, data, ShardHeader.decode(parent.header), reader)
+        except InvalidRollupBlock as error:
             _LOG.info("rollup_block_invalid number=%d reason=%s", number, error)
             return None
         finally:
@@ -104,7 +104,7 @@ class Ledger:
 
     def witness(self, number: int, data: bytes) -> bytes:
         """What proves to Replay what comes of a block above the one before `number`, be it valid or not."""
-        read: list[Recorder] = []
+        read: list[WitnessRecorder] = []
         self.judge(number, data, read.append)
         return encode_witness(self.entry(number - 1).header, read[0].found)
 

@@ -7,7 +7,7 @@ from typing import Protocol
 
 from primitives.blocks import ShardReference
 from primitives.receipts import Bundle, CrossShardReceipt
-from shard.results import BlockResult, BuildContext, Built, Filled, FinalizedBlock, HeadInfo
+from shard.results import BlockResult, BuildContext, BuiltBlock, FillProgress, FinalizedBlock, HeadInfo
 
 
 class Executor(Protocol):
@@ -19,10 +19,10 @@ class Executor(Protocol):
     def result(self, block_hash: bytes) -> BlockResult | None:
         """See `ShardExecutor`."""
 
-    def fill(self, parent_hash: bytes, context: BuildContext, candidates: Sequence[tuple[bytes, bytes]], budget_ms: float) -> Filled:
+    def fill(self, parent_hash: bytes, context: BuildContext, candidates: Sequence[tuple[bytes, bytes]], budget_ms: float) -> FillProgress:
         """See `ShardExecutor`."""
 
-    def build(self, parent_hash: bytes, context: BuildContext, candidates: Sequence[tuple[bytes, bytes]], budget_ms: float) -> Built:
+    def build(self, parent_hash: bytes, context: BuildContext, candidates: Sequence[tuple[bytes, bytes]], budget_ms: float) -> BuiltBlock:
         """See `ShardExecutor`."""
 
     def execute(

@@ -21,7 +21,7 @@ from primitives.errors import InvalidTransaction, TransactionReason
 from primitives.hashing import sha256
 from primitives.parameters import Parameters
 from primitives.receipts import CALL_KINDS, CrossShardReceipt, ReceiptKind, Summary
-from shard.callbacks import Awaited
+from shard.callbacks import PendingCallback
 from shard.contracts import OUTBOX, OUTBOX_CONTRACT, STAKING_CONTRACT
 from shard.inbound import counted_gas
 from shard.transactions import Transaction
@@ -41,7 +41,7 @@ class State:
     """(nonce, wei) by address."""
     summary: Summary
     root: bytes
-    awaited: Mapping[bytes, Awaited]
+    awaited: Mapping[bytes, PendingCallback]
     """Callbacks to come, by the id of their call."""
 
 
@@ -71,7 +71,7 @@ class Ledger:
     changed: dict[bytes, tuple[int, int]] = field(default_factory=dict)
     sent: list[CrossShardReceipt] = field(default_factory=list)
     taken: list[CrossShardReceipt] = field(default_factory=list)
-    awaited: dict[bytes, Awaited] = field(default_factory=dict)
+    awaited: dict[bytes, PendingCallback] = field(default_factory=dict)
     """Callbacks promised in this block."""
     closed: set[bytes] = field(default_factory=set)
     """Ids of the calls whose result came in this block."""
@@ -229,7 +229,7 @@ class Ledger:
     def _send_with_callback(self, destination: int, sender: bytes, to: bytes, values: Sequence[Any], attached: int) -> bool:
         gas_limit, callback_gas, refund_to, data = values[0], values[1], bytes.fromhex(values[2][2:]), values[3]
         fee = gas_limit * 2 * self.reference.terms[destination].base_fee
-        awaited = Awaited(sender, destination, callback_gas, 2 * self.base_fee, refund_to)
+        awaited = PendingCallback(sender, destination, callback_gas, 2 * self.base_fee, refund_to)
         amount = attached - fee - awaited.escrow
         if amount < 0:
             return False

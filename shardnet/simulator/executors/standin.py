@@ -20,9 +20,9 @@ from shard.body import check_body
 from shard.engine.list_root import list_root
 from shard.executor.executor import BLOCKS_PAGE_MAX
 from shard.executor.rules import EMPTY_BLOOM, check_header, check_results, child_header, decode_header, genesis_header
-from shard.executor.terms import Terms, next_base_fee
+from shard.executor.terms import HeaderTerms, next_base_fee
 from shard.inbound import choose_inbound
-from shard.results import BlockResult, BuildContext, Built, Filled, FinalizedBlock, HeadInfo, RejectedTransaction
+from shard.results import BlockResult, BuildContext, BuiltBlock, FillProgress, FinalizedBlock, HeadInfo, RejectedTransaction
 from shard.transactions import Transaction, decode_transaction, recover_sender
 from shard.views import big
 from shardnet.simulator.executors.ledger import OUTBOX_GAS, Ledger, State, genesis_state
@@ -181,14 +181,14 @@ class StandIn:
             raise InvalidBlock(BlockReason.WRONG_PARENT, f"parent 0x{parent_hash.hex()} was never executed here")
         return parent
 
-    def fill(self, parent_hash: bytes, context: BuildContext, candidates: Sequence[tuple[bytes, bytes]], budget_ms: float) -> Filled:
+    def fill(self, parent_hash: bytes, context: BuildContext, candidates: Sequence[tuple[bytes, bytes]], budget_ms: float) -> FillProgress:
         """See `Executor`: what comes is kept until the block is sealed."""
         if self._draft is None or self._draft[:2] != (parent_hash, context):
             self._draft = (parent_hash, context, [])
         self._draft[2].extend(candidates)
-        return Filled(0, False, 0.0, (), ())
+        return FillProgress(0, False, 0.0, (), ())
 
-    def build(self, parent_hash: bytes, context: BuildContext, candidates: Sequence[tuple[bytes, bytes]], budget_ms: float) -> Built:
+    def build(self, parent_hash: bytes, context: BuildContext, candidates: Sequence[tuple[bytes, bytes]], budget_ms: float) -> BuiltBlock:
         """See `Executor`."""
         self.fill(parent_hash, context, candidates, budget_ms)
         assert self._draft is not None
@@ -217,7 +217,7 @@ class StandIn:
         timestamp = max(parent.result.timestamp, context.timestamp)
         header = child_header(
             parent.header,
-            Terms.usual(self.parameters, parent.header, reference, context.coinbase),
+            HeaderTerms.usual(self.parameters, parent.header, reference, context.coinbase),
             timestamp=timestamp,
             extra=extra,
             executed=executed,
@@ -225,7 +225,7 @@ class StandIn:
         body = ShardBlock(header.encode(), tuple(receipts), tuple(chosen)).encode()
         block = self._cache.store(header, body, ledger, state, len(receipts), chosen)
         self._disk.put(block)
-        return Built(body, block.result, tuple(rejected), ())
+        return BuiltBlock(body, block.result, tuple(rejected), ())
 
     def execute(
         self, block: bytes, reference: ShardReference, coinbase: bytes, available: Mapping[int, tuple[CrossShardReceipt, ...]] | None
@@ -234,7 +234,7 @@ class StandIn:
         known = self._cache.blocks.get(block)
         header = known.header if known is not None else _header(block)
         parent = self._parent(header.parent_hash)
-        check_header(header, parent.header, Terms.usual(self.parameters, parent.header, reference, coinbase), self.parameters)
+        check_header(header, parent.header, HeaderTerms.usual(self.parameters, parent.header, reference, coinbase), self.parameters)
         if known is None:
             decoded = ShardBlock.decode(block)
             check_body(header, decoded, self.parameters.receipt_form)

@@ -8,7 +8,7 @@ import pytest
 
 from primitives.errors import StartupRefused, StorageFailed
 from shard.database import LevelDatabase
-from shard.database.log import BLOCK_BYTES, HEADER_BYTES, masked_crc32c, sound_length
+from shard.database.log import BLOCK_BYTES, HEADER_BYTES, masked_crc32c, valid_length
 
 COUNT = 90
 
@@ -72,7 +72,7 @@ def test_zeros_within_a_log_are_refused(written):
 
 def test_a_long_log_is_sound_to_its_end(written):
     _, log, _ = written
-    assert sound_length(log.read_bytes()) == log.stat().st_size > 3 * 32 * 1024
+    assert valid_length(log.read_bytes()) == log.stat().st_size > 3 * 32 * 1024
 
 
 def record(data):
@@ -87,7 +87,7 @@ def record(data):
 def test_what_a_torn_record_holds_is_not_taken_for_records(data, tail):
     before, length = record(b"whole"), BLOCK_BYTES - 2 * HEADER_BYTES - len(b"whole")
     torn = b"\5" * 4 + length.to_bytes(2, "little") + b"\2" + (data * BLOCK_BYTES)[: length - 6_000]
-    assert sound_length(before + torn + tail) == len(before)
+    assert valid_length(before + torn + tail) == len(before)
 
 
 def test_a_flipped_bit_in_a_table_is_never_a_value(tmp_path):

@@ -102,7 +102,7 @@ def word(shard, account, slot):
 
 
 def awaited(shard, receipt):
-    return callbacks.read_awaited(lambda account, slot: shard.engine.storage(shard.root, account, slot), identity(receipt))
+    return callbacks.read_pending_callback(lambda account, slot: shard.engine.storage(shard.root, account, slot), identity(receipt))
 
 
 def failed(shard, receipt):
@@ -117,7 +117,7 @@ def test_the_call_carries_the_callbacks_gas_and_runs_as_the_alias_with_what_foll
         0, 1, 0, ReceiptKind.CALL_WITH_CALLBACK, RECORDER, ANSWERING, AMOUNT, GAS, FEE, REFUND_TO,
         CALLBACK_GAS.to_bytes(8, "big") + b"\7" * 32,
     )  # fmt: skip
-    assert awaited(crossing.source, receipt) == callbacks.Awaited(RECORDER, 1, CALLBACK_GAS, 2 * GWEI, REFUND_TO)
+    assert awaited(crossing.source, receipt) == callbacks.PendingCallback(RECORDER, 1, CALLBACK_GAS, 2 * GWEI, REFUND_TO)
     outcome, back = crossing.answer(receipt)
     returned = alias_of(0, RECORDER).rjust(32, b"\0") + b"\7" * 32
     assert (outcome.status, outcome.sender, outcome.to) == (1, alias_of(0, RECORDER), ANSWERING)

@@ -34,7 +34,7 @@ def test_what_is_left_may_go_anywhere(crossing, place):
     receipt, back, outcome, _ = crossing.there_and_back(sender=RECORDER, to=REFUSING, refund_to=place)
     assert outcome.status == 1
     assert crossing.source.balance(place) == before + back.amount + ESCROW - outcome.gas_used * GWEI
-    assert callbacks.read_awaited(lambda account, slot: word(crossing.source, account, slot), identity(receipt)) is None
+    assert callbacks.read_pending_callback(lambda account, slot: word(crossing.source, account, slot), identity(receipt)) is None
     again = crossing.call(sender=RECORDER)
     assert crossing.deliver(crossing.source, crossing.answer(again)[1])[0].status == 1
 

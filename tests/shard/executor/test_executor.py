@@ -12,9 +12,9 @@ from primitives.headers import ShardHeader
 from primitives.receipts import EMPTY_CHANNEL, ReceiptKind, Summary
 from shard.database import LevelDatabase, MemoryDatabase
 from shard.engine.list_root import list_root
-from shard.executor.building import LIGHT_GAS, OVERRUNS_MAX, TRANSACTION_MS_MAX
+from shard.executor.building import LIGHT_GAS, OVERRUNS_MAX, TRANSACTION_TIMEOUT_MS
 from shard.executor.executor import AHEAD_MS_MAX, MANY_CANDIDATES
-from shard.executor.store import LOSERS_KEPT_HEIGHTS
+from shard.executor.store import FORK_RETENTION_HEIGHTS
 from tests.shard.executor.support import (
     COINBASE,
     GWEI,
@@ -236,7 +236,7 @@ def test_work_that_is_thrown_out_is_bounded_and_light_transactions_still_get_in(
     parent = executor.latest.result.hash
     for endless in loops((20_000_000,) * 3):
         assert executor.fill(parent, asked, [endless], ROOM_MS).waiting == 0
-    assert clock.seconds < (OVERRUNS_MAX + 0.1) * TRANSACTION_MS_MAX / 1000
+    assert clock.seconds < (OVERRUNS_MAX + 0.1) * TRANSACTION_TIMEOUT_MS / 1000
     light, heavy = (transfer(GENESIS, 3, nonce, LOGGER, 0, LIGHT_GAS + nonce) for nonce in (0, 1))
     built = executor.build(parent, asked, [light, heavy], ROOM_MS)
     assert built.result.transaction_hashes == (keccak256(light[0]),)
@@ -378,7 +378,7 @@ def test_blocks_of_a_height_compete_and_losers_are_pruned(executor):
     with pytest.raises(AssertionError, match="never replaced"):
         executor.finalize(loser.result.hash)
     assert executor.body(loser.result.hash) == loser.block
-    for view in range(3, LOSERS_KEPT_HEIGHTS + 5):
+    for view in range(3, FORK_RETENTION_HEIGHTS + 5):
         executor.finalize(build(executor, view=view).result.hash)
     assert executor.body(loser.result.hash) is None
     assert executor.body(winner.result.hash) == winner.block

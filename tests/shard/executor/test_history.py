@@ -4,7 +4,7 @@ import pytest
 
 from primitives.errors import Interrupted
 from shard.engine.reference.messages import created_address
-from shard.executor.history import History
+from shard.executor.history import AccountHistory
 from shard.executor.reads import ShardReader
 from tests.shard.executor.support import LOGGER, address, transfer
 from tests.shard.tracing.support import CALLING, INIT, Chain, message, no_meter
@@ -25,7 +25,7 @@ class Searched(Chain):
             self.names.append(self.add(*transactions, view=view)[:count])
         makers = transfer(genesis, 2, 0, b"", gas=100_000, data=bytes.fromhex(INIT)), transfer(genesis, 3, 0, CALLING, gas=1_000_000)
         self.made, self.called = self.add(*makers, view=7)
-        self.history = History(self.executor, ShardReader(self.executor), self.tracing)
+        self.history = AccountHistory(self.executor, ShardReader(self.executor), self.tracing)
 
     def search(self, who, height, count, *, before=True):
         page = self.history.search(who, height, count, no_meter, before=before)

@@ -8,7 +8,7 @@ from primitives.errors import Interrupted, InvalidQuery
 from shard.database import MemoryDatabase
 from shard.executor import index, reads
 from shard.executor.index import EMITTER, PARTY, entries_of, occurrences, places
-from shard.executor.logs import Matcher
+from shard.executor.logs import LogMatcher
 from shard.executor.reads import ShardReader
 from shard.executor.schema import StoredLog, StoredTransaction
 from shard.views import LogFilter, LogView
@@ -49,15 +49,15 @@ def test_nothing_that_matches_is_missed(blocks, wanted, first, last, part):
         database.write_batch(entries_of(height, transactions), sync=False)
         logs = [(i, log) for i, one in enumerate(transactions) for log in one.logs]
         views += [(height, i, LogView(log.address, log.topics, b"", height, b"", b"", i, 0, 0)) for i, log in logs]
-    matcher = Matcher(LogFilter(addresses=wanted[0], topics=wanted[1]))
+    matcher = LogMatcher(LogFilter(addresses=wanted[0], topics=wanted[1]))
     constraints = matcher.constraints()
     if not constraints:
         return
-    before, index._KEYS_PER_LOOK = index._KEYS_PER_LOOK, part
+    before, index._KEYS_PER_METER_CALL = index._KEYS_PER_METER_CALL, part
     try:
         found = dict(places(database, constraints, first, last, no_meter))
     finally:
-        index._KEYS_PER_LOOK = before
+        index._KEYS_PER_METER_CALL = before
     expected = {(height, i) for height, i, view in views if first <= height <= last and matcher.matches(view)}
     have = {(height, i) for height, at in found.items() for i in at}
     assert expected <= have

@@ -15,17 +15,17 @@ class Execution:
     """Works for a second in Replay, and then for a while outside."""
 
     gas_used = 0
-    is_judging = False
+    is_replaying = False
 
     def __init__(self, after=0.0, refusal=None):
         self.now, self._after, self._refusal = 0.0, after, refusal
 
     def apply(self, transaction, sender, meter):
-        self.is_judging = True
+        self.is_replaying = True
         for _ in range(10):
             self.now += 0.1
             meter()
-        self.is_judging = False
+        self.is_replaying = False
         self.now += self._after
         meter()
         if self._refusal is not None:
@@ -48,10 +48,10 @@ def test_the_time_of_replay_does_not_count():
 def test_all_other_time_does(after):
     block = build(Execution(after))
     assert block.transactions == []
-    assert len(block.take_refused()[1]) == 1
+    assert len(block.take_rejected()[1]) == 1
 
 
 def test_a_second_one_stays_in_the_pool():
     block = build(Execution(refusal=TransactionReason.REPLAY_TAKEN))
     assert block.transactions == []
-    assert block.take_refused() == ((), ())
+    assert block.take_rejected() == ((), ())

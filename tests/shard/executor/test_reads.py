@@ -7,8 +7,8 @@ from primitives.hashing import keccak256
 from primitives.receipts import CrossShardReceipt, Summary
 from shard.executor import reads
 from shard.executor.audit import Auditor
+from shard.executor.call_simulation import CallSimulator
 from shard.executor.reads import ShardReader
-from shard.executor.simulation import Simulator
 from shard.views import CallRequest, LogFilter, big, small
 from tests.shard.executor.support import (
     GWEI,
@@ -50,7 +50,7 @@ class Chain:
         self.executor.set_finalized(1)
         self.pending = build(self.executor, [transfer(GENESIS, 0, 1)], view=9).result
         self.reader = ShardReader(self.executor)
-        self.simulator = Simulator(self.executor, self.reader)
+        self.simulator = CallSimulator(self.executor, self.reader)
         self.auditor = Auditor(self.executor, self.reader)
 
 

@@ -45,7 +45,7 @@ def test_one_signature_changed_is_another_transaction(recovered):
     """What is known of a transaction says nothing of one with other signed bytes."""
     genesis = make_genesis()
     known, other = (decode_transaction(transfer(genesis, i, 0)[0]) for i in range(2))
-    memory = senders.Senders()
+    memory = senders.SenderCache()
     memory.learn([(known.hash, address(0))])
     assert memory.of([other, known]) == [address(1), address(0)]
     assert recovered == [other.hash]
@@ -53,7 +53,7 @@ def test_one_signature_changed_is_another_transaction(recovered):
 
 def test_the_memory_is_bounded_and_keeps_what_it_was_told_last(monkeypatch):
     monkeypatch.setattr(senders, "SENDERS_MAX", 4)
-    memory = senders.Senders()
+    memory = senders.SenderCache()
     memory.learn([(bytes([i]), b"a") for i in range(6)])
     memory.learn([(b"\6", b"b")])
     assert list(memory._known) == [b"\3", b"\4", b"\5", b"\6"]

@@ -12,8 +12,8 @@ from primitives.hashing import keccak256
 from primitives.headers import ShardHeader
 from shard import system
 from shard.contracts import MOVER, MOVER_CONTRACT, build
+from shard.executor.call_simulation import CallSimulator
 from shard.executor.reads import ShardReader
-from shard.executor.simulation import Simulator
 from shard.moving.records import stage_of
 from shard.results import BuildContext
 from shard.views import CallRequest, big
@@ -176,7 +176,7 @@ class Shards(ReceiptWorld):
         return decode(answer, outcome.output)[0]
 
     def call(self, shard, to, data, sender=None, value=0):
-        simulator = Simulator(self.executors[shard], ShardReader(self.executors[shard]))
+        simulator = CallSimulator(self.executors[shard], ShardReader(self.executors[shard]))
         return simulator.call("latest", CallRequest(sender or address(STRANGER), to, None, b"", big(value), data), lambda: None)
 
     def refusal(self, shard, method, *arguments, user=STRANGER, value=0):

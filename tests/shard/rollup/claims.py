@@ -4,7 +4,7 @@ from primitives.genesis import GenesisAccount
 from primitives.receipts import CrossShardReceipt, empty_summary
 from shard.engine.reference.rollup import RollupEngine
 from shard.executor.rules import genesis_header
-from shard.rollup.replay import Recorder, encode_witness, judge, replay
+from shard.rollup.replay import WitnessRecorder, encode_witness, execute_block, replay
 from shard.rollup.rules import CONTRACT, ROLLUP, Output, PostedBlock, parameters_of
 from tests.shard.engine.support import COINBASE, Shard, address
 from tests.shardnet.apps.rollup.lab import CHAIN_ID, GAS
@@ -38,15 +38,15 @@ class Claim:
     def before(self):
         return Output.of(self.parent, empty_summary(2)).id
 
-    def judge(self, transactions=(), calls=1):
+    def execute_block(self, transactions=(), calls=1):
         """What comes of a block in which the shard calls `CALLED`."""
         receipts = tuple(
             CrossShardReceipt(CONTRACT, ROLLUP, nonce, 2, address(0), CALLED, COIN, 200_000, COIN, address(0), b"")
             for nonce in range(calls)
         )  # fmt: skip
         self.data = PostedBlock(1, COINBASE, receipts, transactions).encode()
-        self.reader = Recorder(self.nodes, len(self.data))
-        return judge(CHAIN_ID, GAS, self.before, self.data, self.parent, self.reader)
+        self.reader = WitnessRecorder(self.nodes, len(self.data))
+        return execute_block(CHAIN_ID, GAS, self.before, self.data, self.parent, self.reader)
 
     def replay(self):
         """What Replay says of the same block, from what it has read."""

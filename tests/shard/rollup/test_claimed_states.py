@@ -5,7 +5,7 @@ import rlp
 
 from primitives.hashing import keccak256
 from shard.engine.trie import compact, to_nibbles
-from shard.rollup.replay import InvalidPosted
+from shard.rollup.replay import InvalidRollupBlock
 from tests.shard.rollup.claims import CALLED, Claim, calling
 
 SHARING = [bytes([7, i]) * 10 for i in range(30)]
@@ -37,7 +37,7 @@ def test_storages_that_take_long_to_read_make_a_block_invalid(nodes):
     root = keccak256(nodes[-1])
     codes = {CALLED: calling(*SHARING), **dict.fromkeys(SHARING, READING)}
     claim = Claim(codes, dict.fromkeys(SHARING, root), {keccak256(node): node for node in nodes})
-    with pytest.raises(InvalidPosted):
+    with pytest.raises(InvalidRollupBlock):
         claim.judge()
 
 

@@ -16,7 +16,7 @@ from shard.engine.interface import BadWitness
 from shard.engine.reference import ReferenceEngine
 from shard.engine.reference.rollup import RollupEngine
 from shard.executor.rules import genesis_header
-from shard.rollup.replay import InvalidPosted, Recorder, encode_witness, judge, replay
+from shard.rollup.replay import InvalidRollupBlock, WitnessRecorder, encode_witness, execute_block, replay
 from shard.rollup.rules import CONTRACT, ROLLUP, Output, PostedBlock
 from shard.system import receipt_of_log
 from shard.transactions.rlp import creation_address, encode_list
@@ -108,7 +108,7 @@ def test_a_block_that_nobody_can_post_is_invalid(size, is_valid):
     if is_valid:
         assert claim.judge([transaction], calls=0).output.id == claim.replay()
     else:
-        with pytest.raises(InvalidPosted, match="too long"):
+        with pytest.raises(InvalidRollupBlock, match="too long"):
             claim.judge([transaction], calls=0)
 
 
@@ -118,7 +118,7 @@ LARGE = {bytes([i]) * 20: bytes(24_000) + bytes([i]) for i in range(1, 9)}
 def test_a_block_that_reads_too_much_is_invalid_and_its_witness_fits_a_transaction():
     claim, sign = Claim({**LARGE, CALLED: calling(*LARGE)}), Lab.__new__(Lab)
     sign.nonces = {}
-    with pytest.raises(InvalidPosted, match="reads too much"):
+    with pytest.raises(InvalidRollupBlock, match="reads too much"):
         claim.judge([sign.transaction(0, CALLED, gas=200_000)], calls=0)
     assert sum(map(len, claim.reader.found.values())) > 90_000
     assert claim.replay() == bytes(32)
@@ -145,9 +145,9 @@ def test_a_state_with_other_system_contracts_is_never_run(ledger, block):
     accounts.set_code(OUTBOX, b"\x5b\x5f\x56")  # an endless loop with the gas of system calls
     root = accounts.commit(nodes)
     parent = genesis_header(engine.parameters, genuine.timestamp, root, empty_summary(2))
-    reader = Recorder(nodes, 0)
-    with pytest.raises(InvalidPosted, match="other code"):
-        judge(CHAIN_ID, GAS, Output.of(parent, empty_summary(2)).id, block.encode(), parent, reader)
+    reader = WitnessRecorder(nodes, 0)
+    with pytest.raises(InvalidRollupBlock, match="other code"):
+        execute_block(CHAIN_ID, GAS, Output.of(parent, empty_summary(2)).id, block.encode(), parent, reader)
 
 
 def calls(ledger, block, times=1):

@@ -4,9 +4,9 @@ import json
 
 from primitives.genesis import GenesisAccount
 from primitives.receipts import EMPTY_CHANNEL, CrossShardReceipt, ReceiptKind
+from shard.executor.call_simulation import CallSimulator
 from shard.executor.reads import ShardReader
-from shard.executor.simulation import Simulator
-from shard.executor.tracing import Tracing
+from shard.executor.tracing import BlockTracer
 from shard.views import CallRequest, TraceConfig, big
 from tests.shard.executor.support import GWEI, address, build, make_executor, make_genesis
 
@@ -61,8 +61,8 @@ class Chain:
         self.genesis = genesis.model_copy(update={"accounts": (*genesis.accounts, *accounts)})
         self.executor = make_executor(self.genesis)
         reader = ShardReader(self.executor)
-        self.simulator = Simulator(self.executor, reader)
-        self.tracing = Tracing(self.executor, reader, self.simulator)
+        self.simulator = CallSimulator(self.executor, reader)
+        self.tracing = BlockTracer(self.executor, reader, self.simulator)
 
     def add(self, *transactions, view=1, **given):
         """Hashes of the transactions of a new block."""

@@ -13,7 +13,7 @@ from shard.engine.reference.messages import created_address
 from shard.engine.reference.tracing import tracer
 from shard.views import TraceConfig
 from tests.shard.executor.support import GWEI, LOOP, address, outbox_transfer, transfer
-from tests.shard.executor.test_simulation import request
+from tests.shard.executor.test_call_simulation import request
 from tests.shard.tracing.support import CALLING, ENDING, FAILING, INIT, LOGGING, Chain, message, no_meter
 
 
@@ -159,7 +159,7 @@ def test_a_trace_ends_at_its_meter_and_at_its_bytes(chain, visited, monkeypatch)
 
     with pytest.raises(Interrupted):
         chain.tracing.transaction(visited[0], TraceConfig(), meter)
-    monkeypatch.setattr(tracer.Budget.__init__, "__defaults__", (1000,))
+    monkeypatch.setattr(tracer.TraceBudget.__init__, "__defaults__", (1000,))
     for name in ("callTracer", "prestateTracer", ""):
         with pytest.raises(InvalidQuery) as refused:
             chain.trace_call(CALLING, tracer=name)

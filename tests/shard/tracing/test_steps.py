@@ -6,7 +6,7 @@ from hypothesis import strategies as st
 
 from shard.views import AccountOverride
 from tests.shard.executor.support import transfer
-from tests.shard.executor.test_simulation import CODES
+from tests.shard.executor.test_call_simulation import CODES
 from tests.shard.tracing.support import CALLING, FAILING, LOGGING, Chain
 
 CODE_AT = b"\x61" * 20

@@ -95,7 +95,7 @@ for _ in range(5):
     _TWISTS.append(times(_TWISTS[-1], TWIST))
 
 
-def moved(value: Polynomial, count: int) -> Polynomial:
+def frobenius(value: Polynomial, count: int) -> Polynomial:
     """A polynomial to the power of `PRIME**count`."""
     pairs = _to_pairs(value)
     for _ in range(count):
@@ -112,6 +112,6 @@ def inverse(value: Polynomial) -> Polynomial:
     """The inverse of a polynomial other than zero, by its norm, which is a pair."""
     other = opposite(value)
     norm = reduced(value * other)
-    others = reduced(moved(norm, 2) * moved(norm, 4))
+    others = reduced(frobenius(norm, 2) * frobenius(norm, 4))
     pair, *zeros = _to_pairs(reduced(norm * others))
     return reduced(reduced(other * others) * _from_pairs([over((mpz(1), mpz(0)), pair), *zeros]))

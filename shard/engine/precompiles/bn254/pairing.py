@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from shard.engine.precompiles.bn254.curve import SEED, Lines, Point
-from shard.engine.precompiles.bn254.field import ONE, PRIME, Polynomial, inverse, moved, opposite, power, reduced, times_line
+from shard.engine.precompiles.bn254.field import ONE, PRIME, Polynomial, frobenius, inverse, opposite, power, reduced, times_line
 
 
 def product_of_lines(pairs: Sequence[tuple[Point, Lines]]) -> Polynomial:
@@ -27,7 +27,7 @@ def is_one(product: Polynomial) -> bool:
     factor in common with the order.
     """
     unit = reduced(opposite(product) * inverse(product))
-    unit = reduced(moved(unit, 2) * unit)
+    unit = reduced(frobenius(unit, 2) * unit)
     # From here on the opposite is the inverse.
     power2 = power(unit, 2 * SEED)
     power6 = reduced(reduced(power2 * power2) * power2)
@@ -36,6 +36,6 @@ def is_one(product: Polynomial) -> bool:
     high = reduced(reduced(cube12 * square6) * power6)
     low = reduced(high * opposite(power2))
     result = reduced(reduced(high * square6) * unit)
-    result = reduced(result * moved(low, 1))
-    result = reduced(result * moved(high, 2))
-    return bool(reduced(result * moved(reduced(low * opposite(unit)), 3)) == ONE)
+    result = reduced(result * frobenius(low, 1))
+    result = reduced(result * frobenius(high, 2))
+    return bool(reduced(result * frobenius(reduced(low * opposite(unit)), 3)) == ONE)

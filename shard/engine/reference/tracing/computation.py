@@ -24,7 +24,7 @@ def tracer_of(state: object) -> Any:
     return cast(Any, state).tracer
 
 
-class UnwatchedComputation(MeteredComputation):
+class UntracedComputation(MeteredComputation):
     """Runs with what the state has built in."""
 
     @property
@@ -34,7 +34,7 @@ class UnwatchedComputation(MeteredComputation):
         return super().precompiles if moved is None else moved
 
 
-class TracedComputation(UnwatchedComputation):
+class TracedComputation(UntracedComputation):
     """Tells of frames and logs."""
 
     @classmethod
@@ -78,11 +78,11 @@ class TracedComputation(UnwatchedComputation):
 class InboundTracedComputation(TracedComputation):
     """The same for calls from another shard."""
 
-    is_obligatory = True
+    is_mandatory = True
     _precompiles = cast(Any, METERED_INBOUND_PRECOMPILES)
 
 
-def item(computation: ComputationAPI, depth: int) -> int:
+def stack_item(computation: ComputationAPI, depth: int) -> int:
     """An item of the stack, 0 the top, as a number; 0 when there is none."""
     values = cast(Any, computation)._stack.values
     if depth >= len(values):
@@ -94,7 +94,7 @@ def item(computation: ComputationAPI, depth: int) -> int:
 def _calling(kind: str, original: Run) -> Run:
     def step(computation: ComputationAPI) -> Any:
         # the message of a call through a delegation no longer names the account that was called
-        tracer_of(computation.state).next_call = kind, (item(computation, 1) & ADDRESS_MASK).to_bytes(20, "big")
+        tracer_of(computation.state).next_call = kind, (stack_item(computation, 1) & ADDRESS_MASK).to_bytes(20, "big")
         return original(computation)
 
     return step
@@ -111,7 +111,7 @@ def _creating(kind: str, original: Run) -> Run:
 def _ending(original: Run) -> Run:
     def step(computation: ComputationAPI) -> Any:
         address = computation.msg.storage_address
-        beneficiary = (item(computation, 0) & ADDRESS_MASK).to_bytes(20, "big")
+        beneficiary = (stack_item(computation, 0) & ADDRESS_MASK).to_bytes(20, "big")
         balance = computation.state.get_balance(address)
         try:
             return original(computation)
@@ -144,7 +144,7 @@ class FramesComputation(TracedComputation):
 class InboundFramesComputation(FramesComputation):
     """The same for calls from another shard."""
 
-    is_obligatory = True
+    is_mandatory = True
     _precompiles = cast(Any, METERED_INBOUND_PRECOMPILES)
 
 
@@ -168,14 +168,14 @@ def _stepping(code: int, original: Run) -> Run:
     return step
 
 
-class AskedGasMeter(GasMeter):
+class RecordingGasMeter(GasMeter):
     """Remembers what is asked for: where it is not there, it is part of a step's cost all the same."""
 
-    asked = 0
+    requested = 0
 
     def consume_gas(self, amount: int, reason: str) -> None:
         """As the library's."""
-        self.asked = amount
+        self.requested = amount
         super().consume_gas(amount, reason)
 
 
@@ -188,11 +188,11 @@ class StepsComputation(TracedComputation):
     }
 
     def _configure_gas_meter(self) -> GasMeter:
-        return AskedGasMeter(self.msg.gas, allow_negative_refund_strategy)
+        return RecordingGasMeter(self.msg.gas, allow_negative_refund_strategy)
 
 
 class InboundStepsComputation(StepsComputation):
     """The same for calls from another shard."""
 
-    is_obligatory = True
+    is_mandatory = True
     _precompiles = cast(Any, METERED_INBOUND_PRECOMPILES)

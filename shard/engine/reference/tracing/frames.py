@@ -11,8 +11,8 @@ from eth.abc import ComputationAPI, MessageAPI
 from eth.exceptions import Revert
 
 from shard.engine.reference.tracing.computation import FramesComputation, InboundFramesComputation
-from shard.engine.reference.tracing.tracer import Budget, Traced
-from shard.engine.reference.tracing.words import reason_of, words_of
+from shard.engine.reference.tracing.errors import geth_error, revert_reason
+from shard.engine.reference.tracing.tracer import TraceBudget, TracedTransaction
 from shard.views import TraceConfig
 
 FRAME_BYTES = 320
@@ -58,7 +58,7 @@ class Frame:
             body["output"] = _data(self.output)
         if self.error:
             body["error"] = self.error
-            reason = reason_of(self.output)
+            reason = revert_reason(self.output)
             if reason is not None:
                 body["revertReason"] = reason
         if with_logs and self.logs:
@@ -69,14 +69,14 @@ class Frame:
         return body
 
 
-class FramesTracer:
+class CallTracer:
     """Keeps every frame, in the order they began."""
 
     user_class: type[Any] = FramesComputation
     inbound_class: type[Any] = InboundFramesComputation
     frame_class = Frame
 
-    def __init__(self, config: TraceConfig, budget: Budget) -> None:
+    def __init__(self, config: TraceConfig, budget: TraceBudget) -> None:
         self._config, self._budget = config, budget
         self._frames: list[Frame] = []
         self._open: list[tuple[Frame, int]] = []
@@ -115,7 +115,7 @@ class FramesTracer:
         if computation.is_success:
             frame.output = bytes(computation.output)
         else:
-            frame.error = words_of(type(computation.error).__name__)
+            frame.error = geth_error(type(computation.error).__name__)
             if isinstance(computation.error, Revert):
                 frame.output = bytes(computation.output)
             for failed in self._frames[place:]:
@@ -128,8 +128,8 @@ class FramesTracer:
             return
         self._budget.take(LOG_BYTES + 2 * len(data) + 70 * len(topics))
         frame = self._open[-1][0]
-        told: dict[str, object] = {"address": _data(address), "topics": [f"0x{topic:064x}" for topic in topics], "data": _data(data)}
-        frame.logs.append({"index": hex(self._logs), **told, "position": hex(frame.inner)})
+        fields: dict[str, object] = {"address": _data(address), "topics": [f"0x{topic:064x}" for topic in topics], "data": _data(data)}
+        frame.logs.append({"index": hex(self._logs), **fields, "position": hex(frame.inner)})
         self._logs += 1
 
     def destroyed(self, address: bytes, beneficiary: bytes, balance: int) -> None:
@@ -140,10 +140,10 @@ class FramesTracer:
         self._open[-1][0].inner += 1
         self._frames.append(self.frame_class("SELFDESTRUCT", len(self._open), address, beneficiary, balance, 0, b""))
 
-    def ending(self) -> None:
+    def end_transaction(self) -> None:
         """See `Tracer`."""
 
-    def frames(self, traced: Traced) -> Sequence[Frame]:
+    def frames(self, traced: TracedTransaction) -> Sequence[Frame]:
         """All frames, the transaction's own first, with its gas as a whole."""
         if not self._frames:
             kind = "CREATE" if traced.to is None else "CALL"
@@ -152,7 +152,7 @@ class FramesTracer:
         top.gas, top.gas_used = traced.gas, traced.gas_used
         return self._frames
 
-    def result(self, traced: Traced) -> bytes:
+    def result(self, traced: TracedTransaction) -> bytes:
         """See `Tracer`."""
         return b"".join(_nested(self.frames(traced), self._config.with_log))
 
@@ -170,10 +170,10 @@ def _nested(frames: Sequence[Frame], with_logs: bool) -> Iterator[bytes]:
     yield b"}" + b"]}" * depth
 
 
-class FlatTracer(FramesTracer):
+class FlatTracer(CallTracer):
     """ots_traceTransaction: the frames one after another, with their depth, and an address in each, of a creation that failed too."""
 
-    def result(self, traced: Traced) -> bytes:
+    def result(self, traced: TracedTransaction) -> bytes:
         """See `Tracer`."""
         return _encode([
             {
@@ -189,10 +189,10 @@ class FlatTracer(FramesTracer):
         ])  # fmt: skip
 
 
-class InternalTracer(FramesTracer):
+class InternalTracer(CallTracer):
     """ots_getInternalOperations: transfers of value, creations and ends of contracts within a transaction, but for what failed."""
 
-    def result(self, traced: Traced) -> bytes:
+    def result(self, traced: TracedTransaction) -> bytes:
         """See `Tracer`."""
         found: list[dict[str, Any]] = []
         failed: int | None = None
@@ -207,10 +207,10 @@ class InternalTracer(FramesTracer):
         return _encode(found)
 
 
-class ErrorTracer(FramesTracer):
+class ErrorTracer(CallTracer):
     """ots_getTransactionError: the raw output of a transaction that failed."""
 
-    def result(self, traced: Traced) -> bytes:
+    def result(self, traced: TracedTransaction) -> bytes:
         """See `Tracer`."""
         top = self.frames(traced)[0]
         return _encode(_data(top.output if top.error else b""))

@@ -9,18 +9,18 @@ from primitives.receipts import CrossShardReceipt, ReceiptKind
 from shard.engine.interface import Meter, TransactionOutcome
 from shard.engine.reference import calls
 from shard.engine.reference.block import ReferenceBlock
-from shard.engine.reference.tracing.frames import ErrorTracer, FlatTracer, FramesTracer, InternalTracer
+from shard.engine.reference.tracing.frames import CallTracer, ErrorTracer, FlatTracer, InternalTracer
+from shard.engine.reference.tracing.prestate import PrestateTracer
 from shard.engine.reference.tracing.state import TracedState
-from shard.engine.reference.tracing.steps import StepsTracer
-from shard.engine.reference.tracing.touches import TouchesTracer
-from shard.engine.reference.tracing.tracer import Budget, Traced, Tracer
+from shard.engine.reference.tracing.steps import StructLogTracer
+from shard.engine.reference.tracing.tracer import TraceBudget, TracedTransaction, Tracer
 from shard.engine.reference.tracing.validation import ValidationTracer
 from shard.inbound import CREDIT_GAS
 from shard.transactions import Transaction
 from shard.views import CallRequest, TraceConfig, small
 
 _FRAMES = {
-    "callTracer": FramesTracer, "erc7562Tracer": ValidationTracer, "flat": FlatTracer, "internal": InternalTracer, "error": ErrorTracer,
+    "callTracer": CallTracer, "erc7562Tracer": ValidationTracer, "flat": FlatTracer, "internal": InternalTracer, "error": ErrorTracer,
 }  # fmt: skip
 REFUSED = "refused by the network"
 """A developer's operation (shard/operations.py): the one transaction to an account that runs nothing and can fail."""
@@ -28,14 +28,14 @@ Item = CrossShardReceipt | tuple[Transaction, bytes]
 """A receipt, or a user transaction and its sender."""
 
 
-def _tracer(state: TracedState, config: TraceConfig, budget: Budget) -> Tracer:
+def _tracer(state: TracedState, config: TraceConfig, budget: TraceBudget) -> Tracer:
     if config.tracer == "prestateTracer":
-        return TouchesTracer(config, budget, state.touched_accounts, state.context.coinbase)
-    return _FRAMES[config.tracer](config, budget) if config.tracer else StepsTracer(config, budget)
+        return PrestateTracer(config, budget, state.touched_accounts, state.context.coinbase)
+    return _FRAMES[config.tracer](config, budget) if config.tracer else StructLogTracer(config, budget)
 
 
 def trace_items(
-    block: ReferenceBlock, state: TracedState, items: Sequence[Item], wanted: Container[int], config: TraceConfig, meter: Meter
+    block: ReferenceBlock, state: TracedState, items: Sequence[Item], indices: Container[int], config: TraceConfig, meter: Meter
 ) -> Iterator[bytes]:
     """Runs a block's items in order; the traces of those in `wanted` as JSON.
 
@@ -51,11 +51,11 @@ def trace_items(
         InvalidQuery: OVER_LIMIT.
         Interrupted: raised by `meter`.
     """
-    budget = Budget()
+    budget = TraceBudget()
     for place, item in enumerate(items):
         meter()
-        tracer = _tracer(state, config, budget) if place in wanted else None
-        state.watch(tracer)
+        tracer = _tracer(state, config, budget) if place in indices else None
+        state.set_tracer(tracer)
         if isinstance(item, CrossShardReceipt):
             traced = _traced_receipt(item, block.deliver(item))
         else:
@@ -65,20 +65,20 @@ def trace_items(
             yield tracer.result(traced)
 
 
-def _traced_transaction(transaction: Transaction, outcome: TransactionOutcome) -> Traced:
-    return Traced(
+def _traced_transaction(transaction: Transaction, outcome: TransactionOutcome) -> TracedTransaction:
+    return TracedTransaction(
         outcome.sender, outcome.to, transaction.value, transaction.data, transaction.gas_limit,
         outcome.gas_used, bool(outcome.status), "" if outcome.status else "contract address collision" if outcome.to is None else REFUSED,
     )  # fmt: skip
 
 
-def _traced_receipt(receipt: CrossShardReceipt, outcome: TransactionOutcome) -> Traced:
+def _traced_receipt(receipt: CrossShardReceipt, outcome: TransactionOutcome) -> TracedTransaction:
     is_credit = receipt.kind == ReceiptKind.CREDIT
     value = receipt.amount + receipt.fee if is_credit else receipt.amount
     gas = CREDIT_GAS if is_credit else receipt.gas_limit
     what = "callback" if receipt.kind == ReceiptKind.RESULT else "call"
     error = "" if outcome.status else f"{what} not run: it offers too little for its gas, or is not one that runs"
-    return Traced(outcome.sender, outcome.to, value, call_data_of(receipt), gas, outcome.gas_used, bool(outcome.status), error)
+    return TracedTransaction(outcome.sender, outcome.to, value, call_data_of(receipt), gas, outcome.gas_used, bool(outcome.status), error)
 
 
 def trace_request(state: TracedState, request: CallRequest, config: TraceConfig, meter: Meter) -> bytes:
@@ -90,11 +90,11 @@ def trace_request(state: TracedState, request: CallRequest, config: TraceConfig,
         Interrupted: raised by `meter`.
     """
     calls.override(state, request.overrides, meter)
-    tracer = _tracer(state, config, Budget())
-    state.watch(tracer)
+    tracer = _tracer(state, config, TraceBudget())
+    state.set_tracer(tracer)
     outcome = calls.run(state, request, meter)
     state.accounts.end_transaction()
-    return tracer.result(Traced(
+    return tracer.result(TracedTransaction(
         request.sender, request.to, small(request.value), request.data, calls.gas_of(state, request), outcome.gas_used, outcome.success,
         outcome.error,
     ))  # fmt: skip

@@ -23,7 +23,7 @@ from shard.engine.reference import calls, messages
 from shard.engine.reference.precompiles import METERED_PRECOMPILES
 from shard.engine.reference.tracing.computation import FramesComputation, InboundFramesComputation
 from shard.engine.reference.tracing.state import TracedState
-from shard.engine.reference.tracing.tracer import Budget, Traced
+from shard.engine.reference.tracing.tracer import TraceBudget, TracedTransaction
 from shard.simulations import BlockToSimulate, CallToSimulate, SimulatedTransaction
 from shard.transactions import Transaction
 from shard.transactions.checks import check_fee, check_funds, check_intrinsic_gas, nonce_too_low
@@ -44,7 +44,7 @@ class TransferTracer:
     user_class = FramesComputation
     inbound_class = InboundFramesComputation
 
-    def __init__(self, budget: Budget, with_transfers: bool) -> None:
+    def __init__(self, budget: TraceBudget, with_transfers: bool) -> None:
         self._budget, self._with_transfers = budget, with_transfers
         self._starts: list[int] = []
         self.logs: list[Log] = []
@@ -78,16 +78,16 @@ class TransferTracer:
         """What a contract that ends hands on."""
         self._transfer(address, beneficiary, balance)
 
-    def ending(self) -> None:
+    def end_transaction(self) -> None:
         """See `Tracer`."""
 
-    def result(self, traced: Traced) -> bytes:
+    def result(self, traced: TracedTransaction) -> bytes:
         """See `Tracer`; what is asked for here are the logs."""
         return b""
 
 
 @dataclass(slots=True)
-class Options:
+class SimulationOptions:
     """How strict a simulation is, and what it tells."""
 
     validation: bool
@@ -97,7 +97,7 @@ class Options:
 
 
 def simulate_block(
-    state: TracedState, block: BlockToSimulate, options: Options, budget: Budget, writes: dict[bytes, bytes], meter: Meter
+    state: TracedState, block: BlockToSimulate, options: SimulationOptions, budget: TraceBudget, writes: dict[bytes, bytes], meter: Meter
 ) -> SimulatedResult:
     """Runs a block on a state nobody else uses.
 
@@ -114,10 +114,10 @@ def simulate_block(
         InvalidQuery: OVER_LIMIT.
         Interrupted: raised by `meter`.
     """
-    _move(state, block)
+    _move_precompiles(state, block)
     calls.override(state, block.overrides, meter)
-    _tell(state, BEACON_ROOTS, state.context.reference.root)
-    _tell(state, BLOCK_HASHES, state.context.parent_hash)
+    _system_call(state, BEACON_ROOTS, state.context.reference.root)
+    _system_call(state, BLOCK_HASHES, state.context.parent_hash)
     work = _Block(state, options, budget, meter)
     for call in block.calls:
         meter()
@@ -129,7 +129,7 @@ def simulate_block(
     )  # fmt: skip
 
 
-def _move(state: TracedState, block: BlockToSimulate) -> None:
+def _move_precompiles(state: TracedState, block: BlockToSimulate) -> None:
     built_in = dict[bytes, Any](METERED_PRECOMPILES.items())
     moved = {to: built_in[address] for address, to in block.moves}
     for override in block.overrides:
@@ -139,7 +139,7 @@ def _move(state: TracedState, block: BlockToSimulate) -> None:
     state.precompiles = {**built_in, **moved}
 
 
-def _tell(state: TracedState, to: bytes, data: bytes) -> None:
+def _system_call(state: TracedState, to: bytes, data: bytes) -> None:
     """A system call; overrides may have put any code there, so it may fail."""
     code = state.accounts.get_code(to)
     message = Message(
@@ -153,7 +153,7 @@ def _tell(state: TracedState, to: bytes, data: bytes) -> None:
 class _Block:
     """A block's calls so far."""
 
-    def __init__(self, state: TracedState, options: Options, budget: Budget, meter: Meter) -> None:
+    def __init__(self, state: TracedState, options: SimulationOptions, budget: TraceBudget, meter: Meter) -> None:
         self._state, self._options, self._budget, self._meter = state, options, budget, meter
         self.gas_used = 0
         self.raws: list[bytes] = []
@@ -169,22 +169,22 @@ class _Block:
         price = self._check(transaction, call.sender)
         self._budget.take(CALL_BYTES + 2 * len(call.data))
         tracer = TransferTracer(self._budget, self._options.transfers)
-        state.watch(tracer)
-        ran = messages.run_transaction(state, transaction, call.sender, price, max(0, price - state.context.base_fee))
-        state.watch(None)
+        state.set_tracer(tracer)
+        result = messages.run_transaction(state, transaction, call.sender, price, max(0, price - state.context.base_fee))
+        state.set_tracer(None)
         accounts.end_transaction()
-        self._budget.take(2 * len(ran.output))
-        self.gas_used += ran.gas_used
+        self._budget.take(2 * len(result.output))
+        self.gas_used += result.gas_used
         self.raws.append(transaction.raw)
-        self.receipts.append(encode_receipt(transaction.type, int(ran.success), self.gas_used, bloom_of(ran.logs), ran.logs))
+        self.receipts.append(encode_receipt(transaction.type, int(result.success), self.gas_used, bloom_of(result.logs), result.logs))
         self.transactions.append(
             SimulatedTransaction(
                 transaction.hash, transaction.type, call.sender, transaction.to, transaction.nonce, transaction.gas_limit, call.max_fee,
                 call.tip, big(price), call.value, call.data, call.access_list, call.authorizations,
             )
         )  # fmt: skip
-        self.calls.append((calls.outcome_of(ran), ran.gas_before_refunds, tuple(tracer.logs)))
-        self.all_logs += ran.logs
+        self.calls.append((calls.outcome_of(result), result.gas_before_refunds, tuple(tracer.logs)))
+        self.all_logs += result.logs
 
     def _check(self, transaction: Transaction, sender: bytes) -> int:
         """Wei a gas that the call pays."""

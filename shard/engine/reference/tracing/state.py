@@ -7,8 +7,8 @@ from typing import Any
 from shard.engine.interface import BlockContext, Meter, NodeReader, ReplayFunction
 from shard.engine.reference.computation import MeteredInboundComputation
 from shard.engine.reference.state import ShardState
-from shard.engine.reference.tracing.computation import UnwatchedComputation
-from shard.engine.reference.tracing.touches import TouchedAccounts
+from shard.engine.reference.tracing.computation import UntracedComputation
+from shard.engine.reference.tracing.prestate import TouchedAccounts
 from shard.engine.reference.tracing.tracer import Tracer
 
 
@@ -26,7 +26,7 @@ class TracedState(ShardState):
         self.touched_accounts.state = self
         super().__init__(self.touched_accounts, context, chain_id, replay)
 
-    def watch(self, tracer: Tracer | None) -> None:
+    def set_tracer(self, tracer: Tracer | None) -> None:
         """Has `tracer` told of what runs from here on."""
         self.tracer = tracer
         self.use_meter(self._meter)
@@ -34,7 +34,7 @@ class TracedState(ShardState):
     def use_meter(self, meter: Meter | None) -> None:
         """See `ShardState`; system calls of a block are not watched, as they run before anything is."""
         super().use_meter(self._meter)
-        self.computation_class = UnwatchedComputation if self.tracer is None else self.tracer.user_class
+        self.computation_class = UntracedComputation if self.tracer is None else self.tracer.user_class
 
     def use_inbound_prices(self, meter: Meter | None) -> None:
         """See `ShardState`; the meter is always that of the trace."""
@@ -52,6 +52,6 @@ class TracedAccounts(TouchedAccounts):
         """See `Accounts`."""
         tracer = self.state.tracer
         if tracer is not None:
-            tracer.ending()
+            tracer.end_transaction()
         super().end_transaction()
         self.touched.clear()

@@ -10,9 +10,9 @@ from eth.exceptions import FullStack, InsufficientStack, OutOfGas, Revert, VMErr
 from eth.vm import opcode_values
 
 from shard.engine.reference.computation import ShardComputation
-from shard.engine.reference.tracing.computation import InboundStepsComputation, StepsComputation, item
-from shard.engine.reference.tracing.tracer import Budget, Traced
-from shard.engine.reference.tracing.words import words_of
+from shard.engine.reference.tracing.computation import InboundStepsComputation, StepsComputation, stack_item
+from shard.engine.reference.tracing.errors import geth_error
+from shard.engine.reference.tracing.tracer import TraceBudget, TracedTransaction
 from shard.views import TraceConfig
 
 _encode = msgspec.json.Encoder().encode
@@ -22,9 +22,9 @@ _CALLING = (
     opcode_values.CALL, opcode_values.CALLCODE, opcode_values.DELEGATECALL, opcode_values.STATICCALL, *_CREATING,
 )  # fmt: skip
 _STORING = (opcode_values.SLOAD, opcode_values.SSTORE)
-_BEFORE_IT_RUNS = (OutOfGas, InsufficientStack, FullStack)
+_STEP_ERRORS = (OutOfGas, InsufficientStack, FullStack)
 """What geth notices before a step runs, and tells with it; anything else is told by how its frame ends."""
-_PLAIN = 200
+_STEP_BYTES = 200
 """Characters of a step without what it holds."""
 
 
@@ -39,7 +39,7 @@ def _name(code: int) -> str:
 _NAMES = [_name(code) for code in range(256)]
 
 
-class _Running:
+class _OpenFrame:
     """A frame that runs."""
 
     __slots__ = ("counter", "gas", "left", "refund", "slots")
@@ -57,16 +57,16 @@ class _Running:
         """Words its account has read or written."""
 
 
-class StepsTracer:
+class StructLogTracer:
     """Writes out each step when it is done; a frame's steps come between the call that began it and what follows."""
 
     user_class = StepsComputation
     inbound_class = InboundStepsComputation
 
-    def __init__(self, config: TraceConfig, budget: Budget) -> None:
+    def __init__(self, config: TraceConfig, budget: TraceBudget) -> None:
         self._config, self._budget = config, budget
         self._steps: list[str] = []
-        self._open: list[_Running] = []
+        self._open: list[_OpenFrame] = []
         self._storage: dict[bytes, dict[str, str]] = {}
         self._output = b""
         self._limit = config.limit
@@ -77,14 +77,14 @@ class StepsTracer:
         """See `Tracer`."""
         slots = self._storage.setdefault(message.storage_address, {})
         if parent is None:
-            self._open.append(_Running(cast(Any, message).refund, slots))
+            self._open.append(_OpenFrame(cast(Any, message).refund, slots))
             return
         around = self._open[-1]
         around.left = parent.get_gas_meter().gas_remaining + (message.gas if message.is_create else 0)
-        self._open.append(_Running(self._refund(parent, around), slots))
+        self._open.append(_OpenFrame(self._refund(parent, around), slots))
 
     @staticmethod
-    def _refund(computation: ComputationAPI, frame: _Running) -> int:
+    def _refund(computation: ComputationAPI, frame: _OpenFrame) -> int:
         inside: Any = computation
         return frame.refund + int(inside._gas_meter.gas_refunded) + int(inside._effects.refund)
 
@@ -98,7 +98,7 @@ class StepsTracer:
     def log(self, address: bytes, topics: tuple[int, ...], data: bytes) -> None:
         """See `Tracer`."""
 
-    def ending(self) -> None:
+    def end_transaction(self) -> None:
         """See `Tracer`."""
 
     def before(self, computation: ComputationAPI, code: int) -> tuple[int, str, str] | None:
@@ -108,7 +108,7 @@ class StepsTracer:
             return None
         frame, config = self._open[-1], self._config
         frame.gas, frame.left = inside._gas_meter.gas_remaining, -1
-        inside._gas_meter.asked = 0
+        inside._gas_meter.requested = 0
         parts = [f'"depth":{len(self._open)}']
         refund = self._refund(computation, frame)
         if refund:
@@ -123,17 +123,17 @@ class StepsTracer:
         if config.enable_return_data and inside.return_data:
             parts.append(f'"returnData":"0x{bytes(inside.return_data).hex()}"')
         if code in _STORING and not config.disable_storage:
-            slot = item(computation, 0)
-            word = item(computation, 1) if code == opcode_values.SSTORE else computation.state.get_storage(
+            slot = stack_item(computation, 0)
+            word = stack_item(computation, 1) if code == opcode_values.SSTORE else computation.state.get_storage(
                 computation.msg.storage_address, slot
             )  # fmt: skip
             frame.slots[f"{slot:064x}"] = f"{word:064x}"
             parts.append('"storage":{' + ",".join(f'"0x{key}":"0x{value}"' for key, value in frame.slots.items()) + "}")
-        held = ",".join(parts)
-        self._budget.take(_PLAIN + len(held))
+        details = ",".join(parts)
+        self._budget.take(_STEP_BYTES + len(details))
         self._steps.append("")
         self.is_full = len(self._steps) == self._limit
-        return len(self._steps) - 1, f'{{"pc":{frame.counter},"op":"{_NAMES[code]}","gas":{frame.gas}', held
+        return len(self._steps) - 1, f'{{"pc":{frame.counter},"op":"{_NAMES[code]}","gas":{frame.gas}', details
 
     def after(self, computation: ComputationAPI, code: int, place: tuple[int, str, str] | None) -> None:
         """A step is done, or ends its frame as it should."""
@@ -151,11 +151,11 @@ class StepsTracer:
         inside: Any = computation
         cost = self._open[-1].gas - inside._gas_meter.gas_remaining
         if isinstance(error, OutOfGas):
-            cost += inside._gas_meter.asked
-        told = f',"error":"{words_of(type(error).__name__)}"' if isinstance(error, _BEFORE_IT_RUNS) else ""
+            cost += inside._gas_meter.requested
+        fields = f',"error":"{words_of(type(error).__name__)}"' if isinstance(error, _STEP_ERRORS) else ""
         self._steps[place[0]] = f'{place[1]},"gasCost":{cost},{place[2]}{told}}}'
 
-    def result(self, traced: Traced) -> bytes:
+    def result(self, traced: TracedTransaction) -> bytes:
         """See `Tracer`."""
         head = {"gas": traced.gas_used, "failed": not traced.success, "returnValue": "0x" + self._output.hex()}
         return _encode(head)[:-1] + b',"structLogs":[' + ",".join(self._steps).encode() + b"]}"

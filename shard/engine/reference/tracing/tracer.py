@@ -13,7 +13,7 @@ TRACE_BYTES_MAX = 16 * 1024 * 1024
 """JSON of all traces of one question; below what one answer may have."""
 
 
-class Budget:
+class TraceBudget:
     """Bytes of JSON that one question's traces may still come to."""
 
     def __init__(self, bytes_max: int = TRACE_BYTES_MAX) -> None:
@@ -31,7 +31,7 @@ class Budget:
 
 
 @dataclass(frozen=True, slots=True)
-class Traced:
+class TracedTransaction:
     """The transaction, delivery or call that was traced, as a whole."""
 
     sender: bytes
@@ -64,10 +64,10 @@ class Tracer(Protocol):
     def log(self, address: bytes, topics: tuple[int, ...], data: bytes) -> None:
         """The innermost frame writes a log."""
 
-    def ending(self) -> None:
+    def end_transaction(self) -> None:
         """The transaction is settled, and what undoes it is about to be forgotten."""
 
-    def result(self, traced: Traced) -> bytes:
+    def result(self, traced: TracedTransaction) -> bytes:
         """The trace as JSON.
 
         Raises:

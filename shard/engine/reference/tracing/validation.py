@@ -10,14 +10,14 @@ from eth.vm import opcode_values as op
 from eth.vm.logic.invalid import InvalidOpcode
 
 from shard.engine.reference.precompiles import METERED_INBOUND_PRECOMPILES
-from shard.engine.reference.tracing.computation import ADDRESS_MASK, FramesComputation, Run, item, tracer_of
-from shard.engine.reference.tracing.frames import Frame, FramesTracer
-from shard.engine.reference.tracing.tracer import Budget, Traced
+from shard.engine.reference.tracing.computation import ADDRESS_MASK, FramesComputation, Run, stack_item, tracer_of
+from shard.engine.reference.tracing.frames import CallTracer, Frame
+from shard.engine.reference.tracing.tracer import TraceBudget, TracedTransaction
 from shard.views import TraceConfig
 
 ENTRY_BYTES = 80
 """What an entry of a frame's lists comes to in JSON."""
-_LOOKS_AT_CODE = frozenset({op.EXTCODEHASH, op.EXTCODESIZE, op.EXTCODECOPY})
+_CODE_OPCODES = frozenset({op.EXTCODEHASH, op.EXTCODESIZE, op.EXTCODECOPY})
 _CALLS = frozenset({op.CALL, op.CALLCODE, op.DELEGATECALL, op.STATICCALL})
 IGNORED = frozenset({
     *range(op.PUSH0, op.SWAP16 + 1), op.POP, op.ADD, op.SUB, op.MUL, op.DIV, op.EQ, op.LT, op.GT, op.SLT, op.SGT, op.SHL, op.SHR, op.AND,
@@ -33,7 +33,7 @@ class ValidationFrame(Frame):
     reads: dict[str, list[str]] = field(default_factory=dict)
     """The word that each slot held, if it was read before it was written."""
     counts: dict[str, dict[str, int]] = field(default_factory=lambda: {"writes": {}, "transientReads": {}, "transientWrites": {}})
-    looked_at: list[str] = field(default_factory=list)
+    code_accesses: list[str] = field(default_factory=list)
     used: dict[str, int] = field(default_factory=dict)
     sizes: dict[str, dict[str, int]] = field(default_factory=dict)
     keccak: list[str] = field(default_factory=list)
@@ -43,7 +43,7 @@ class ValidationFrame(Frame):
         """See `Frame.body`."""
         body = Frame.body(self, with_logs)
         body |= {
-            "accessedSlots": {"reads": self.reads, **self.counts}, "extCodeAccessInfo": self.looked_at, "usedOpcodes": self.used,
+            "accessedSlots": {"reads": self.reads, **self.counts}, "extCodeAccessInfo": self.code_accesses, "usedOpcodes": self.used,
             "contractSize": self.sizes, "outOfGas": bool(self.depth) and self.error == "out of gas",
         }  # fmt: skip
         return body | ({"keccak": self.keccak} if self.keccak else {})
@@ -59,7 +59,7 @@ def _observed(code: int, original: Run) -> Run:
         tracer.step(computation, code)
         if code != op.SHA3:
             return original(computation)
-        start, size = item(computation, 0), item(computation, 1)
+        start, size = stack_item(computation, 0), stack_item(computation, 1)
         original(computation)
         # only now memory is known to reach so far
         tracer.hashed(bytes(cast(Any, computation)._memory._bytes[start : start + size]) if size else b"")
@@ -79,18 +79,18 @@ class ValidationComputation(FramesComputation):
 class InboundValidationComputation(ValidationComputation):
     """The same for calls from another shard."""
 
-    is_obligatory = True
+    is_mandatory = True
     _precompiles = cast(Any, METERED_INBOUND_PRECOMPILES)
 
 
-class ValidationTracer(FramesTracer):
+class ValidationTracer(CallTracer):
     """Notes what each frame looks at."""
 
     user_class = ValidationComputation
     inbound_class = InboundValidationComputation
     frame_class = ValidationFrame
 
-    def __init__(self, config: TraceConfig, budget: Budget) -> None:
+    def __init__(self, config: TraceConfig, budget: TraceBudget) -> None:
         super().__init__(config, budget)
         self._ignored = IGNORED if config.ignored_opcodes is None else frozenset(config.ignored_opcodes)
         self._last: tuple[int, int] | None = None
@@ -105,17 +105,17 @@ class ValidationTracer(FramesTracer):
         if code in (op.REVERT, op.RETURN):
             self._last = None
         last, top = self._last or (None, 0)
-        if last in _LOOKS_AT_CODE and not (last == op.EXTCODESIZE and code == op.ISZERO):
+        if last in _CODE_OPCODES and not (last == op.EXTCODESIZE and code == op.ISZERO):
             self._budget.take(ENTRY_BYTES)
-            frame.looked_at.append(f"0x{top & ADDRESS_MASK:040x}")
-        if code in _LOOKS_AT_CODE or code in _CALLS:
+            frame.code_accesses.append(f"0x{top & ADDRESS_MASK:040x}")
+        if code in _CODE_OPCODES or code in _CALLS:
             self._note_size(computation, code, frame)
         if last == op.GAS and code not in _CALLS:
             self._count(frame.used, hex(op.GAS))
         if code != op.GAS and code not in self._ignored:
             self._count(frame.used, hex(code))
         self._note_slot(computation, code, frame)
-        self._last = code, item(computation, 0)
+        self._last = code, stack_item(computation, 0)
 
     def _count(self, counts: dict[str, int], key: str) -> None:
         if key not in counts:
@@ -123,14 +123,14 @@ class ValidationTracer(FramesTracer):
         counts[key] = counts.get(key, 0) + 1
 
     def _note_size(self, computation: ComputationAPI, code: int, frame: ValidationFrame) -> None:
-        address = (item(computation, int(code in _CALLS)) & ADDRESS_MASK).to_bytes(20, "big")
+        address = (stack_item(computation, int(code in _CALLS)) & ADDRESS_MASK).to_bytes(20, "big")
         key = "0x" + address.hex()
         if key not in frame.sizes:
             self._budget.take(ENTRY_BYTES)
             frame.sizes[key] = {"contractSize": len(computation.state.get_code(cast(Any, address))), "opcode": code}
 
     def _note_slot(self, computation: ComputationAPI, code: int, frame: ValidationFrame) -> None:
-        slot = item(computation, 0)
+        slot = stack_item(computation, 0)
         if code == op.SLOAD:
             key = _word(slot)
             if key not in frame.reads and key not in frame.counts["writes"]:
@@ -145,7 +145,7 @@ class ValidationTracer(FramesTracer):
             self._budget.take(2 * len(preimage) + ENTRY_BYTES)
             self._hashed.add(preimage)
 
-    def result(self, traced: Traced) -> bytes:
+    def result(self, traced: TracedTransaction) -> bytes:
         """See `Tracer`."""
         top = cast(ValidationFrame, self.frames(traced)[0])
         top.keccak = ["0x" + preimage.hex() for preimage in sorted(self._hashed)]

@@ -3,7 +3,7 @@
 from types import SimpleNamespace
 
 from node.core.building.pending_block import CANDIDATES_WAITING_MAX, FILL_MS, RESTART_WORKED_MS_MAX, SEAL_MS, Assembly
-from shard.results import BuildContext, Filled
+from shard.results import BuildContext, FillProgress
 
 
 class Draw:
@@ -36,7 +36,7 @@ def test_it_is_filled_as_transactions_come_and_asks_for_nothing_without_any():
     block = assemble(2)
     build = block.next(0)
     assert (numbers(build), build.is_sealed, build.budget_ms) == ([0, 1], False, FILL_MS)
-    block.filled(Filled(0, False, 1.0, (), ()))
+    block.filled(FillProgress(0, False, 1.0, (), ()))
     assert block.next(0) is None
     block._draw.left = [2]
     assert numbers(block.next(0)) == [2]
@@ -45,9 +45,9 @@ def test_it_is_filled_as_transactions_come_and_asks_for_nothing_without_any():
 def test_the_executor_holds_a_bounded_number_and_goes_on_with_those():
     block = assemble(CANDIDATES_WAITING_MAX + 5)
     assert len(block.next(0).candidates) == CANDIDATES_WAITING_MAX
-    block.filled(Filled(CANDIDATES_WAITING_MAX - 2, False, 1.0, (), ()))
+    block.filled(FillProgress(CANDIDATES_WAITING_MAX - 2, False, 1.0, (), ()))
     assert len(block.next(0).candidates) == 2
-    block.filled(Filled(CANDIDATES_WAITING_MAX, False, 1.0, (), ()))
+    block.filled(FillProgress(CANDIDATES_WAITING_MAX, False, 1.0, (), ()))
     build = block.next(0)
     assert (build.candidates, build.is_sealed) == ((), False)
 
@@ -55,7 +55,7 @@ def test_the_executor_holds_a_bounded_number_and_goes_on_with_those():
 def test_a_full_block_waits_until_it_is_due():
     block = assemble(5)
     block.next(0)
-    block.filled(Filled(3, True, 1.0, (), ()))
+    block.filled(FillProgress(3, True, 1.0, (), ()))
     assert block.next(0) is None
     block.seal_by(10)
     build = block.next(10)
@@ -69,9 +69,9 @@ def test_a_block_begun_late_is_sealed_when_all_is_in_it_or_its_time_is_over():
     build = few.next(0)
     assert (numbers(build), build.is_sealed, build.budget_ms) == ([0, 1, 2], True, 250)
     assert not many.next(0).is_sealed
-    many.filled(Filled(0, False, 1.0, (), ()))
+    many.filled(FillProgress(0, False, 1.0, (), ()))
     assert not many.next(100).is_sealed
-    many.filled(Filled(0, False, 1.0, (), ()))
+    many.filled(FillProgress(0, False, 1.0, (), ()))
     assert many.next(250).is_sealed
 
 
@@ -80,7 +80,7 @@ def test_a_light_block_is_begun_anew_for_receipts_that_came_and_a_heavy_one_is_n
     block = assemble(0)
     assert not block.is_outdated(context(), is_time_ordered=True)
     assert block.is_outdated(more, is_time_ordered=False)
-    block.filled(Filled(0, False, RESTART_WORKED_MS_MAX + 1.0, (), ()))
+    block.filled(FillProgress(0, False, RESTART_WORKED_MS_MAX + 1.0, (), ()))
     assert not block.is_outdated(more, is_time_ordered=False)
 
 

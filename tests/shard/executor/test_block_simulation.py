@@ -8,8 +8,8 @@ from primitives.headers import ShardHeader
 from shard.contracts import BLOCK_HASHES
 from shard.engine.list_root import list_root
 from shard.engine.reference.tracing import tracer
+from shard.executor.block_simulation import BlockSimulator
 from shard.executor.reads import ShardReader
-from shard.executor.simulating import Simulations
 from shard.simulations import BlockToSimulate, CallToSimulate
 from shard.views import AccountOverride, big
 from tests.shard.executor.support import GWEI, LOGGER, LOOP, RICH, address, make_executor, make_genesis
@@ -27,7 +27,7 @@ def no_meter():
 class Chain:
     def __init__(self):
         self.executor = make_executor(make_genesis())
-        self.simulations = Simulations(self.executor, ShardReader(self.executor))
+        self.simulations = BlockSimulator(self.executor, ShardReader(self.executor))
 
     def run(self, *blocks, validation=False, transfers=False, meter=no_meter):
         return self.simulations.simulate("latest", blocks, validation, transfers, meter)
@@ -211,7 +211,7 @@ def test_a_simulation_ends_at_its_meter_its_bytes_and_on_nothing(chain, monkeypa
     with pytest.raises(InvalidQuery) as refused:
         chain.simulations.simulate(77, [block(1)], False, False, no_meter)
     assert refused.value.reason is QueryReason.UNKNOWN_BLOCK
-    monkeypatch.setattr(tracer.Budget.__init__, "__defaults__", (5_000,))
+    monkeypatch.setattr(tracer.TraceBudget.__init__, "__defaults__", (5_000,))
     with pytest.raises(InvalidQuery) as refused:
         chain.run(block(1, *[call(data=bytes(500), gas=50_000)] * 9))
     assert refused.value.reason is QueryReason.OVER_LIMIT

@@ -11,7 +11,7 @@ from shard.engine.interface import NodeReader
 from shard.engine.reference.accesses import SimulatedAccounts
 from shard.engine.reference.account import DELEGATION_PREFIX, EMPTY_ACCOUNT, EMPTY_CODE_HASH, Account, is_delegation
 from shard.engine.reference.tracing.computation import InboundTracedComputation, TracedComputation
-from shard.engine.reference.tracing.tracer import Budget, Traced
+from shard.engine.reference.tracing.tracer import TraceBudget, TracedTransaction
 from shard.views import TraceConfig
 
 ACCOUNT_BYTES = 160
@@ -62,13 +62,13 @@ class TouchedAccounts(SimulatedAccounts):
         return accounts, words
 
 
-class TouchesTracer:
+class PrestateTracer:
     """Accounts, code and words that were read or written; with `diff_mode` those that changed, before and after."""
 
     user_class = TracedComputation
     inbound_class = InboundTracedComputation
 
-    def __init__(self, config: TraceConfig, budget: Budget, accounts: TouchedAccounts, coinbase: bytes) -> None:
+    def __init__(self, config: TraceConfig, budget: TraceBudget, accounts: TouchedAccounts, coinbase: bytes) -> None:
         self._config, self._budget, self._accounts, self._coinbase = config, budget, accounts, coinbase
         self._result: object = {}
         self._begun = False
@@ -96,7 +96,7 @@ class TouchesTracer:
     def log(self, address: bytes, topics: tuple[int, ...], data: bytes) -> None:
         """See `Tracer`."""
 
-    def ending(self) -> None:
+    def end_transaction(self) -> None:
         """See `Tracer`."""
         accounts, words = self._accounts.before_transaction()
         # an account whose record changed was touched, whatever it was for
@@ -149,6 +149,6 @@ class TouchesTracer:
             body["storage"] = {f"0x{slot:064x}": f"0x{word:064x}" for slot, word in words.items()}
         return body
 
-    def result(self, traced: Traced) -> bytes:
+    def result(self, traced: TracedTransaction) -> bytes:
         """See `Tracer`."""
         return _encode(self._result)

@@ -26,7 +26,7 @@ ESTIMATE_ERROR = 0.015
 CALL_STIPEND = 2300
 
 
-class Simulator:
+class CallSimulator:
     """Simulates on the state after a canonical block, with that block's own context, as geth does."""
 
     def __init__(self, executor: ShardExecutor, reader: ShardReader) -> None:
@@ -75,7 +75,7 @@ class Simulator:
         if not best.success:
             reverted = best.error.startswith("execution reverted")
             return Estimate(None, best if reverted or allowed == header.gas_limit else _over_allowance(allowed))
-        return Estimate(_least(attempt, best.gas_used, allowed), None)
+        return Estimate(_search_gas_limit(attempt, best.gas_used, allowed), None)
 
     def create_access_list(self, selector: BlockSelector, request: CallRequest, meter: Meter) -> AccessOutcome:
         """What a call accesses when what it accesses is its access list, as geth finds it: again and again until nothing is added.
@@ -136,7 +136,7 @@ class Simulator:
             ancestor_hashes(self._executor.store, header, block.result.hash), is_whole=self._executor.is_whole,
         )  # fmt: skip
         gas = header.gas_limit if request.gas is None else min(request.gas, header.gas_limit)
-        return header, _told(context, request.block), _with_gas(request, gas)
+        return header, _overridden(context, request.block), _with_gas(request, gas)
 
     def _affordable(self, header: ShardHeader, request: CallRequest) -> int:
         overridden = next((o.balance for o in request.overrides if o.address == request.sender), None)
@@ -175,7 +175,7 @@ def _weighted(paid: list[tuple[int, int]], percentiles: tuple[float, ...]) -> li
     return rewards
 
 
-def _told(context: BlockContext, override: BlockOverride) -> BlockContext:
+def _overridden(context: BlockContext, override: BlockOverride) -> BlockContext:
     """A context with what replaces its fields."""
     named = {
         "number": override.number, "timestamp": override.timestamp, "gas_limit": override.gas_limit, "coinbase": override.coinbase,
@@ -193,7 +193,7 @@ def _with_gas(request: CallRequest, gas: int | None) -> CallRequest:
     return msgspec.structs.replace(request, gas=gas)
 
 
-def _least(attempt: Callable[[int], CallOutcome | None], gas_used: int, allowed: int) -> int:
+def _search_gas_limit(attempt: Callable[[int], CallOutcome | None], gas_used: int, allowed: int) -> int:
     def succeeds(gas: int) -> bool:
         outcome = attempt(gas)
         return outcome is not None and outcome.success

@@ -12,7 +12,7 @@ from shard.contracts import OUTBOX
 from shard.engine.reference.accounts import Accounts
 
 
-class Cover:
+class SupplyGuard:
     """How much of its recorded supply a shard still has, in one block."""
 
     def __init__(self, accounts: Accounts, shard_count: int, supply: int | None) -> None:
@@ -28,11 +28,11 @@ class Cover:
     def _sent_ever(self) -> int:
         return system.sent_value(self._accounts.get_storage, self._shard_count)
 
-    def note_sent(self) -> None:
+    def refresh_sent(self) -> None:
         """Outbox may have sent something."""
         self.sent = self._sent_ever() - self._sent_before
 
-    def bears(self, more: int) -> bool:
+    def covers(self, more: int) -> bool:
         """Whether `more` wei can leave or be burned, besides what the transaction under way has sent and destroyed."""
         if not self._is_limited:
             return True
@@ -46,9 +46,9 @@ class Cover:
         Raises:
             InvalidTransaction: INSUFFICIENT_FUNDS: it must not be in this block.
         """
-        if self.bears(fee):
+        if self.covers(fee):
             if OUTBOX in self._accounts.warm_addresses:
-                self.note_sent()
+                self.refresh_sent()
         else:
             raise InvalidTransaction(
                 TransactionReason.INSUFFICIENT_FUNDS, "insufficient funds: this shard's recorded supply does not cover what would leave it"

@@ -22,7 +22,7 @@ NO_REQUESTS_HASH = bytes.fromhex("e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b93
 """Of a block without requests (EIP-7685): what is simulated sends nothing to other shards that anyone could wait for."""
 
 
-class Simulations:
+class BlockSimulator:
     """Makes blocks that are thrown away."""
 
     def __init__(self, executor: ShardExecutor, reader: ShardReader) -> None:
@@ -62,7 +62,7 @@ class Simulations:
             header = _header(block, context, result)
             parent, parent_hash = header, header.hash()
             made[header.number] = parent_hash
-            found.append(_told(header, parent_hash, result))
+            found.append(_simulated_block(header, parent_hash, result))
         return tuple(found)
 
 
@@ -93,7 +93,7 @@ def _header(block: BlockToSimulate, context: BlockContext, result: SimulatedResu
     )  # fmt: skip
 
 
-def _told(header: ShardHeader, block_hash: bytes, result: SimulatedResult) -> SimulatedBlock:
+def _simulated_block(header: ShardHeader, block_hash: bytes, result: SimulatedResult) -> SimulatedBlock:
     encoded = header.encode()
     raws = encode_list(b"".join(encode_text(raw) for raw in result.raws))
     size = len(encode_list(encoded + raws + encode_list(b"") + encode_list(b"")))

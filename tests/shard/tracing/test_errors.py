@@ -4,7 +4,7 @@ from collections.abc import Iterator
 
 from eth.exceptions import VMError
 
-from shard.engine.reference.tracing.words import words_of
+from shard.engine.reference.tracing.errors import geth_error
 
 
 def kinds_of(error: type[VMError]) -> Iterator[type[VMError]]:
@@ -16,4 +16,4 @@ def kinds_of(error: type[VMError]) -> Iterator[type[VMError]]:
 def test_every_error_of_the_evm_has_words() -> None:
     names = {kind.__name__ for kind in kinds_of(VMError)}
     assert len(names) > 10
-    assert [name for name in sorted(names) if words_of(name) == name] == []
+    assert [name for name in sorted(names) if geth_error(name) == name] == []

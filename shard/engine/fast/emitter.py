@@ -10,7 +10,7 @@ _NAME = re.compile(r"\b[vb]\d+\b")
 _GAS_LEFT = "<gas left of the segment>"
 
 
-class Text:
+class Emitter:
     """Lines of Python, and what they hold.
 
     Gas is charged by segments. A segment is paid where it begins, and a way out of it gets back what it did not use. If there is too little
@@ -80,13 +80,13 @@ class Text:
         self.do(line)
         self._is_dynamic = True
 
-    def leave(self, writes: str, way: str, left: str = "", condition: object = "") -> None:
+    def leave(self, writes: str, exit_statement: str, left: str = "", condition: object = "") -> None:
         """Adds a way out, before which `writes` brings stack and memory up to date. `way` is `return`, or `continue` in a loop."""
-        gas = "g" if way == "continue" else "G.gas_remaining"
-        body = "\n".join(line for line in (f"{gas} = g{left}", writes, way) if line)
+        gas = "g" if exit_statement == "continue" else "G.gas_remaining"
+        body = "\n".join(line for line in (f"{gas} = g{left}", writes, exit_statement) if line)
         self.do(f"if {condition}:\n " + body.replace("\n", "\n ") if condition else body)
 
-    def leave_if(self, condition: object, writes: str, way: str) -> None:
+    def leave_if(self, condition: object, writes: str, exit_statement: str) -> None:
         """As `leave`, on a condition. The current segment may go on behind it."""
         if self._is_dynamic:
             self.settle()
@@ -94,7 +94,7 @@ class Text:
         if self.is_charging:
             left = _GAS_LEFT
             self._exits.append((len(self._lines), self._gas))
-        self.leave(writes, way, left, condition)
+        self.leave(writes, exit_statement, left, condition)
 
     def settle(self) -> None:
         """Ends the current segment: from here on `g` is the exact gas."""

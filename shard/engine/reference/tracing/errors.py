@@ -5,7 +5,7 @@ from __future__ import annotations
 from eth_abi import decode as abi_decode
 from eth_abi.exceptions import DecodingError
 
-_WORDS = {
+_GETH_ERRORS = {
     "Revert": "execution reverted",
     "OutOfGas": "out of gas",
     "InvalidInstruction": "invalid opcode",
@@ -24,12 +24,12 @@ _WORDS = {
 _ERROR_SELECTOR = bytes.fromhex("08c379a0")
 
 
-def words_of(error: str) -> str:
+def geth_error(error: str) -> str:
     """An error of the EVM by the name of its class, which it stays where geth has no words for it."""
-    return _WORDS.get(error, error)
+    return _GETH_ERRORS.get(error, error)
 
 
-def reason_of(output: bytes) -> str | None:
+def revert_reason(output: bytes) -> str | None:
     """The text of Solidity's `Error(string)`."""
     if output[:4] != _ERROR_SELECTOR:
         return None

@@ -8,8 +8,8 @@ from hypothesis import strategies as st
 from primitives.errors import Interrupted, InvalidTransaction, TransactionReason
 from primitives.genesis import GenesisAccount
 from shard.engine.reference.messages import created_address
+from shard.executor.call_simulation import CallSimulator
 from shard.executor.reads import ShardReader
-from shard.executor.simulation import Simulator
 from shard.views import AccountOverride, BlockOverride, CallRequest, SignedAuthorization, big
 from tests.shard.executor.support import COINBASE, GWEI, LOOP, RICH, address, make_executor, make_genesis
 
@@ -53,7 +53,7 @@ class Chain:
         ]
         self.genesis = genesis.model_copy(update={"accounts": (*genesis.accounts, *accounts)})
         self.executor = make_executor(self.genesis)
-        self.simulator = Simulator(self.executor, ShardReader(self.executor))
+        self.simulator = CallSimulator(self.executor, ShardReader(self.executor))
 
     def call(self, to, data=b"", sender=SENDER, **more):
         return self.simulator.call("latest", request(to, data, sender, **more), no_meter)
