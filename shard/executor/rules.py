@@ -123,7 +123,7 @@ def check_results(header: ShardHeader, executed: ExecutionResult) -> None:
     for name, reason in _RESULTS:
         claimed, found = getattr(header, name), getattr(executed, name)
         if claimed != found:
-            raise InvalidBlock(reason, f"{name}: the header says {_short(said)}, execution gives {_short(found)}")
+            raise InvalidBlock(reason, f"{name}: the header says {_short(claimed)}, execution gives {_short(found)}")
 
 
 def _short(value: int | bytes) -> str:

@@ -221,7 +221,7 @@ def _reason(refused: CallRefused) -> str:
     output = str(refused.data or "")
     for entry in MOVER_CONTRACT.abi:
         if entry["type"] == "error":
-            kinds = ",".join(one["type"] for one in entry["inputs"])  # type: ignore[attr-defined]
+            kinds = ",".join(one["type"] for one in entry["inputs"])
             if output.startswith("0x" + keccak256(f"{entry['name']}({kinds})".encode())[:4].hex()):
                 return REFUSALS.get(str(entry["name"]), str(entry["name"]))
     return refused.message

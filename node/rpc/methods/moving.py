@@ -30,7 +30,7 @@ STAGES = {
 }  # fmt: skip
 EVENTS = {topic: name.lower() for name, topic in MOVER_CONTRACT.topics.items()}
 ERRORS = {
-    keccak256(f"{entry['name']}({','.join(one['type'] for one in entry['inputs'])})".encode())[:4]: str(entry["name"])  # type: ignore[attr-defined]
+    keccak256(f"{entry['name']}({','.join(one['type'] for one in entry['inputs'])})".encode())[:4]: str(entry["name"])
     for entry in MOVER_CONTRACT.abi if entry["type"] == "error"
 }  # fmt: skip
 """Names of Mover's errors by selector."""

@@ -8,7 +8,7 @@ from node.rpc.params.forms import parse_address, parse_bool, parse_filter, parse
 from node.rpc.subscriptions.cross_shard import ReceiptFilter
 from node.rpc.subscriptions.filters import count_choices
 from node.rpc.subscriptions.session import Notifier
-from shard.executor.logs import Matcher
+from shard.executor.logs import LogMatcher
 
 SHARD_BITS = 32
 
@@ -31,7 +31,7 @@ async def subscribe(context: Context, arguments: list[object]) -> object:
             log_filter = parse_filter({} if options is None else options, "argument 1")
             if log_filter.block_hash is not None:
                 raise invalid_params("invalid argument 1, field blockHash: a subscription is to blocks that are yet to come")
-            return notifier.subscribe(stream.logs, "eth_subscription", Matcher(log_filter), count_choices(log_filter))
+            return notifier.subscribe(stream.logs, "eth_subscription", LogMatcher(log_filter), count_choices(log_filter))
         case "newPendingTransactions":
             topic = stream.pooled_whole if parse_bool(options, "argument 1") else stream.pooled_hashes
             await stream.remote_pool.refresh()

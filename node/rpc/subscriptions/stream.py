@@ -33,7 +33,7 @@ from primitives.errors import Interrupted, Unavailable
 from primitives.hashing import keccak256
 from primitives.headers import ShardHeader
 from primitives.log_events import LogEvent
-from shard.executor.logs import Matcher
+from shard.executor.logs import LogMatcher
 from shard.views import LogView
 
 _LOG = logging.getLogger(__name__)
@@ -51,7 +51,7 @@ class ShardStream:
         self._call_gate = call_gate or CallGate()
         self.source, self._cross_shard, self._observe = source, cross_shard, observe
         self.heads: Topic[None] = Topic()
-        self.logs: Topic[Matcher] = Topic()
+        self.logs: Topic[LogMatcher] = Topic()
         self.pooled_hashes: Topic[None] = Topic()
         self.pooled_whole: Topic[None] = Topic()
         self.syncing: Topic[None] = Topic()
@@ -178,7 +178,7 @@ class ShardStream:
         if sent is not None and view is not None:
             await self._cross_shard.on_block(self.source, view, header, sent, pacer)
 
-    async def _log_candidates(self, header: ShardHeader, pacer: NotificationPacer) -> list[Subscription[Matcher]]:
+    async def _log_candidates(self, header: ShardHeader, pacer: NotificationPacer) -> list[Subscription[LogMatcher]]:
         """Subscriptions that may match a log of a block."""
         candidates = []
         for subscription in self.logs:
@@ -187,7 +187,7 @@ class ShardStream:
             await pacer.spend(count=1 + subscription.choices)
         return candidates
 
-    async def _notify_logs(self, logs: Sequence[LogView], candidates: Sequence[Subscription[Matcher]], pacer: NotificationPacer) -> None:
+    async def _notify_logs(self, logs: Sequence[LogView], candidates: Sequence[Subscription[LogMatcher]], pacer: NotificationPacer) -> None:
         for log in logs:
             rendered = b""
             for subscription in candidates:

@@ -91,7 +91,7 @@ class KnownMemory:
         lines = []
         if self.size is not None and self.size > self._written_size:
             lines.append(f"m.extend(bytes({self.size - self._written_size}))")
-        lines += [f"m[{place}:{place + WORD_BYTES}] = {bytes_of(self._words[place])}" for offset in sorted(self._pending)]
+        lines += [f"m[{offset}:{offset + WORD_BYTES}] = {bytes_of(self._words[offset])}" for offset in sorted(self._pending)]
         return "\n".join(lines)
 
     def written(self) -> None:

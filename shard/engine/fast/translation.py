@@ -40,7 +40,7 @@ def translate(program: Profiled, pc: int, warm: int) -> tuple[Any, int]:
     source = _Translator(program, pc, warm)
     source.run()
     names = dict(STEP_NAMES, interpret=interpret, code=program.code, marks=program.marks, padded=program.padded)
-    exec(compile(source.text(), f"<evm {place}>", "exec"), names)
+    exec(compile(source.text(), f"<evm {pc}>", "exec"), names)
     return names["run"], source.size
 
 
@@ -92,7 +92,7 @@ class _Translator:
     def _charge(self, gas: int) -> None:
         """Charges an instruction, before it takes anything from the stack."""
         if not self._emitter.is_charging:
-            fallback = f"{self._writes()}\nreturn interpret(C, padded, marks, {self._place - 1})[0]"
+            fallback = f"{self._writes()}\nreturn interpret(C, padded, marks, {self._pc - 1})[0]"
             self._emitter.begin(fallback.lstrip())
         self._emitter.charge(gas)
 
@@ -163,7 +163,7 @@ class _Translator:
         self._emitter.settle()
         self._write_memory()
         self._write_stack()
-        self._emitter.do(f"G.gas_remaining = g\nreturn interpret(C, padded, marks, {self._place - 1})[0]")
+        self._emitter.do(f"G.gas_remaining = g\nreturn interpret(C, padded, marks, {self._pc - 1})[0]")
         self._is_over = True
 
     def _push_code(self, count: int) -> None:
@@ -280,7 +280,7 @@ class _Translator:
         self._charge(3)
         start = self._pop()
         end = start + WORD_BYTES if isinstance(start, int) else f"{start} + {WORD_BYTES}"
-        self._push(self._emitter.value(f"int.from_bytes({self._text.value('C.padded_data')}[{start}:{end}])"))
+        self._push(self._emitter.value(f"int.from_bytes({self._emitter.value('C.padded_data')}[{start}:{end}])"))
 
     def _hash(self) -> None:
         self._charge(30)

@@ -74,7 +74,7 @@ class Ledger:
         assert found is not None, "the ledger has no gaps"
         return msgspec.msgpack.decode(found, type=Entry)
 
-    def execute_block(self, number: int, data: bytes, note: Callable[[WitnessRecorder], None] = lambda _: None) -> ReplayedBlock | None:
+    def judge(self, number: int, data: bytes, note: Callable[[WitnessRecorder], None] = lambda _: None) -> ReplayedBlock | None:
         """Executes a child of the block before `number`; None if it is invalid. `note` gets what it read."""
         parent = self.entry(number - 1)
         reader = WitnessRecorder(self._reader, len(data))

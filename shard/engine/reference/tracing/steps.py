@@ -152,8 +152,8 @@ class StructLogTracer:
         cost = self._open[-1].gas - inside._gas_meter.gas_remaining
         if isinstance(error, OutOfGas):
             cost += inside._gas_meter.requested
-        fields = f',"error":"{words_of(type(error).__name__)}"' if isinstance(error, _STEP_ERRORS) else ""
-        self._steps[place[0]] = f'{place[1]},"gasCost":{cost},{place[2]}{told}}}'
+        error_field = f',"error":"{geth_error(type(error).__name__)}"' if isinstance(error, _STEP_ERRORS) else ""
+        self._steps[place[0]] = f'{place[1]},"gasCost":{cost},{place[2]}{error_field}}}'
 
     def result(self, traced: TracedTransaction) -> bytes:
         """See `Tracer`."""

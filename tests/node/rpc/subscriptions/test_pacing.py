@@ -9,7 +9,7 @@ from node.rpc.subscriptions.cross_shard import ReceiptFilter, ReceiptTopic
 from node.rpc.subscriptions.hub import SubscriptionHub
 from node.rpc.subscriptions.pacing import NotificationPacer
 from node.rpc.subscriptions.session import Notifier, Session, Subscription, Topic, Totals
-from shard.executor.logs import Matcher
+from shard.executor.logs import LogMatcher
 from shard.views import LogFilter
 from tests.node.rpc.fake import ALICE, Observer
 from tests.node.rpc.subscriptions.support import make_node, running
@@ -48,7 +48,7 @@ async def test_each_kind_of_thing_is_told_in_turns(monkeypatch, nursery, name, t
     node, observer = make_node(), Observer()
     hub = SubscriptionHub(node, observer)
     topic: Topic = getattr(hub.cross_shard if name in ("finalized", "receipts") else hub.streams[0], name)
-    wanted = {"logs": Matcher(LogFilter()), "receipts": ReceiptFilter()}.get(name)
+    wanted = {"logs": LogMatcher(LogFilter()), "receipts": ReceiptFilter()}.get(name)
     notifier = Notifier(Session(observer, Totals()))
     for _ in range(EACH):
         notifier.subscribe(topic, "m", wanted)
@@ -85,7 +85,7 @@ async def test_large_results_are_told_in_shorter_stretches(monkeypatch):
 async def test_log_filters_of_many_choices_are_looked_at_in_shorter_stretches(monkeypatch, nursery):
     monkeypatch.setattr(pacing, "SUBSCRIBERS_PER_TURN", PER_TURN)
     looks = []
-    monkeypatch.setattr(Matcher, "may_match", lambda *_: looks.append("look") or False)
+    monkeypatch.setattr(LogMatcher, "may_match", lambda *_: looks.append("look") or False)
 
     class Ticks(trio.abc.Instrument):
         def before_io_wait(self, timeout) -> None:
@@ -96,7 +96,7 @@ async def test_log_filters_of_many_choices_are_looked_at_in_shorter_stretches(mo
     hub = SubscriptionHub(node, observer)
     notifier = Notifier(Session(observer, Totals()))
     for _ in range(4):
-        notifier.subscribe(hub.streams[0].logs, "m", Matcher(LogFilter()), choices=2 * PER_TURN)
+        notifier.subscribe(hub.streams[0].logs, "m", LogMatcher(LogFilter()), choices=2 * PER_TURN)
     ticks = Ticks()
     trio.lowlevel.add_instrument(ticks)
     nursery.start_soon(hub.run)
