@@ -56,7 +56,7 @@ STRANGERS_RELAY_FACTOR = 0.125
 """Share of a rate limit for relaying gossip from unconfigured peers."""
 OWN_FACTOR = 0.375
 """Share of a rate limit for our own gossip whose volume users control. With the two relay shares it adds up to the whole limit."""
-ASK_FACTOR = 0.5
+REQUEST_FACTOR = 0.5
 """Share of a rate limit that our requests to one peer may use. The margin allows for evenly sent requests arriving in a burst."""
 
 

@@ -52,7 +52,7 @@ STATE_BYTES_MAX = 256 * 1024
 """Response size at which a server stops adding trie nodes. The first node always fits."""
 RPC_BODY_BYTES_MAX = REQUEST_BYTES_MAX - 64
 """Size limit of a JSON-RPC request that is forwarded to a peer."""
-RPC_ANSWER_BYTES_MAX = RESPONSE_BYTES_MAX - 64
+RPC_RESPONSE_BYTES_MAX = RESPONSE_BYTES_MAX - 64
 """Size limit of the response to a forwarded JSON-RPC request."""
 
 
@@ -211,7 +211,7 @@ class RpcAnswer(Container):
 
     encoded_bytes_max: ClassVar[int] = RESPONSE_BYTES_MAX
 
-    body: Annotated[bytes, ByteList(RPC_ANSWER_BYTES_MAX)]
+    body: Annotated[bytes, ByteList(RPC_RESPONSE_BYTES_MAX)]
 
 
 @dataclass(frozen=True, slots=True)

@@ -34,7 +34,7 @@ OUTBOUND_BYTES_MAX: Final = 16 * 1024 * 1024
 """Limit of bytes queued for one peer. Further frames are dropped and counted."""
 WAITING_MESSAGES_MAX: Final = 256
 """Limit of our own messages queued per topic while it has no peers, or while we pace ourselves to their rate limit."""
-WAITING_SECONDS_MAX: Final = 10.0
+PUBLISH_TIMEOUT_SECONDS: Final = 10.0
 """Time after which one of our own queued, unsent messages is dropped."""
 TOPICS_MAX: Final = 256
 """Limit of this node's subscriptions, and of the subscriptions stored per peer."""
@@ -182,12 +182,12 @@ class NetworkSettings:
     """Timeout of the TCP connect alone. The handshake has its own, longer timeout."""
     handshake_timeout_seconds: float = 8.0
     """Timeout from the TCP connect until the first stream can open."""
-    unacknowledged_seconds_max: float = 6.0
+    unacknowledged_timeout_seconds: float = 6.0
     """A connection is closed when sent data stays unacknowledged for this long (TCP_USER_TIMEOUT)."""
     retransmit_seconds_max: float = 1.0
     """Longest pause between TCP retransmissions (TCP_RTO_MAX_MS)."""
-    answer_timeout_seconds: float = 10.0
+    response_timeout_seconds: float = 10.0
     """Timeout for serving one request, including the time that the peer takes to read the response."""
-    waiting_seconds_max: float = WAITING_SECONDS_MAX
+    publish_timeout_seconds: float = PUBLISH_TIMEOUT_SECONDS
     shutdown_seconds: float = 5.0
     """Timeout of a clean shutdown, after which all tasks are cancelled."""

@@ -63,7 +63,7 @@ class BeaconBlock(Container):
     """A block of the beacon chain. Validators vote on its hash tree root."""
 
     encoded_bytes_max: ClassVar[int] = BLOCK_BYTES_MAX
-    remembers_root: ClassVar[bool] = True
+    caches_root: ClassVar[bool] = True
 
     version: Uint8
     height: Uint64

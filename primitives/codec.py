@@ -323,20 +323,20 @@ def _structure(kind: Any) -> Codec:
 
     return Codec(
         None if slotted else fixed,
-        _remembered("_encoding", encode) if kind.cls.remembers_encoding else encode,
+        _cached("_encoding", encode) if kind.cls.caches_encoding else encode,
         decode,
-        _remembered("_root", root) if kind.cls.remembers_root else root,
+        _cached("_root", root) if kind.cls.caches_root else root,
     )
 
 
-def _remembered(name: str, compute: Callable[[Any], bytes]) -> Callable[[Any], bytes]:
+def _cached(name: str, compute: Callable[[Any], bytes]) -> Callable[[Any], bytes]:
     """Wrap `compute` so that its result is cached on the value, in the attribute `name`."""
 
-    def known_or_computed(value: Any) -> bytes:
+    def get_or_compute(value: Any) -> bytes:
         known: bytes | None = getattr(value, name, None)
         if known is None:
             known = compute(value)
             object.__setattr__(value, name, known)
         return known
 
-    return known_or_computed
+    return get_or_compute

@@ -20,7 +20,7 @@
     └── Unavailable               a request that was not served and may be retried
         ├── Busy                  a bounded queue is full
         ├── ExecutorLost          a shard's executor exited before it responded
-        └── QuestionFailed        a client's request hit a bug
+        └── RequestCrashed        a client's request hit a bug
 
 A bug raises AssertionError and ends the process, unless a client's request triggered it.
 """
@@ -344,5 +344,5 @@ class ExecutorLost(Unavailable):
     """A shard's executor exited before it responded. Block work may or may not have been done, and is safe to repeat."""
 
 
-class QuestionFailed(Unavailable):
+class RequestCrashed(Unavailable):
     """A client's request hit a bug. The executor logs the traceback and keeps serving other requests."""

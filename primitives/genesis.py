@@ -176,7 +176,7 @@ def _require_known_version(version: int, draft: int) -> None:
     what = f"draft {draft} of version {version}" if draft else f"version {version}"
     raise InvalidGenesis(
         "parameters.rules_version",
-        f"the network follows {what} of the rules, which this release does not know: go on with the release that made it, "
+        f"the network follows {what} of the rules, which this release does not know: use the release that created it, "
         "or start a new network in another folder",
     )
 

@@ -29,7 +29,7 @@ _SIZES = {
 }
 EMPTY_UNCLES_HASH = keccak256(b"\xc0")
 EMPTY_TRIE_ROOT = keccak256(b"\x80")
-HEADERS_REMEMBERED_MAX = 1024
+HEADER_CACHE_ENTRIES_MAX = 1024
 """Size of the caches of decoded headers, extra data and hashes. Recent headers are decoded and hashed many times."""
 _SHORT_MAX = 55
 """Longest payload, in bytes, whose length RLP encodes in the prefix byte."""
@@ -113,17 +113,17 @@ class ShardHeader:
         return _extra(self.extra_data)
 
 
-@functools.lru_cache(HEADERS_REMEMBERED_MAX)
+@functools.lru_cache(HEADER_CACHE_ENTRIES_MAX)
 def _extra(data: bytes) -> ExtraData:
     return ExtraData.decode(data)
 
 
-@functools.lru_cache(HEADERS_REMEMBERED_MAX)
+@functools.lru_cache(HEADER_CACHE_ENTRIES_MAX)
 def _decode(data: bytes) -> ShardHeader:
     return ShardHeader._of_items(_decode_list(data))
 
 
-@functools.lru_cache(HEADERS_REMEMBERED_MAX)
+@functools.lru_cache(HEADER_CACHE_ENTRIES_MAX)
 def _hash(header: ShardHeader) -> Root:
     return keccak256(header.encode())
 

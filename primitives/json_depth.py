@@ -11,7 +11,7 @@ _OTHERS = bytes(set(range(256)) - set(b"[]{}"))
 _STEPS = {ord("["): 1, ord("{"): 1, ord("]"): -1, ord("}"): -1}
 
 
-def is_deeper_at_once(body: bytes, levels_max: int) -> bool:
+def exceeds_depth(body: bytes, levels_max: int) -> bool:
     """Return whether JSON nests deeper than `levels_max`. This scans the whole body without yielding, so call it off the event loop."""
     return any(deepest > levels_max for deepest in slice_depths(body))
 

@@ -53,7 +53,7 @@ def field_position(cls: type[Container], name: str) -> int:
     return list(cls.field_codecs()).index(name)
 
 
-def climb(leaf: bytes, branch: Sequence[bytes], position: int) -> Root:
+def root_from_branch(leaf: bytes, branch: Sequence[bytes], position: int) -> Root:
     """Return the Merkle root implied by a leaf and its branch. The bits of `position`, lowest first, give each sibling's side."""
     node = leaf
     for height, sibling in enumerate(branch):

@@ -61,9 +61,9 @@ class Container:
     __slots__ = ()
     encoded_bytes_max: ClassVar[int] = 16 * 1024 * 1024
     """Size limit that `decode` enforces before parsing. Types that are sent over the network set a smaller one."""
-    remembers_root: ClassVar[bool] = False
+    caches_root: ClassVar[bool] = False
     """True to cache each value's hash tree root. Meant for classes without slots that are hashed repeatedly."""
-    remembers_encoding: ClassVar[bool] = False
+    caches_encoding: ClassVar[bool] = False
     """True to cache each value's encoding. Meant for rarely changing parts of larger values that are encoded repeatedly."""
 
     @classmethod

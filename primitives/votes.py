@@ -121,11 +121,11 @@ VOTE_DOMAIN = b"shardnet.vote".ljust(32, b"\0")
 RANDAO_DOMAIN = b"shardnet.randao".ljust(32, b"\0")
 
 
-SIGNING_ROOTS_REMEMBERED_MAX = 4096
+SIGNING_ROOT_CACHE_ENTRIES_MAX = 4096
 """Size of the cache of signing roots. Every vote and certificate for the same block needs the same root."""
 
 
-@functools.lru_cache(SIGNING_ROOTS_REMEMBERED_MAX)
+@functools.lru_cache(SIGNING_ROOT_CACHE_ENTRIES_MAX)
 def vote_signing_root(fork_version: int, genesis_root: Root, instance: Instance, view: int, kind: int, root: bytes) -> Root:
     """Return the message that a vote or certificate signs, which binds it to one network, instance and view."""
     return SigningData(VOTE_DOMAIN, fork_version, genesis_root, instance.chain, instance.epoch, view, kind, root).hash_tree_root()

@@ -11,7 +11,7 @@ import ast
 from collections.abc import Iterator, Mapping
 from typing import NamedTuple
 
-REMEMBERED = {"remembers_root": "_root", "remembers_encoding": "_encoding"}
+REMEMBERED = {"caches_root": "_root", "caches_encoding": "_encoding"}
 """Where `primitives.codec` keeps what a container of such a class has computed: a compiled object has no dictionary."""
 _OPTIONS = (("slots", "True"), ("frozen", "True"), ("order", "True"), ("eq", "False"))
 _ORDER = {"__lt__": "<", "__le__": "<=", "__gt__": ">", "__ge__": ">="}

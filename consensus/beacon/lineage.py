@@ -19,7 +19,7 @@ from consensus.committee import Committee, Member, positions_of
 from primitives.blocks import BeaconBlock
 from primitives.errors import InvalidConsensusMessage, InvalidProof, ProofReason
 from primitives.genesis import Genesis
-from primitives.merkle import climb, element_branch, field_branch, field_position, field_roots
+from primitives.merkle import element_branch, field_branch, field_position, field_roots, root_from_branch
 from primitives.ssz import Bytes32, Container, Repeated, Uint8, Uint32, Uint64
 from primitives.types import ValidatorIndex
 from primitives.votes import Certificate, Instance, VoteKind
@@ -91,7 +91,7 @@ def check_set(proof: SetProof, state_root: bytes) -> None:
     if len(proof.branch) != _SET_BRANCH_LENGTH or proof.position >= EPOCH_SETS_MAX:
         raise InvalidProof(ProofReason.BAD_BRANCH, f"a set's branch has {_SET_BRANCH_LENGTH} nodes and one of {EPOCH_SETS_MAX} places")
     above_list = field_position(BeaconState, "epoch_sets") << EPOCH_SETS_MAX.bit_length()
-    if climb(proof.members.hash_tree_root(), proof.branch, proof.position | above_list) != state_root:
+    if root_from_branch(proof.members.hash_tree_root(), proof.branch, proof.position | above_list) != state_root:
         raise InvalidProof(ProofReason.BAD_BRANCH, "the committee's members are not in the state of the boundary block")
 
 

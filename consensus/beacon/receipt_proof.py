@@ -20,7 +20,7 @@ from primitives.errors import InvalidEncoding, InvalidProof, ProofReason
 from primitives.genesis import Genesis
 from primitives.hashing import keccak256
 from primitives.headers import ShardHeader
-from primitives.merkle import climb, element_branch
+from primitives.merkle import element_branch, root_from_branch
 from primitives.receipts import CrossShardReceipt
 from primitives.ssz import Bytes32, Container, Repeated, Uint8
 from primitives.types import Root
@@ -165,7 +165,7 @@ def _check_crosslink(proof: ReceiptProof) -> ShardHeader:
     """The crosslinked header, once the crosslink is in the first of the beacon blocks."""
     if len(proof.branch) != _CROSSLINK_BRANCH_LENGTH or proof.position >= SHARDS_MAX or not proof.headers:
         raise InvalidProof(ProofReason.BAD_BRANCH, "no beacon block, or no branch of a crosslink")
-    if climb(proof.crosslink.hash_tree_root(), proof.branch, proof.position) != proof.headers[0].crosslinks:
+    if root_from_branch(proof.crosslink.hash_tree_root(), proof.branch, proof.position) != proof.headers[0].crosslinks:
         raise InvalidProof(ProofReason.BAD_BRANCH, f"the crosslink is not in beacon block {proof.headers[0].height}")
     if keccak256(proof.crosslink.header) != proof.crosslink.finalization.root:
         raise InvalidProof(ProofReason.BAD_CERTIFICATE, "the crosslink's finalization is of another block than its header")

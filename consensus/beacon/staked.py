@@ -27,7 +27,7 @@ Flows = Annotated[tuple[Uint256, ...], Repeated(len(FLOW_INDEX))]
 class Earnings(Container):
     """Wei that a validator has earned in an epoch."""
 
-    remembers_root: ClassVar[bool] = True
+    caches_root: ClassVar[bool] = True
 
     owner: Uint256
     """With the commission."""
@@ -39,7 +39,7 @@ class Earnings(Container):
 class Accounts(Container):
     """The accounts of an epoch: `consensus.economy.flows.closing_balances` gives what each term holds at its end."""
 
-    remembers_root: ClassVar[bool] = True
+    caches_root: ClassVar[bool] = True
 
     epoch: Uint64
     opening: Terms
@@ -74,7 +74,7 @@ class OutgoingReceipt(Container):
 class Economy(Container):
     """Fields have the values of those of `Ledger`."""
 
-    remembers_root: ClassVar[bool] = True
+    caches_root: ClassVar[bool] = True
 
     points: Annotated[tuple[Uint32, ...], Repeated(VALIDATORS_MAX)]
     ordered: Annotated[tuple[Uint8, ...], Repeated(SHARDS_MAX)]

@@ -24,7 +24,7 @@ HANDOVER_ROOTS_MAX = 1024
 class ValidatorRecord(Container):
     """A validator; its position in the registry is its index, never reused."""
 
-    remembers_root: ClassVar[bool] = True
+    caches_root: ClassVar[bool] = True
 
     public_key: Bytes48
     stake: Uint256
@@ -39,7 +39,7 @@ class ValidatorRecord(Container):
 class FrozenMember(Container):
     """A validator as an epoch was frozen with it."""
 
-    remembers_root: ClassVar[bool] = True
+    caches_root: ClassVar[bool] = True
 
     index: Uint32
     public_key: Bytes48
@@ -51,8 +51,8 @@ class FrozenMember(Container):
 class EpochSet(Container):
     """Validators, weights and seed of one epoch, frozen an epoch ahead (PROTOCOL 3)."""
 
-    remembers_root: ClassVar[bool] = True
-    remembers_encoding: ClassVar[bool] = True
+    caches_root: ClassVar[bool] = True
+    caches_encoding: ClassVar[bool] = True
 
     epoch: Uint64
     seed: Bytes32
@@ -72,7 +72,7 @@ class EpochSet(Container):
 class ShardRecord(Container):
     """What the beacon chain knows of one shard: its newest crosslink, its totals, its instance and its channels."""
 
-    remembers_root: ClassVar[bool] = True
+    caches_root: ClassVar[bool] = True
 
     height: Uint64
     hash: Bytes32
@@ -100,8 +100,8 @@ class ShardRecord(Container):
 class BeaconState(Container):
     """Everything the next beacon block is judged by; its hash tree root is the block's `state_root`."""
 
-    remembers_root: ClassVar[bool] = True
-    remembers_encoding: ClassVar[bool] = True
+    caches_root: ClassVar[bool] = True
+    caches_encoding: ClassVar[bool] = True
 
     height: Uint64
     epoch: Uint64

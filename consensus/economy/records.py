@@ -79,7 +79,7 @@ WEI_REQUESTS = (RequestKind.DELEGATE, RequestKind.ADD)
 class Request(Container):
     """An entry of a shard's order, or all that an owner adds or takes out in an epoch."""
 
-    remembers_root: ClassVar[bool] = True
+    caches_root: ClassVar[bool] = True
 
     kind: Uint8
     validator: Uint32
@@ -93,7 +93,7 @@ class Request(Container):
 class Lot(Container):
     """Wei that have left a validator and wait for their release."""
 
-    remembers_root: ClassVar[bool] = True
+    caches_root: ClassVar[bool] = True
 
     release: Uint64
     """Epoch at whose end they are released."""
@@ -117,7 +117,7 @@ class ResultKind(IntEnum):
 class Result(Container):
     """An entry of a shard's next settlement."""
 
-    remembers_root: ClassVar[bool] = True
+    caches_root: ClassVar[bool] = True
 
     kind: Uint8
     validator: Uint32
@@ -135,7 +135,7 @@ PAYMENT = len(PARAMETERS)
 class Proposal(Container):
     """A change of a parameter, or a payment from the treasury, that validators vote on."""
 
-    remembers_root: ClassVar[bool] = True
+    caches_root: ClassVar[bool] = True
 
     number: Uint64
     """Counts from 1 and is never used again."""

@@ -25,7 +25,7 @@ from node.executors.requests import REQUESTS
 from node.executors.requests.base import CLIENTS, QUEUE_MAX, Lane, queue_limit, request_decoder
 from node.executors.requests.work import Head
 from node.executors.service import Service
-from primitives.errors import Busy, QuestionFailed, ShardnetError, StartupRefused, StorageFailed
+from primitives.errors import Busy, RequestCrashed, ShardnetError, StartupRefused, StorageFailed
 from primitives.genesis import Genesis
 from shard.database import LevelDatabase
 
@@ -128,7 +128,7 @@ class _Worker:
             if self._lane not in CLIENTS:
                 raise
             traceback.print_exception(error)
-            return wire.failure(frame.id, QuestionFailed(f"a bug was met in answering {frame.kind}"))
+            return wire.failure(frame.id, RequestCrashed(f"a bug was met in answering {frame.kind}"))
 
 
 def _frames(stream: BinaryIO) -> Iterator[bytes]:

@@ -35,7 +35,7 @@ class Executor(ABC):
         Raises:
             Busy: the lane's queue is full (`block_queue_max`, `own_queue_max`, `read_queue_max`, `call_queue_max`).
             ExecutorLost: the executor ended before it answered, or did not restart in time. The request may be repeated.
-            QuestionFailed: a client's request met a bug.
+            RequestCrashed: a client's request met a bug.
             StorageFailed: block work could not be stored. This ends the node.
             InvalidBlock, InvalidQuery, InvalidTransaction, Interrupted: see the request type.
         """

@@ -17,8 +17,8 @@ from primitives.errors import (
     InvalidQuery,
     InvalidTransaction,
     QueryReason,
-    QuestionFailed,
     Reason,
+    RequestCrashed,
     ShardnetError,
     StartupRefused,
     StorageFailed,
@@ -159,7 +159,7 @@ def _failure_of(error: ShardnetError) -> Failure:
             return Failure(kind, error.reason.code, error.message, {})
         case Interrupted() | Busy():
             return Failure(kind, error.limit, str(error), {})
-        case StartupRefused() | StorageFailed() | QuestionFailed():
+        case StartupRefused() | StorageFailed() | RequestCrashed():
             return Failure(kind, "", str(error), {})
     raise AssertionError(f"a shard executor raises no {kind}") from error
 
@@ -188,6 +188,6 @@ def error_of(failure: Failure) -> ShardnetError:
             return StartupRefused(failure.message)
         case "StorageFailed", _:
             return StorageFailed(failure.message)
-        case "QuestionFailed", _:
-            return QuestionFailed(failure.message)
+        case "RequestCrashed", _:
+            return RequestCrashed(failure.message)
     raise InvalidEncoding(EncodingReason.UNKNOWN_KIND, f"an error {failure.kind} {failure.code}")

@@ -54,7 +54,7 @@ from primitives.errors import (
     InvalidQuery,
     InvalidTransaction,
     QueryReason,
-    QuestionFailed,
+    RequestCrashed,
     Unavailable,
 )
 from primitives.log_events import LogEvent
@@ -387,7 +387,7 @@ class Dispatcher:
             case Interrupted():
                 self._observe.limit_hit(error.limit)
                 return timeout_error(error)
-            case Unavailable() if not isinstance(error, QuestionFailed):
+            case Unavailable() if not isinstance(error, RequestCrashed):
                 if isinstance(error, Busy):
                     self._observe.limit_hit(error.limit)
                 return unavailable_error(error)

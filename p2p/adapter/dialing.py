@@ -23,9 +23,9 @@ log = logging.getLogger(__name__)
 
 ADDRESSES_TRIED_MAX: Final = 4
 """Largest number of a host name's addresses to try in one dial."""
-COMPLAINT_SECONDS: Final = 60.0
+LOG_INTERVAL_SECONDS: Final = 60.0
 """Minimum interval between log lines about the same dial failure of the same peer."""
-PATIENCE_SECONDS: Final = 5.0
+LOG_DELAY_SECONDS: Final = 5.0
 """Time before an unreachable peer is first logged, because it may still be starting."""
 CAUSES_FOLLOWED_MAX: Final = 32
 """Largest number of chained exceptions to inspect when classifying a failed dial."""
@@ -47,14 +47,14 @@ class DialFailure(Enum):
     """A different node listens at the address, or the configured peer id is wrong."""
 
 
-class Complaints:
-    """Logs failed dials of one peer, each reason at most once per `COMPLAINT_SECONDS`."""
+class DialLog:
+    """Logs failed dials of one peer, each reason at most once per `LOG_INTERVAL_SECONDS`."""
 
     def __init__(self, address: PeerAddress, *, is_configured: bool) -> None:
         """Log at warning level for configured peers, and at debug level for discovered ones."""
         self._address, self._level = address, logging.WARNING if is_configured else logging.DEBUG
         self._failing_since: float | None = None
-        self._said: dict[DialFailure, float] = {}
+        self._logged_at: dict[DialFailure, float] = {}
 
     def reached(self) -> None:
         """Record that the peer is connected."""
@@ -65,11 +65,11 @@ class Complaints:
         now = trio.current_time()
         if self._failing_since is None:
             self._failing_since = now
-        if now - self._failing_since < PATIENCE_SECONDS and reason is not DialFailure.OTHER_PEER_ID:
+        if now - self._failing_since < LOG_DELAY_SECONDS and reason is not DialFailure.OTHER_PEER_ID:
             return
-        if reason in self._said and now - self._said[reason] < COMPLAINT_SECONDS:
+        if reason in self._logged_at and now - self._logged_at[reason] < LOG_INTERVAL_SECONDS:
             return
-        self._said[reason] = now
+        self._logged_at[reason] = now
         log.log(
             self._level,
             LogEvent("dial_failed", peer=self._address.peer_id, host=self._address.host, port=self._address.port, reason=reason.value),
@@ -134,7 +134,7 @@ class Connectivity:
 
 
 async def keep_connected(
-    host: IHost, address: PeerAddress, connectivity: Connectivity, settings: NetworkSettings, observe: Observe, complaints: Complaints
+    host: IHost, address: PeerAddress, connectivity: Connectivity, settings: NetworkSettings, observe: Observe, dial_log: DialLog
 ) -> None:
     """Redial one peer forever, with exponential back-off while it is unreachable."""
     peer = identity_of(address.peer_id)
@@ -145,7 +145,7 @@ async def keep_connected(
     while True:
         if connectivity.is_connected(peer):
             pause = settings.redial_seconds
-            complaints.reached()
+            dial_log.reached()
             await connectivity.wait_until(peer, connected=False)
             await trio.sleep(_jittered(pause))
             continue
@@ -153,7 +153,7 @@ async def keep_connected(
         with trio.move_on_after(ADDRESSES_TRIED_MAX * settings.dial_timeout_seconds + settings.handshake_timeout_seconds):
             failure = await dial(host, address, observe)
         if failure is not None and not connectivity.is_connected(peer):
-            complaints.failed(failure)
+            dial_log.failed(failure)
         await _wait_at_most(connectivity, peer, _jittered(pause))
         pause = min(2 * pause, settings.redial_seconds_max)
 

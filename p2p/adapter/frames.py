@@ -14,7 +14,7 @@ from p2p.network import OUTBOUND_BYTES_MAX, OUTBOUND_FRAMES_MAX
 READ_CHUNK_BYTES: Final = 64 * 1024
 COALESCED_BYTES_MAX: Final = 256 * 1024
 """Queued frames are combined into one write up to this size."""
-RELAY_SECONDS_MAX: Final = 0.02
+RELAY_DELAY_SECONDS: Final = 0.02
 """Longest delay of control frames and relayed messages, so that they can share a write. Each write costs both ends CPU time."""
 CONTROL_FRAMES_MAX: Final = 1024
 """Queue space reserved for mesh control frames, so that a flood of messages cannot break the mesh."""
@@ -105,7 +105,7 @@ class OutboundQueue:
     def push(self, frame: bytes, *, control: bool = False, relayed_id: bytes | None = None) -> bool:
         """Queue a frame. Return False if it was dropped because the queue is full or closed.
 
-        Control frames and relayed messages (`relayed_id`) may be delayed by `RELAY_SECONDS_MAX`.
+        Control frames and relayed messages (`relayed_id`) may be delayed by `RELAY_DELAY_SECONDS`.
         """
         if self._closed:
             return False
@@ -142,7 +142,7 @@ class OutboundQueue:
                 return None
             self._wake, self._hurry = trio.Event(), trio.Event()
             await self._wake.wait()
-            with trio.move_on_after(RELAY_SECONDS_MAX):
+            with trio.move_on_after(RELAY_DELAY_SECONDS):
                 await self._hurry.wait()
         if self._closed:
             return None

@@ -93,7 +93,7 @@ class Gossip(Pubsub):  # type: ignore[misc,unused-ignore]
         self._waiting: dict[str, deque[_Waiting]] = {}
         self._inbound: dict[ID, int] = {}
         self._opening: set[ID] = set()
-        self._waiting_seconds = settings.waiting_seconds_max
+        self._publish_timeout_seconds = settings.publish_timeout_seconds
         self._ports = ports
         super().__init__(host, Router(settings, ports.observe, self.flush_waiting), strict_signing=True, max_inbound_rpc_size=RPC_BYTES_MAX)
         self.seen_messages.stop()
@@ -151,7 +151,7 @@ class Gossip(Pubsub):  # type: ignore[misc,unused-ignore]
             # A node without peers skips signing.
             self._count(topic, "published")
             return
-        if self._has_takers(topic, len(payload)) and self._has_turn(topic, len(payload)):
+        if self._has_recipients(topic, len(payload)) and self._within_rate(topic, len(payload)):
             self._send(topic, payload)
             return
         waiting = self._waiting.setdefault(topic, deque())
@@ -159,7 +159,7 @@ class Gossip(Pubsub):  # type: ignore[misc,unused-ignore]
             waiting.popleft()
             self._ports.observe("p2p_limit_hits", {"limit": "waiting_messages"}, 1)
             self._count(topic, "dropped")
-        waiting.append(_Waiting(payload, trio.current_time() + self._waiting_seconds))
+        waiting.append(_Waiting(payload, trio.current_time() + self._publish_timeout_seconds))
 
     def flush_waiting(self) -> None:
         """Send the queued messages that can be published now, and drop those that have expired."""
@@ -169,7 +169,7 @@ class Gossip(Pubsub):  # type: ignore[misc,unused-ignore]
             while waiting and waiting[0].until_seconds <= now:
                 waiting.popleft()
                 self._count(topic, "dropped")
-            while waiting and self._has_takers(topic, size := len(waiting[0].payload)) and self._has_turn(topic, size):
+            while waiting and self._has_recipients(topic, size := len(waiting[0].payload)) and self._within_rate(topic, size):
                 self._send(topic, waiting.popleft().payload)
             if not waiting:
                 del self._waiting[topic]
@@ -179,14 +179,14 @@ class Gossip(Pubsub):  # type: ignore[misc,unused-ignore]
         for queue in self.peer_queues.values():
             queue.keep_alive()
 
-    def _has_turn(self, topic: str, size_bytes: int) -> bool:
+    def _within_rate(self, topic: str, size_bytes: int) -> bool:
         subscribed = self._topics.get(topic)
-        if subscribed is None or self._ports.guard.says(subscribed.limit, size_bytes, topic):
+        if subscribed is None or self._ports.guard.may_publish(subscribed.limit, size_bytes, topic):
             return True
         self._ports.observe("p2p_limit_hits", {"limit": f"{subscribed.limit.name}_own_rate"}, 1)
         return False
 
-    def _has_takers(self, topic: str, size_bytes: int) -> bool:
+    def _has_recipients(self, topic: str, size_bytes: int) -> bool:
         through_mesh = topic in self._topics and not self.router.reaches_all(topic, size_bytes)
         candidates = self.router.mesh.get(topic) if through_mesh else self.peer_topics.get(topic)
         return any(peer in self.peer_queues for peer in candidates or ())
@@ -236,7 +236,7 @@ class Gossip(Pubsub):  # type: ignore[misc,unused-ignore]
                     members.discard(peer)
 
     async def _on_frame(self, peer: ID, content: bytes) -> None:
-        if self._ports.guard.is_unwelcome(peer) or not self._ports.guard.allows(peer, limits.FRAME_LIMIT, len(content)):
+        if self._ports.guard.is_blocked(peer) or not self._ports.guard.allows(peer, limits.FRAME_LIMIT, len(content)):
             await trio.lowlevel.checkpoint()
             return
         rpc = rpc_pb2.RPC()
@@ -247,7 +247,7 @@ class Gossip(Pubsub):  # type: ignore[misc,unused-ignore]
         for number, message in enumerate(rpc.publish):
             if number % MESSAGES_BETWEEN_PAUSES_MAX == 0:
                 await trio.lowlevel.checkpoint()
-                if self._ports.guard.is_unwelcome(peer):
+                if self._ports.guard.is_blocked(peer):
                     return
             await self.push_msg(peer, message)
         if rpc.HasField("control"):
@@ -302,7 +302,7 @@ class Gossip(Pubsub):  # type: ignore[misc,unused-ignore]
             self._count(topic, "too_large")
             guard.blame(msg_forwarder, EncodingReason.TOO_LARGE)
             return
-        if not guard.hears(msg_forwarder, ID(msg.from_id)):
+        if not guard.accepts_author(msg_forwarder, ID(msg.from_id)):
             self._count(topic, "author_refused")
             return
         if not _is_authentic(msg):
@@ -332,7 +332,7 @@ class Gossip(Pubsub):  # type: ignore[misc,unused-ignore]
         self._count(topic, "accepted")
         received = GossipReceived(peer_id_from(ID(msg.from_id)), topic, content, len(msg.data))
         self._ports.deliver(received, guard.is_stranger(msg_forwarder))
-        if guard.relays(msg_forwarder, subscribed.limit, len(msg.data), topic):
+        if guard.may_relay(msg_forwarder, subscribed.limit, len(msg.data), topic):
             await self.router.publish(msg_forwarder, msg)
 
     def _count(self, topic: str, result: str) -> None:

@@ -8,15 +8,15 @@ from collections.abc import Callable
 import trio
 from libp2p.peer.id import ID
 
-from p2p.adapter.identity import is_node_name, peer_id_from
+from p2p.adapter.identity import is_node_id, peer_id_from
 from p2p.limits import (
     ADDRESS_FACTOR,
-    ASK_FACTOR,
     AUTHOR_LIMIT,
     AUTHORS_MAX,
     CONNECTION_LIMIT,
     OWN_FACTOR,
     RELAY_FACTOR,
+    REQUEST_FACTOR,
     STRANGERS_RELAY_FACTOR,
     MessageLimit,
     RateLimiter,
@@ -28,8 +28,8 @@ from primitives.errors import PeerReason, Reason
 class Guard:
     """Checks every connection, stream, frame and message against the rate limits and bans, before any costly work."""
 
-    def __init__(self, observe: Observe, report: Report, is_kept: Callable[[ID], bool]) -> None:
-        self._observe, self._report, self._is_kept = observe, report, is_kept
+    def __init__(self, observe: Observe, report: Report, is_configured: Callable[[ID], bool]) -> None:
+        self._observe, self._report, self._is_configured = observe, report, is_configured
         self._limiter, self._sent = RateLimiter(), RateLimiter()
         self._addresses: dict[ID, str] = {}
         self._banned: dict[ID, float] = {}
@@ -47,10 +47,12 @@ class Guard:
 
     def admits(self, peer: ID, address: str) -> bool:
         """Admit a peer after the handshake. Return False if it is blocked, or its address has too many unconfigured peers."""
-        if self.is_unwelcome(peer):
+        if self.is_blocked(peer):
             return False
-        if not self._is_kept(peer):
-            neighbours = [other for other, at in self._addresses.items() if at == address and other != peer and not self._is_kept(other)]
+        if not self._is_configured(peer):
+            neighbours = [
+                other for other, at in self._addresses.items() if at == address and other != peer and not self._is_configured(other)
+            ]
             if len(neighbours) >= STRANGERS_PER_ADDRESS_MAX:
                 self._observe("p2p_limit_hits", {"limit": "strangers_per_address"}, 1)
                 return False
@@ -63,7 +65,7 @@ class Guard:
 
     def is_stranger(self, peer: ID) -> bool:
         """Return whether the peer is absent from this node's configured peers."""
-        return not self._is_kept(peer)
+        return not self._is_configured(peer)
 
     def forget(self, peer: ID) -> None:
         """Drop the peer's state after its last connection has closed."""
@@ -96,14 +98,14 @@ class Guard:
     def is_banned(self, peer: ID) -> bool:
         return self._banned.get(peer, 0.0) > trio.current_time()
 
-    def is_unwelcome(self, peer: ID) -> bool:
+    def is_blocked(self, peer: ID) -> bool:
         """Return whether to ignore all of a peer's traffic: it is banned, is being disconnected, or has no secp256k1 key.
 
         A peer with another key type must never be advertised, because other nodes penalise whoever sends them such a peer id.
         """
-        return peer in self._leaving or self.is_banned(peer) or not is_node_name(peer)
+        return peer in self._leaving or self.is_banned(peer) or not is_node_id(peer)
 
-    def lift_bans(self) -> None:
+    def expire_bans(self) -> None:
         """Remove the bans that have expired."""
         now = trio.current_time()
         self._banned = {peer: until for peer, until in self._banned.items() if until > now}
@@ -123,7 +125,7 @@ class Guard:
             return False
         return self._address_allows(peer, limit, size_bytes, scope)
 
-    def hears(self, deliverer: ID, author: ID) -> bool:
+    def accepts_author(self, deliverer: ID, author: ID) -> bool:
         """Return whether to validate a message from this author. Reject banned authors, and rate-limit new ones per forwarder.
 
         Invalid content is blamed on its author and keys are free, so an attacker could use a new key for each message. The forwarder is not
@@ -131,7 +133,7 @@ class Guard:
         """
         if self.is_banned(author):
             return False
-        if author == deliverer or author in self._addresses or self._is_kept(author):
+        if author == deliverer or author in self._addresses or self._is_configured(author):
             return True
         if author not in self._authors:
             scope = AUTHOR_LIMIT.name
@@ -146,19 +148,19 @@ class Guard:
         self._authors.move_to_end(author)
         return True
 
-    def relays(self, deliverer: ID, limit: MessageLimit, size_bytes: int, topic: str) -> bool:
+    def may_relay(self, deliverer: ID, limit: MessageLimit, size_bytes: int, topic: str) -> bool:
         """Return whether to relay one more message. The budget is below our peers' limits, so a flood cannot get this node penalised.
 
         Messages from unconfigured peers have a small separate budget, so that they cannot crowd out those from configured peers.
         """
-        share, factor = ("kept", RELAY_FACTOR) if self._is_kept(deliverer) else ("strangers", STRANGERS_RELAY_FACTOR)
+        share, factor = ("kept", RELAY_FACTOR) if self._is_configured(deliverer) else ("strangers", STRANGERS_RELAY_FACTOR)
         if self._limiter.take(f"relay/{share}", topic, limit, size_bytes, trio.current_time(), factor):
             return True
         self._observe("p2p_limit_hits", {"limit": f"{limit.name}_relay_rate"}, 1)
         return False
 
     def _address_allows(self, peer: ID, limit: MessageLimit, size_bytes: int, scope: str) -> bool:
-        address = None if self._is_kept(peer) else self._addresses.get(peer)
+        address = None if self._is_configured(peer) else self._addresses.get(peer)
         if address is None or self._limiter.take(address, scope, limit, size_bytes, trio.current_time(), ADDRESS_FACTOR):
             return True
         self._observe("p2p_limit_hits", {"limit": f"{limit.name}_address_rate"}, 1)
@@ -168,28 +170,28 @@ class Guard:
         """Charge the bytes of our response to the rate limit of the peer that requested it."""
         now = trio.current_time()
         self._limiter.charge(peer.to_base58(), limit.name, limit, size_bytes, now)
-        address = None if self._is_kept(peer) else self._addresses.get(peer)
+        address = None if self._is_configured(peer) else self._addresses.get(peer)
         if address is not None:
             self._limiter.charge(address, limit.name, limit, size_bytes, now, ADDRESS_FACTOR)
 
-    def says(self, limit: MessageLimit, size_bytes: int, topic: str) -> bool:
+    def may_publish(self, limit: MessageLimit, size_bytes: int, topic: str) -> bool:
         """Return whether to publish one more message of our own now. Pacing keeps our users from pushing us over our peers' limits."""
         return not limit.is_paced or self._sent.take("", topic, limit, size_bytes, trio.current_time(), OWN_FACTOR)
 
-    def asks(self, peer: ID, limit: MessageLimit, size_bytes: int) -> bool:
+    def may_request(self, peer: ID, limit: MessageLimit, size_bytes: int) -> bool:
         """Return whether to send one more request to a peer. The budget is below the peer's limit, so that it never penalises us.
 
         Request types that carry no penalty are not paced. The peer can refuse those itself.
         """
-        if not limit.is_blamed or self._sent.take(peer.to_base58(), limit.name, limit, size_bytes, trio.current_time(), ASK_FACTOR):
+        if not limit.is_blamed or self._sent.take(peer.to_base58(), limit.name, limit, size_bytes, trio.current_time(), REQUEST_FACTOR):
             return True
         self._observe("p2p_limit_hits", {"limit": f"{limit.name}_ask_rate"}, 1)
         return False
 
-    def answered(self, peer: ID, limit: MessageLimit, size_bytes: int) -> None:
+    def charge_response(self, peer: ID, limit: MessageLimit, size_bytes: int) -> None:
         """Charge the bytes of a peer's response to our request budget, as the peer does on its side."""
         if limit.is_blamed:
-            self._sent.charge(peer.to_base58(), limit.name, limit, size_bytes, trio.current_time(), ASK_FACTOR)
+            self._sent.charge(peer.to_base58(), limit.name, limit, size_bytes, trio.current_time(), REQUEST_FACTOR)
 
     def blame(self, peer: ID, reason: Reason) -> None:
         """Report a peer's violation for scoring."""

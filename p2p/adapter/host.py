@@ -27,7 +27,7 @@ from libp2p.tools.anyio_service import background_trio_service
 from multiaddr import Multiaddr
 
 from p2p.adapter.compat import check_libp2p, install_patches
-from p2p.adapter.dialing import Complaints, Connectivity, keep_connected
+from p2p.adapter.dialing import Connectivity, DialLog, keep_connected
 from p2p.adapter.events import EventQueue
 from p2p.adapter.gossip import Gossip, GossipPorts
 from p2p.adapter.guard import Guard
@@ -149,7 +149,7 @@ class Network:
         if self._requests is None or not self._connectivity.is_connected(identity):
             self._observe("p2p_requests", {"side": "asked", "result": RequestFailure.NOT_CONNECTED.value}, 1)
             raise RequestFailed(RequestFailure.NOT_CONNECTED)
-        return await self._requests.ask(identity, payload, timeout_s)
+        return await self._requests.send(identity, payload, timeout_s)
 
     def keep(self, addresses: Iterable[PeerAddress]) -> None:
         """Add configured peers to stay connected to, before or during `run`. The node's own address is skipped (trap 16)."""
@@ -180,8 +180,8 @@ class Network:
 
     async def _keep_learned(self, address: PeerAddress, scope: trio.CancelScope) -> None:
         with scope:
-            complaints = Complaints(address, is_configured=False)
-            await keep_connected(self._libp2p, address, self._connectivity, self._settings, self._observe, complaints)
+            dial_log = DialLog(address, is_configured=False)
+            await keep_connected(self._libp2p, address, self._connectivity, self._settings, self._observe, dial_log)
 
     def unlearn(self, peer: PeerId) -> None:
         """Stop redialling a discovered peer."""
@@ -246,7 +246,7 @@ class Network:
                 async with self._services(transport):
                     async with trio.open_nursery() as nursery:
                         self._nursery = nursery
-                        nursery.start_soon(self._upkeep)
+                        nursery.start_soon(self._maintain)
                         for address in self._kept.values():
                             self._start_keeping(address)
                         task_status.started()
@@ -269,7 +269,7 @@ class Network:
         address = Multiaddr(f"/{'ip6' if ':' in self.host else 'ip4'}/{self.host}/tcp/{self.port}")
         host = self._build_host(transport)
         requests = Requests(
-            host, self._handler, self._guard, self._limit_of, self._observe, self._on_heard, self._settings.answer_timeout_seconds
+            host, self._handler, self._guard, self._limit_of, self._observe, self._on_heard, self._settings.response_timeout_seconds
         )
         ports = GossipPorts(self._deliver, self._guard, self._observe, self._on_heard, self._on_malformed, self._has_known_peers)
         gossip = Gossip(host, self._settings, ports)
@@ -327,7 +327,7 @@ class Network:
         async def guarded(stream: INetStream) -> None:
             peer = stream.muxed_conn.peer_id
             count = self._streams.get(peer, 0)
-            if self._is_unwelcome(peer) or not self._guard.allows(peer, STREAM_LIMIT, 0):
+            if self._is_blocked(peer) or not self._guard.allows(peer, STREAM_LIMIT, 0):
                 await stream.reset()
                 return
             if count >= INBOUND_STREAMS_PER_PEER_MAX:
@@ -351,10 +351,10 @@ class Network:
         return guarded
 
     def _start_keeping(self, address: PeerAddress) -> None:
-        complaints = Complaints(address, is_configured=True)
-        self._spawn(keep_connected, self._libp2p, address, self._connectivity, self._settings, self._observe, complaints)
+        dial_log = DialLog(address, is_configured=True)
+        self._spawn(keep_connected, self._libp2p, address, self._connectivity, self._settings, self._observe, dial_log)
 
-    async def _upkeep(self) -> None:
+    async def _maintain(self) -> None:
         """Periodically ping peers that were silent for two intervals (trap 13), send keep-alives, and expire bans and queued messages."""
         misses: dict[ID, int] = {}
         heard: set[ID] = set()
@@ -368,14 +368,14 @@ class Network:
             async with trio.open_nursery() as nursery:
                 for peer in silent:
                     nursery.start_soon(self._ping, peer, misses)
-            self._guard.lift_bans()
+            self._guard.expire_bans()
             if self._gossip is not None:
                 self._gossip.flush_waiting()
 
     async def _ping(self, peer: ID, misses: dict[ID, int]) -> None:
         assert self._requests is not None, "pings are sent while services run"
         try:
-            await self._requests.ask(peer, b"", self._settings.ping_timeout_seconds)
+            await self._requests.send(peer, b"", self._settings.ping_timeout_seconds)
         except RequestFailed:
             misses[peer] += 1
             if misses[peer] >= self._settings.ping_misses_max:
@@ -388,7 +388,7 @@ class Network:
     # Callbacks from libp2p
 
     def _on_connected(self, peer: ID, address: str) -> None:
-        if self._is_unwelcome(peer) or not self._has_room(peer) or not self._guard.admits(peer, address):
+        if self._is_blocked(peer) or not self._has_room(peer) or not self._guard.admits(peer, address):
             self._observe("p2p_peers_refused", {}, 1)
             self._spawn(self._cut_peer, peer)
         elif self._connectivity.set_connected(peer, connected=True):
@@ -424,8 +424,8 @@ class Network:
         self._guard.dismiss(peer)
         self._spawn(self._cut_peer, peer)
 
-    def _is_unwelcome(self, peer: ID) -> bool:
-        return peer == self._libp2p_id() or self._guard.is_unwelcome(peer)
+    def _is_blocked(self, peer: ID) -> bool:
+        return peer == self._libp2p_id() or self._guard.is_blocked(peer)
 
     def _libp2p_id(self) -> ID:
         return ID.from_pubkey(self._key_pair.public_key)

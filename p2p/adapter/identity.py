@@ -63,7 +63,7 @@ def load_key_pair(path: Path) -> KeyPair:
     return pair
 
 
-def is_node_name(identity: ID) -> bool:
+def is_node_id(identity: ID) -> bool:
     """Return whether a libp2p peer id embeds a secp256k1 key, as those of shardnet nodes do."""
     name = identity.to_bytes()
     return len(name) == _ID_BYTES and name.startswith(_ID_PREFIX)
@@ -79,8 +79,8 @@ def check_peer_id(text: str) -> PeerId:
         identity = ID.from_base58(text) if len(text) <= PEER_ID_CHARACTERS_MAX else None
     except ValueError:
         identity = None
-    if identity is None or not is_node_name(identity):
-        raise InvalidEncoding(EncodingReason.MALFORMED, "not the name of a node: it is written as 16Uiu2HA and 45 letters and digits")
+    if identity is None or not is_node_id(identity):
+        raise InvalidEncoding(EncodingReason.MALFORMED, "not a peer id: a peer id is 16Uiu2HA and 45 letters and digits")
     return peer_id_from(identity)
 
 

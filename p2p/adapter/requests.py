@@ -31,8 +31,8 @@ from primitives.log_events import LogEvent
 log = logging.getLogger(__name__)
 
 SYNC_PROTOCOL: Final = TProtocol("/shardnet/sync/1")
-_WIND_UP_SECONDS: Final = 5.0
-_OPEN_SECONDS_MAX: Final = 5.0
+_CLOSE_TIMEOUT_SECONDS: Final = 5.0
+_OPEN_TIMEOUT_SECONDS: Final = 5.0
 _NEGOTIATION_SECONDS: Final = 10
 
 
@@ -47,44 +47,44 @@ class Requests:
         limit_of: Callable[[bytes], MessageLimit],
         observe: Observe,
         on_activity: Callable[[ID], None],
-        answer_timeout_seconds: float,
+        response_timeout_seconds: float,
     ) -> None:
         self._host = host
         self._guard, self._limit_of = guard, limit_of
         self._handler = handler
         self._observe = observe
         self._on_activity = on_activity
-        self._answer_timeout_seconds = answer_timeout_seconds
-        self._asking: dict[ID, trio.CapacityLimiter] = {}
-        self._answering: dict[ID, int] = {}
+        self._response_timeout_seconds = response_timeout_seconds
+        self._outgoing: dict[ID, trio.CapacityLimiter] = {}
+        self._serving: dict[ID, int] = {}
         self._negotiator = MultiselectClient()
-        host.set_stream_handler(SYNC_PROTOCOL, self.answer)
+        host.set_stream_handler(SYNC_PROTOCOL, self.serve)
 
     def forget(self, peer: ID) -> None:
         """Drop the request limiter of a peer that has disconnected."""
-        self._asking.pop(peer, None)
+        self._outgoing.pop(peer, None)
 
-    async def ask(self, peer: ID, payload: bytes, timeout_seconds: float) -> bytes:
+    async def send(self, peer: ID, payload: bytes, timeout_seconds: float) -> bytes:
         """Send a request and return the response, within `timeout_seconds` in total.
 
         Raises:
             RequestFailed: see `RequestFailure`.
         """
         try:
-            response = await self._ask(peer, payload, timeout_seconds)
+            response = await self._send(peer, payload, timeout_seconds)
         except RequestFailed as error:
             self._observe("p2p_requests", {"side": "asked", "result": error.reason.value}, 1)
             raise
         self._observe("p2p_requests", {"side": "asked", "result": "ok"}, 1)
         return response
 
-    async def _ask(self, peer: ID, payload: bytes, timeout_seconds: float) -> bytes:
+    async def _send(self, peer: ID, payload: bytes, timeout_seconds: float) -> bytes:
         if len(payload) > REQUEST_BYTES_MAX:
             raise RequestFailed(RequestFailure.TOO_LARGE, f"a request of {len(payload)} bytes")
         limit = self._limit_of(payload)
         if not self._guard.asks(peer, limit, len(payload)):
             raise RequestFailed(RequestFailure.OVER_RATE, f"{limit.name} asked of this peer as often as it allows")
-        slots = self._asking.setdefault(peer, trio.CapacityLimiter(REQUESTS_PER_PEER_MAX))
+        slots = self._outgoing.setdefault(peer, trio.CapacityLimiter(REQUESTS_PER_PEER_MAX))
         with trio.move_on_after(timeout_seconds):
             async with slots:
                 response = await self._exchange(peer, payload)
@@ -107,37 +107,37 @@ class Requests:
             raise RequestFailed(RequestFailure.REFUSED, repr(error)) from error
         finally:
             if stream is not None:
-                await _end(stream, politely=finished)
+                await _end(stream, gracefully=finished)
         self._on_activity(peer)
         return response
 
     async def _open(self, peer: ID) -> INetStream:
         """Open a raw stream, shielded from cancellation, because libp2p would leak the slot of a half-open stream (trap 20)."""
-        with trio.CancelScope(deadline=trio.current_time() + _OPEN_SECONDS_MAX, shield=True):
+        with trio.CancelScope(deadline=trio.current_time() + _OPEN_TIMEOUT_SECONDS, shield=True):
             return await self._host.get_network().new_stream(peer)
         raise RequestFailed(RequestFailure.TIMEOUT, "no stream could be opened")
 
-    async def answer(self, stream: INetStream) -> None:
+    async def serve(self, stream: INetStream) -> None:
         """Serve one request from a peer. The stream is always closed (trap 20), and no exception escapes (trap 2)."""
         peer = stream.muxed_conn.peer_id
-        busy = self._answering.get(peer, 0)
+        busy = self._serving.get(peer, 0)
         if busy >= REQUESTS_PER_PEER_MAX:
             self._observe("p2p_limit_hits", {"limit": "requests_per_peer"}, 1)
-            await _end(stream, politely=False)
+            await _end(stream, gracefully=False)
             return
-        self._answering[peer] = busy + 1
+        self._serving[peer] = busy + 1
         result = "timeout"
         try:
-            with trio.move_on_after(self._answer_timeout_seconds):
-                result = await self._answer(peer, stream)
+            with trio.move_on_after(self._response_timeout_seconds):
+                result = await self._serve(peer, stream)
         finally:
-            self._answering[peer] -= 1
-            if not self._answering[peer]:
-                del self._answering[peer]
-            await _end(stream, politely=result == "ok")
+            self._serving[peer] -= 1
+            if not self._serving[peer]:
+                del self._serving[peer]
+            await _end(stream, gracefully=result == "ok")
         self._observe("p2p_requests", {"side": "answered", "result": result}, 1)
 
-    async def _answer(self, peer: ID, stream: INetStream) -> str:
+    async def _serve(self, peer: ID, stream: INetStream) -> str:
         try:
             request = await FrameReader(stream, REQUEST_BYTES_MAX).read_frame()
             limit = self._limit_of(request)
@@ -169,10 +169,10 @@ class Requests:
         return "ok"
 
 
-async def _end(stream: INetStream, *, politely: bool) -> None:
+async def _end(stream: INetStream, *, gracefully: bool) -> None:
     """Close or reset the stream. After 256 leaked streams, libp2p could open no new one (trap 20)."""
-    with trio.CancelScope(deadline=trio.current_time() + _WIND_UP_SECONDS, shield=True):
-        if politely:
+    with trio.CancelScope(deadline=trio.current_time() + _CLOSE_TIMEOUT_SECONDS, shield=True):
+        if gracefully:
             try:
                 await stream.close()
             except IOException as error:

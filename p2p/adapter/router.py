@@ -15,7 +15,7 @@ from libp2p.pubsub.mcache import MessageCache
 from libp2p.pubsub.pb import rpc_pb2
 
 from p2p.adapter.frames import frame_of
-from p2p.adapter.spared import Spared, is_name
+from p2p.adapter.relay_filter import RelayFilter, is_peer_id
 from p2p.network import NetworkSettings, Observe
 
 CACHE_BYTES_MAX: Final = 32 * 1024 * 1024
@@ -110,7 +110,7 @@ class Router(GossipSub):  # type: ignore[misc,unused-ignore]
         self.mcache = _BoundedCache(observe)
         self._observe = observe
         self._on_mesh_change = on_mesh_change
-        self._spared = Spared()
+        self._relay_filter = RelayFilter()
 
     def get_protocols(self) -> list[TProtocol]:
         """Return the only pubsub protocol that we support, GossipSub 1.2."""
@@ -125,15 +125,15 @@ class Router(GossipSub):  # type: ignore[misc,unused-ignore]
         if len(pubsub_msg.data) >= IDONTWANT_BYTES_MIN and msg_forwarder != pubsub.my_id:
             await self._emit_idontwant_for_message(message_id, pubsub_msg.topicIDs)
         frame = frame_of(rpc_pb2.RPC(publish=[pubsub_msg]).SerializeToString())
-        takers = self._get_peers_to_send(pubsub_msg.topicIDs, msg_forwarder, ID(pubsub_msg.from_id), message_id)
+        recipients = self._get_peers_to_send(pubsub_msg.topicIDs, msg_forwarder, ID(pubsub_msg.from_id), message_id)
         topic = pubsub_msg.topicIDs[0]
         are_few = self.reaches_all(topic, len(pubsub_msg.data))
         if msg_forwarder == pubsub.my_id:
-            for peer in list(pubsub.peer_topics.get(topic, ())) if are_few else takers:
+            for peer in list(pubsub.peer_topics.get(topic, ())) if are_few else recipients:
                 self._push(peer, frame)
             return
-        for peer in takers:
-            if not (are_few and self._spared.is_spared(peer, pubsub_msg.from_id, topic, message_id)):
+        for peer in recipients:
+            if not (are_few and self._relay_filter.is_suppressed(peer, pubsub_msg.from_id, topic, message_id)):
                 self._push(peer, frame, relayed_id=message_id)
 
     def reaches_all(self, topic: str, size_bytes: int) -> bool:
@@ -144,29 +144,29 @@ class Router(GossipSub):  # type: ignore[misc,unused-ignore]
 
     def on_first(self, neighbour: ID, author: bytes) -> None:
         """Handle a new message that arrived through a relay. Resume relaying of its author if the direct copy was expected first."""
-        if self._spared.on_rescued(neighbour, author, trio.current_time()):
-            self._ask_again(author)
+        if self._relay_filter.on_relayed_first(neighbour, author, trio.current_time()):
+            self._resume_relaying(author)
 
     def on_repeated(self, neighbour: ID, author: bytes) -> None:
         """Record that a neighbour relayed a message that had already arrived directly from its author."""
-        self._spared.on_repeated(neighbour, author)
+        self._relay_filter.on_repeated(neighbour, author)
 
-    def _ask_again(self, author: bytes) -> None:
+    def _resume_relaying(self, author: bytes) -> None:
         wish = rpc_pb2.ControlMessage(iwant=[rpc_pb2.ControlIWant(messageIDs=[author])])
-        for neighbour in self._spared.take_back(author):
+        for neighbour in self._relay_filter.resume_author(author):
             self._push(neighbour, frame_of(rpc_pb2.RPC(control=wish).SerializeToString()), control=True)
 
     def remove_peer(self, peer_id: ID) -> None:
         """Remove a peer, and request that the other neighbours relay its messages again."""
         super().remove_peer(peer_id)
-        self._spared.forget(peer_id)
-        self._ask_again(peer_id.to_bytes())
+        self._relay_filter.forget(peer_id)
+        self._resume_relaying(peer_id.to_bytes())
 
     async def handle_idontwant(self, idontwant_msg: Any, sender_peer_id: ID) -> None:
         """Stop relaying to a peer the messages that it already has, or receives directly from their authors."""
-        for name in filter(is_name, idontwant_msg.messageIDs):
-            self._spared.leave_out(sender_peer_id, name)
-        ids = [message_id for message_id in idontwant_msg.messageIDs if not is_name(message_id)]
+        for name in filter(is_peer_id, idontwant_msg.messageIDs):
+            self._relay_filter.suppress(sender_peer_id, name)
+        ids = [message_id for message_id in idontwant_msg.messageIDs if not is_peer_id(message_id)]
         await super().handle_idontwant(rpc_pb2.ControlIDontWant(messageIDs=ids), sender_peer_id)
 
     async def flush_pending_messages(self, peer_id: ID) -> None:
@@ -195,8 +195,8 @@ class Router(GossipSub):  # type: ignore[misc,unused-ignore]
 
     async def handle_iwant(self, iwant_msg: Any, sender_peer_id: ID) -> None:
         """Send a peer the messages that it missed, each once and up to `WANTED_BYTES_MAX`."""
-        for name in filter(is_name, iwant_msg.messageIDs):
-            self._spared.bring_again(sender_peer_id, name)
+        for name in filter(is_peer_id, iwant_msg.messageIDs):
+            self._relay_filter.resume(sender_peer_id, name)
         if not self._check_iwant_rate_limit(sender_peer_id):
             self._observe("p2p_limit_hits", {"limit": "wanted_rate"}, 1)
             return
@@ -229,9 +229,9 @@ class Router(GossipSub):  # type: ignore[misc,unused-ignore]
             grafts, prunes = self.mesh_heartbeat()
             self.fanout_heartbeat()
             await self._emit_control_msgs(grafts, prunes, self.gossip_heartbeat())
-            for peer, authors in self._spared.wishes(trio.current_time()):
+            for peer, authors in self._relay_filter.new_suppressions(trio.current_time()):
                 await self.emit_idontwant(authors, peer)
-            for peer, topic, ids in self._spared.announcements():
+            for peer, topic, ids in self._relay_filter.announcements():
                 await self.emit_ihave(topic, ids, peer)
             self.mcache.shift()
             self._periodic_security_cleanup()

@@ -24,7 +24,7 @@ from primitives.log_events import LogEvent
 
 log = logging.getLogger(__name__)
 
-FRAME_WRITE_SECONDS_MAX: Final = 10.0
+FRAME_WRITE_TIMEOUT_SECONDS: Final = 10.0
 """Timeout for writing one frame. A peer that reads nothing for this long is disconnected."""
 CONNECTION_BUFFER_BYTES_MAX: Final = 64 * 1024 * 1024
 """Limit of unread bytes per connection. A peer that sends more is ignoring flow control, and is disconnected."""
@@ -53,12 +53,12 @@ def bind_exclusively(host: str, port: int) -> socket.socket:
     return listening
 
 
-def limit_silence(stream: trio.SocketStream, settings: NetworkSettings) -> None:
+def set_tcp_timeouts(stream: trio.SocketStream, settings: NetworkSettings) -> None:
     """Shorten a socket's TCP timeouts, so that a lost or returning peer is noticed quickly.
 
     By default the kernel retries for 15 minutes, with pauses that double until they outlast any partition.
     """
-    stream.setsockopt(socket.IPPROTO_TCP, socket.TCP_USER_TIMEOUT, round(settings.unacknowledged_seconds_max * 1000))
+    stream.setsockopt(socket.IPPROTO_TCP, socket.TCP_USER_TIMEOUT, round(settings.unacknowledged_timeout_seconds * 1000))
     try:
         stream.setsockopt(socket.IPPROTO_TCP, _TCP_RTO_MAX_MS, round(settings.retransmit_seconds_max * 1000))
     except OSError as error:
@@ -88,7 +88,7 @@ class SocketTcp(TCP):  # type: ignore[misc,unused-ignore]
         except trio.TooSlowError as error:
             raise OpenConnectionError(f"{maddr} did not answer within {self._settings.dial_timeout_seconds:g} s") from error
         stream = connection.stream.stream
-        limit_silence(stream, self._settings)
+        set_tcp_timeouts(stream, self._settings)
         self._dialled = {dialled for dialled in self._dialled if dialled.socket.fileno() >= 0}
         self._dialled.add(stream)
         return connection  # type: ignore[no-any-return]
@@ -141,7 +141,7 @@ class _SocketListener(TCPListener):  # type: ignore[misc,unused-ignore]
         if not address or not self._accepts(address):
             await trio.aclose_forcefully(socket_stream)
             return
-        limit_silence(socket_stream, self._settings)
+        set_tcp_timeouts(socket_stream, self._settings)
         stream = _WatchedStream(socket_stream)
         try:
             async with trio.open_nursery() as nursery:
@@ -178,11 +178,11 @@ class BoundedYamux(Yamux):  # type: ignore[misc,unused-ignore]
     async def _write_frame(self, data: bytes) -> None:
         """Write a whole frame, shielded from cancellation. Abandoning an encrypted frame would desynchronise the two ciphers for good."""
         async with self._write_lock:
-            with trio.CancelScope(shield=True, deadline=trio.current_time() + FRAME_WRITE_SECONDS_MAX) as scope:
+            with trio.CancelScope(shield=True, deadline=trio.current_time() + FRAME_WRITE_TIMEOUT_SECONDS) as scope:
                 await self.secured_conn.write(data)
             if scope.cancelled_caught:
                 await self.secured_conn.close()
-                raise IOException(f"a frame could not be written within {FRAME_WRITE_SECONDS_MAX:g} s")
+                raise IOException(f"a frame could not be written within {FRAME_WRITE_TIMEOUT_SECONDS:g} s")
         await trio.lowlevel.checkpoint()
 
     async def _read_data_body(self, length: int) -> bytes:

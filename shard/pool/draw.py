@@ -45,7 +45,7 @@ class Draw:
         self._next = dict(nonces)
         self._ready: list[tuple[int, int, Entry]] = []
         """Heap of each sender's next transaction, ordered by (-tip, arrival)."""
-        self._standing: set[Address] = set()
+        self._ready_senders: set[Address] = set()
         """Senders that have an entry in `_ready`."""
         self._heads = heads if only is None else []
         # If a pending block already has a sender's first transaction, `heads` ranks that sender by the wrong max fee.
@@ -71,18 +71,18 @@ class Draw:
     def offer(self, account: Account) -> None:
         """Add a sender's next executable transaction to the selection, after its transactions have changed."""
         address = account.address
-        if address in self._standing or (self._only is not None and address != self._only):
+        if address in self._ready_senders or (self._only is not None and address != self._only):
             return
         nonce = max(self._next.get(address, 0), account.nonce)
         if nonce < account.end:
-            self._stand(account.entries[nonce])
+            self._push(account.entries[nonce])
 
-    def _stand(self, entry: Entry) -> None:
+    def _push(self, entry: Entry) -> None:
         pooled = entry.pooled
         tip = pooled.transaction.effective_tip(self._base_fee)
         if tip >= 0:
             heapq.heappush(self._ready, (-tip, pooled.arrival, entry))
-            self._standing.add(entry.account.address)
+            self._ready_senders.add(entry.account.address)
 
     def take(self, count_max: int) -> list[PoolTransaction]:
         """Return up to `count_max` next transactions, stopping once they reach `TAKEN_BYTES_MAX`."""
@@ -93,7 +93,7 @@ class Draw:
         while ready and len(chosen) < count_max and size < TAKEN_BYTES_MAX:
             entry = heapq.heappop(ready)[2]
             account, nonce = entry.account, entry.nonce
-            self._standing.discard(account.address)
+            self._ready_senders.discard(account.address)
             if account.entries.get(nonce) is entry and nonce < account.end:
                 chosen.append(entry.pooled)
                 size += len(entry.pooled.transaction.raw)

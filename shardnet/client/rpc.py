@@ -11,7 +11,7 @@ from typing import Any
 from urllib.parse import urlsplit
 
 from primitives.errors import InvalidConfig, UserError
-from primitives.json_depth import is_deeper_at_once
+from primitives.json_depth import exceeds_depth
 from shardnet.client.hints import CommandTarget
 
 ANSWER_BYTES_MAX = 32 * 1024 * 1024
@@ -135,7 +135,7 @@ class Client:
 def _decode(answer: bytes) -> Any:
     """Parses JSON. The recursion limit does not protect the stack, because importing eth_account raises it to 100,000."""
     if answer.count(b"[") + answer.count(b"{") > ANSWER_LEVELS_MAX:
-        if is_deeper_at_once(answer, ANSWER_LEVELS_MAX):
+        if exceeds_depth(answer, ANSWER_LEVELS_MAX):
             raise ValueError("nested too deeply")
     return json.loads(answer.decode())  # the check above holds only for UTF-8
 

@@ -9,13 +9,13 @@ from hypothesis import strategies as st
 
 from p2p import limits, messages
 from p2p.limits import (
-    ASK_FACTOR,
     BUCKETS_MAX,
     FRAME_LIMIT,
     GOSSIP_LIMITS,
     OWN_FACTOR,
     PING_LIMIT,
     RELAY_FACTOR,
+    REQUEST_FACTOR,
     REQUEST_LIMITS,
     STRANGERS_RELAY_FACTOR,
     STREAM_LIMIT,
@@ -169,15 +169,15 @@ def test_what_a_node_in_need_asks_of_one_peer_is_never_past_what_that_peer_takes
     asker, asked, sent, waiting, seconds = RateLimiter(), RateLimiter(), 0, 0, 30
     for step in range(500 * seconds):
         now = step / 500
-        if asker.take("asked", row.name, row, row.bytes_max, now, ASK_FACTOR):
-            asker.charge("asked", row.name, row, answer_bytes, now, ASK_FACTOR)
+        if asker.take("asked", row.name, row, row.bytes_max, now, REQUEST_FACTOR):
+            asker.charge("asked", row.name, row, answer_bytes, now, REQUEST_FACTOR)
             sent, waiting = sent + 1, waiting + 1
         if step % 1000 == 999:
             # the network held everything back for two seconds
             assert all(asked.take("asker", row.name, row, row.bytes_max, now) for _ in range(waiting))
             asked.charge("asker", row.name, row, waiting * answer_bytes, now)
             waiting = 0
-    assert sent >= ASK_FACTOR * min(row.messages.burst, row.bytes.burst / (answer_bytes + row.bytes_max))
+    assert sent >= REQUEST_FACTOR * min(row.messages.burst, row.bytes.burst / (answer_bytes + row.bytes_max))
 
 
 def test_a_peer_that_goes_on_past_the_rate_is_dropped_and_one_that_comes_back_for_more_is_banned():

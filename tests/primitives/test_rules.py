@@ -44,5 +44,5 @@ def test_version_2_is_final_at_draft_11():
     ],
 )
 def test_other_drafts_and_versions_are_refused_whatever_else_they_hold(values, named):
-    with pytest.raises(InvalidGenesis, match=f"follows {named} of the rules, which this release does not know: go on with the release"):
+    with pytest.raises(InvalidGenesis, match=f"follows {named} of the rules, which this release does not know: use the release"):
         parse_genesis(with_parameters(**values))

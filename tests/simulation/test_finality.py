@@ -4,7 +4,7 @@ from consensus.beacon.lineage import check_set
 from consensus.beacon.state import BeaconState, ShardRecord
 from node.backend.finality import FinalityReads
 from node.driver.store import NodeStore
-from primitives.merkle import climb, field_position
+from primitives.merkle import field_position, root_from_branch
 from primitives.votes import VoteKind, vote_signing_root
 from tests.simulation.test_instances import make_world, run_past_epoch
 
@@ -37,7 +37,7 @@ async def test_a_light_client_follows_every_committee_from_genesis_to_the_head()
                     assert epoch < members.epoch <= header.height // length
                     epoch, keys = members.epoch, [(m.index, m.public_key) for m in members.members]
                 if found.shard is not None:
-                    assert climb(found.shard.hash, found.branch, PLACE) == header.state_root
+                    assert root_from_branch(found.shard.hash, found.branch, PLACE) == header.state_root
                     assert header.height == node.core.beacon.tree.head.info.height
                     break
                 boundaries += 1

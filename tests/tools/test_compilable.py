@@ -107,7 +107,7 @@ def test_a_cached_property_of_any_class_is_computed_once(monkeypatch):
 
 def test_containers_keep_their_annotations_and_their_class_variables_are_no_fields(monkeypatch):
     source = "@dataclass(frozen=True)\nclass Word(Container):\n    encoded_bytes_max: ClassVar[int] = 9\n"
-    source += "    remembers_root: ClassVar[bool] = True\n\n    view: Uint64\n    kind: Uint8\n"
+    source += "    caches_root: ClassVar[bool] = True\n\n    view: Uint64\n    kind: Uint8\n"
     source += "\n@dataclass(frozen=True, slots=True)\nclass Words(Container):\n    words: Annotated[tuple[Word, ...], Repeated(4)]\n"
     source += "    data: Annotated[bytes, ByteList(8)]\n    bits: Annotated[tuple[bool, ...], Bits(8)]\n"
     plain = types.ModuleType("plain")
@@ -119,7 +119,7 @@ def test_containers_keep_their_annotations_and_their_class_variables_are_no_fiel
     assert ours.hash_tree_root() == theirs.hash_tree_root()
     assert written.Words.decode(ours.encode()) == ours
     assert [one.name for one in dataclasses.fields(written.Word)] == ["view", "kind"]
-    assert (written.Word.encoded_bytes_max, written.Word.remembers_root, written.Words.remembers_root) == (9, True, False)
+    assert (written.Word.encoded_bytes_max, written.Word.caches_root, written.Words.caches_root) == (9, True, False)
     assert ours.words[0]._root == theirs.words[0]._root == written.Word(1, 2).hash_tree_root()
 
 

@@ -13,7 +13,7 @@ from node.rpc.context import Context
 from node.rpc.errors import invalid_params
 from node.rpc.methods.control_helpers import control_method, controls_of, parse_number
 from node.rpc.params.forms import data, parse_address, parse_data
-from primitives.json_depth import is_deeper_at_once
+from primitives.json_depth import exceeds_depth
 from primitives.rules import Rules
 from shard.operations import Operation, OperationKind, is_protected
 
@@ -44,7 +44,7 @@ def _operations(raw: bytes, rules: Rules) -> list[Operation]:
     try:
         unpacker = zlib.decompressobj(_GZIP)
         text = unpacker.decompress(raw, STATE_BYTES_MAX) if raw[:2] == b"\x1f\x8b" else raw
-        if is_deeper_at_once(text, STATE_NESTING_MAX):
+        if exceeds_depth(text, STATE_NESTING_MAX):
             raise invalid_params(f"invalid argument 0: arrays and objects nest deeper than {STATE_NESTING_MAX} levels")
         accounts = msgspec.json.decode(text)["accounts"]
         found = [operation for address, account in accounts.items() for operation in _of_account(address, account, rules)]

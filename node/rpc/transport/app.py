@@ -38,7 +38,7 @@ from node.rpc.rate_limits import ClientUsage, ConnectionQuota
 from node.rpc.remote_shards import RemoteShards
 from node.rpc.subscriptions.hub import SubscriptionHub
 from node.rpc.transport.hosts import HostGuard
-from p2p.messages import RPC_ANSWER_BYTES_MAX
+from p2p.messages import RPC_RESPONSE_BYTES_MAX
 
 Header = tuple[bytes, bytes]
 
@@ -140,7 +140,7 @@ class Application:
             dispatcher = Dispatcher(context, table)
             if not is_beacon:
                 self._served[chain] = Dispatcher(
-                    replace(context, remote=None), PEER_METHODS, RPC_ANSWER_BYTES_MAX - BRACKETS_BYTES, PEER_BATCH_TIMEOUT_SECONDS
+                    replace(context, remote=None), PEER_METHODS, RPC_RESPONSE_BYTES_MAX - BRACKETS_BYTES, PEER_BATCH_TIMEOUT_SECONDS
                 )
             path = "/beacon" if is_beacon else f"/shard/{chain}"
             self._addresses[path] = self._addresses[path + "/"] = dispatcher

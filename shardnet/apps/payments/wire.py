@@ -17,7 +17,7 @@ import msgspec
 from eth_abi.exceptions import EncodingError
 
 from primitives.errors import InvalidConfig, StartupRefused, UserError
-from primitives.json_depth import is_deeper_at_once
+from primitives.json_depth import exceeds_depth
 from shardnet.apps.payments.rules import Refused
 from shardnet.apps.payments.terms import Signed, Terms
 
@@ -285,6 +285,6 @@ class _Connection(BaseHTTPRequestHandler):
 
 
 def _decode(body: bytes, kind: type[Answer]) -> Answer:
-    if is_deeper_at_once(body, LEVELS_MAX):
+    if exceeds_depth(body, LEVELS_MAX):
         raise msgspec.DecodeError("the message is nested too deeply")
     return msgspec.json.decode(body, type=kind)

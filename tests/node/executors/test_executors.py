@@ -28,7 +28,7 @@ from primitives.errors import (
     InvalidQuery,
     InvalidTransaction,
     QueryReason,
-    QuestionFailed,
+    RequestCrashed,
     StartupRefused,
     TransactionReason,
 )
@@ -339,7 +339,7 @@ async def test_a_bug_ends_the_process_which_comes_back(tmp_path):
 async def test_a_bug_met_in_answering_a_client_ends_nothing(tmp_path, capfd):
     async with started(make("link", tmp_path)) as executor:
         for nonsense in (b"latest", None):
-            with pytest.raises(QuestionFailed):
+            with pytest.raises(RequestCrashed):
                 await executor.request(calls.Call("latest", nonsense))
         assert await executor.request(calls.Call("latest", request(address(1))))
         assert executor.restarts == 0

@@ -16,7 +16,7 @@ from primitives.errors import (
     InvalidQuery,
     InvalidTransaction,
     QueryReason,
-    QuestionFailed,
+    RequestCrashed,
     StartupRefused,
     StorageFailed,
     TransactionReason,
@@ -29,7 +29,7 @@ ERRORS = [
     *(InvalidQuery(reason, "query") for reason in QueryReason),
     Interrupted("call_deadline_ms", "too long"),
     Busy("call_queue_max"),
-    QuestionFailed("the question call met a bug"),
+    RequestCrashed("the question call met a bug"),
     StartupRefused("another network"),
     StorageFailed("no room"),
 ]

@@ -8,7 +8,7 @@ import trio
 
 from node.rpc import nesting
 from node.rpc.nesting import is_deeper
-from primitives.json_depth import is_deeper_at_once
+from primitives.json_depth import exceeds_depth
 
 PIECES = ["[", "]", "{", "}", '"', "\\", "\\\\", '\\"', "a", "[[", "]]"]
 
@@ -44,7 +44,7 @@ async def test_any_body_in_any_slices(monkeypatch, size):
         if b"\\" not in body:
             assert not await is_deeper(body, deepest), body
         for most in range(deepest + 2):
-            assert is_deeper_at_once(body, most) == await is_deeper(body, most), body
+            assert exceeds_depth(body, most) == await is_deeper(body, most), body
 
 
 async def test_others_have_their_turn_every_few_bytes():

@@ -7,7 +7,7 @@ import pytest
 import trio
 from libp2p.transport.exceptions import OpenConnectionError
 
-from p2p.adapter.dialing import COMPLAINT_SECONDS, PATIENCE_SECONDS, Complaints, DialFailure, dial, failure_of
+from p2p.adapter.dialing import LOG_DELAY_SECONDS, LOG_INTERVAL_SECONDS, DialFailure, DialLog, dial, failure_of
 from p2p.network import PeerAddress
 from tests.p2p.adapter.harness import Node, free_port, running
 
@@ -65,33 +65,33 @@ def test_the_cause_is_found_through_causes_and_groups():
 
 
 async def test_each_reason_is_told_once_a_minute_after_some_patience(caplog, autojump_clock):
-    complaints = Complaints(PEER, is_configured=True)
-    complaints.failed(DialFailure.REFUSED)
+    dial_log = DialLog(PEER, is_configured=True)
+    dial_log.failed(DialFailure.REFUSED)
     assert said(caplog) == []
-    await trio.sleep(PATIENCE_SECONDS)
+    await trio.sleep(LOG_DELAY_SECONDS)
     for _ in range(3):
-        complaints.failed(DialFailure.REFUSED)
-        complaints.failed(DialFailure.TIMEOUT)
+        dial_log.failed(DialFailure.REFUSED)
+        dial_log.failed(DialFailure.TIMEOUT)
     assert said(caplog) == ["refused", "timeout"]
     assert caplog.records[-1].getMessage() == "dial_failed peer=16Uiu2HAmPeer host=node.example port=9000 reason=timeout"
-    await trio.sleep(COMPLAINT_SECONDS)
-    complaints.failed(DialFailure.REFUSED)
+    await trio.sleep(LOG_INTERVAL_SECONDS)
+    dial_log.failed(DialFailure.REFUSED)
     assert said(caplog) == ["refused", "timeout", "refused"]
-    complaints.reached()
-    await trio.sleep(COMPLAINT_SECONDS)
-    complaints.failed(DialFailure.REFUSED)
+    dial_log.reached()
+    await trio.sleep(LOG_INTERVAL_SECONDS)
+    dial_log.failed(DialFailure.REFUSED)
     assert said(caplog) == ["refused", "timeout", "refused"]
 
 
 async def test_another_peer_id_is_told_at_once(caplog, autojump_clock):
-    Complaints(PEER, is_configured=True).failed(DialFailure.OTHER_PEER_ID)
+    DialLog(PEER, is_configured=True).failed(DialFailure.OTHER_PEER_ID)
     assert said(caplog) == ["other_peer_id"]
 
 
 @pytest.mark.parametrize("failure", DialFailure)
 async def test_of_a_peer_that_only_others_told_of_nothing_is_said(caplog, autojump_clock, failure):
-    complaints = Complaints(PEER, is_configured=False)
-    complaints.failed(failure)
-    await trio.sleep(PATIENCE_SECONDS)
-    complaints.failed(failure)
+    dial_log = DialLog(PEER, is_configured=False)
+    dial_log.failed(failure)
+    await trio.sleep(LOG_DELAY_SECONDS)
+    dial_log.failed(failure)
     assert said(caplog) == []

@@ -8,7 +8,7 @@ from hypothesis import strategies as st
 
 from p2p.adapter.frames import (
     CONTROL_FRAMES_MAX,
-    RELAY_SECONDS_MAX,
+    RELAY_DELAY_SECONDS,
     FrameReader,
     MalformedFrameError,
     OutboundQueue,
@@ -79,15 +79,15 @@ async def test_what_is_relayed_waits_for_company_and_an_own_message_takes_it_alo
         await trio.testing.wait_all_tasks_blocked()
         began = trio.current_time()
         queue.push(b"a", relayed_id=b"id of a")
-        await trio.sleep(RELAY_SECONDS_MAX / 2)
+        await trio.sleep(RELAY_DELAY_SECONDS / 2)
         queue.push(b"b", relayed_id=b"id of b")
-        await trio.sleep(RELAY_SECONDS_MAX)
+        await trio.sleep(RELAY_DELAY_SECONDS)
         queue.push(b"c", relayed_id=b"id of c")
         await trio.testing.wait_all_tasks_blocked()
         queue.push(b"d")
         await trio.testing.wait_all_tasks_blocked()
         queue.close()
-    assert taken == [(b"ab", pytest.approx(RELAY_SECONDS_MAX)), (b"cd", pytest.approx(1.5 * RELAY_SECONDS_MAX))]
+    assert taken == [(b"ab", pytest.approx(RELAY_DELAY_SECONDS)), (b"cd", pytest.approx(1.5 * RELAY_DELAY_SECONDS))]
 
 
 async def test_a_relayed_message_that_the_peer_has_meanwhile_is_not_sent(autojump_clock):

@@ -20,7 +20,7 @@ async def test_a_learned_peer_is_connected_with_and_its_address_is_that_of_the_c
         await two.until_connected(one)
         assert one.network.address_of(two.peer_id) == "127.0.0.1"
         assert two.network.address_of(one.peer_id) == "127.0.0.1"
-        assert not one.network._guard._is_kept(one.network._connectivity.peers()[0])
+        assert not one.network._guard._is_configured(one.network._connectivity.peers()[0])
 
 
 async def test_one_that_is_given_up_is_dialled_no_more(tmp_path):

@@ -9,7 +9,7 @@ from libp2p.transport.exceptions import OpenConnectionError
 from multiaddr import Multiaddr
 
 from p2p.adapter import transport
-from p2p.adapter.transport import SocketTcp, bind_exclusively, limit_silence
+from p2p.adapter.transport import SocketTcp, bind_exclusively, set_tcp_timeouts
 from p2p.network import NetworkSettings
 
 pytestmark = pytest.mark.network
@@ -32,7 +32,7 @@ async def test_a_dial_that_nobody_answers_ends_in_time(monkeypatch, autojump_clo
 
 async def test_a_connection_notices_silence():
     listening = bind_exclusively("127.0.0.1", 0)
-    tcp = SocketTcp(listening, lambda address: True, NetworkSettings(unacknowledged_seconds_max=3.0))
+    tcp = SocketTcp(listening, lambda address: True, NetworkSettings(unacknowledged_timeout_seconds=3.0))
     dialled = await tcp.dial(Multiaddr(f"/ip4/127.0.0.1/tcp/{listening.getsockname()[1]}"))
     assert dialled.stream.stream.getsockopt(socket.IPPROTO_TCP, socket.TCP_USER_TIMEOUT) == 3000
     await dialled.close()
@@ -50,5 +50,5 @@ def test_a_system_that_limits_no_pause_is_good_enough():
             self.options[option] = value
 
     stream = OldSystem()
-    limit_silence(stream, NetworkSettings())
+    set_tcp_timeouts(stream, NetworkSettings())
     assert stream.options == {socket.TCP_USER_TIMEOUT: 6000}

@@ -289,7 +289,7 @@ async def test_trap_20_three_hundred_unanswered_requests_leave_room_for_the_next
 
 
 async def test_trap_20_peer_that_opens_streams_and_says_nothing_is_bounded_and_cleared(tmp_path):
-    settings = NetworkSettings(answer_timeout_seconds=3.0)
+    settings = NetworkSettings(response_timeout_seconds=3.0)
     node, friend = nodes_in(tmp_path, 2, settings=settings)
     async with running(node, friend), attacking() as attacker:
         friend.network.keep([node.address])
@@ -312,7 +312,7 @@ async def test_slow_handler_is_given_up_and_its_client_told(tmp_path):
     async def handler(peer, request):
         await trio.sleep_forever()
 
-    asker, answerer = nodes_in(tmp_path, 2, handler=handler, settings=NetworkSettings(answer_timeout_seconds=0.2))
+    asker, answerer = nodes_in(tmp_path, 2, handler=handler, settings=NetworkSettings(response_timeout_seconds=0.2))
     async with running(asker, answerer):
         asker.network.keep([answerer.address])
         await asker.until_connected(answerer)

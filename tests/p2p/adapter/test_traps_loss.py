@@ -129,7 +129,7 @@ async def test_trap_9_message_published_before_anybody_is_there_arrives(tmp_path
 
 
 async def test_trap_9_what_waits_is_bounded_in_number_and_time_and_counted(tmp_path):
-    settings = NetworkSettings(ping_interval_seconds=0.05, waiting_seconds_max=0.05)
+    settings = NetworkSettings(ping_interval_seconds=0.05, publish_timeout_seconds=0.05)
     node, nobody = nodes_in(tmp_path, 2, settings=settings)
     subscribe(node)
     async with running(node):

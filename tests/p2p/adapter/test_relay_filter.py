@@ -6,7 +6,7 @@ import pytest
 from libp2p.peer.id import ID
 
 from p2p.adapter.identity import identity_of
-from p2p.adapter.spared import AUTHORS_MAX, OWED_IDS_MAX, UNSTEADY_SECONDS, Spared, is_name
+from p2p.adapter.relay_filter import AUTHORS_MAX, OWED_IDS_MAX, UNSTEADY_SECONDS, RelayFilter, is_peer_id
 from tests.p2p.adapter.harness import TOPIC, keep_each_other, nodes_in, running, subscribe
 
 RELAY, OTHER = ID(b"relay"), ID(b"other")
@@ -24,13 +24,13 @@ async def _meshed(folder):
         yield nodes
 
 
-async def _until_spared(author, relay, reader, *, is_spared=True):
+async def _until_spared(author, relay, reader, *, is_suppressed=True):
     """Publishes until the relay leaves out what the author brings the reader, or does so no more."""
-    left_out = relay.network._gossip.router._spared._left_out
+    left_out = relay.network._gossip.router._relay_filter._suppressed
     for number in range(1000):
         author.network.publish(TOPIC, f"{number} {relay.peer_id}".encode())
         await relay.until_received(f"{number} {relay.peer_id}".encode())
-        if (identity_of(author.peer_id).to_bytes() in left_out.get(identity_of(reader.peer_id), ())) == is_spared:
+        if (identity_of(author.peer_id).to_bytes() in left_out.get(identity_of(reader.peer_id), ())) == is_suppressed:
             return
     raise AssertionError("nothing changed")
 
@@ -65,7 +65,7 @@ async def test_neighbours_stand_in_for_an_author_that_leaves_somebody_out(tmp_pa
         author.network._gossip.peer_queues[identity_of(reader.peer_id)].push = lambda *args, **kwargs: True
         author.network.publish(TOPIC, b"announced")
         await reader.until_received(b"announced")
-        await _until_spared(author, relay, reader, is_spared=False)
+        await _until_spared(author, relay, reader, is_suppressed=False)
         author.network.publish(TOPIC, b"passed on")
         await reader.until_received(b"passed on")
 
@@ -76,51 +76,51 @@ async def test_neighbours_pass_on_again_once_the_author_is_not_connected(tmp_pat
         await _until_spared(author, relay, reader)
         reader.network._guard.admits = lambda peer, address: peer != identity_of(author.peer_id)
         reader.network.disconnect(author.peer_id)
-        await _until_spared(author, relay, reader, is_spared=False)
+        await _until_spared(author, relay, reader, is_suppressed=False)
 
 
 def test_an_author_that_fails_is_passed_on_for_a_while():
-    spared = Spared()
+    spared = RelayFilter()
     spared.on_repeated(RELAY, b"author")
-    assert list(spared.wishes(0.0)) == [(RELAY, [b"author"])]
-    assert not spared.on_rescued(OTHER, b"author", 0.0)
-    assert spared.on_rescued(RELAY, b"author", 0.0)
-    assert spared.take_back(b"author") == [RELAY]
+    assert list(spared.new_suppressions(0.0)) == [(RELAY, [b"author"])]
+    assert not spared.on_relayed_first(OTHER, b"author", 0.0)
+    assert spared.on_relayed_first(RELAY, b"author", 0.0)
+    assert spared.resume_author(b"author") == [RELAY]
     spared.on_repeated(RELAY, b"author")
-    assert not list(spared.wishes(UNSTEADY_SECONDS - 1))
-    assert not list(spared.wishes(UNSTEADY_SECONDS))
+    assert not list(spared.new_suppressions(UNSTEADY_SECONDS - 1))
+    assert not list(spared.new_suppressions(UNSTEADY_SECONDS))
     spared.on_repeated(RELAY, b"author")
-    assert list(spared.wishes(UNSTEADY_SECONDS)) == [(RELAY, [b"author"])]
+    assert list(spared.new_suppressions(UNSTEADY_SECONDS)) == [(RELAY, [b"author"])]
 
 
 def test_what_is_left_out_is_announced_once_and_a_heartbeat_later():
-    spared = Spared()
-    spared.leave_out(RELAY, b"author")
-    assert spared.is_spared(RELAY, b"author", TOPIC, b"id")
-    assert not spared.is_spared(RELAY, b"somebody", TOPIC, b"id 2")
-    assert not spared.is_spared(OTHER, b"author", TOPIC, b"id")
+    spared = RelayFilter()
+    spared.suppress(RELAY, b"author")
+    assert spared.is_suppressed(RELAY, b"author", TOPIC, b"id")
+    assert not spared.is_suppressed(RELAY, b"somebody", TOPIC, b"id 2")
+    assert not spared.is_suppressed(OTHER, b"author", TOPIC, b"id")
     assert not list(spared.announcements())
     assert list(spared.announcements()) == [(RELAY, TOPIC, [b"id"])]
     assert not list(spared.announcements())
 
 
 def test_a_peer_cannot_fill_our_memory():
-    spared = Spared()
+    spared = RelayFilter()
     for number in range(AUTHORS_MAX + 5):
-        spared.leave_out(RELAY, b"%d" % number)
+        spared.suppress(RELAY, b"%d" % number)
         spared.on_repeated(OTHER, b"%d" % number)
-    assert len(spared._left_out[RELAY]) == AUTHORS_MAX
-    [(_, authors)] = spared.wishes(0.0)
+    assert len(spared._suppressed[RELAY]) == AUTHORS_MAX
+    [(_, authors)] = spared.new_suppressions(0.0)
     assert len(authors) == AUTHORS_MAX
     for number in range(OWED_IDS_MAX + 5):
-        assert spared.is_spared(RELAY, b"1", TOPIC, b"%d" % number)
+        assert spared.is_suppressed(RELAY, b"1", TOPIC, b"%d" % number)
     assert len(spared._owed[RELAY][TOPIC]) == OWED_IDS_MAX
     spared.forget(RELAY)
     spared.forget(OTHER)
-    assert not any([spared._left_out, spared._asked, spared._to_ask, spared._owed, spared._due])
+    assert not any([spared._suppressed, spared._requested, spared._to_request, spared._owed, spared._due])
 
 
 def test_a_name_is_told_from_the_id_of_a_message():
     name = bytes(39)
-    assert is_name(name)
-    assert not is_name(name + bytes(8))
+    assert is_peer_id(name)
+    assert not is_peer_id(name + bytes(8))
