@@ -3,30 +3,30 @@
 from __future__ import annotations
 
 import http.client
-import json
 import os
 import socket
 import subprocess
 import sys
 import time
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from eth_account import Account
 from prometheus_client.parser import text_string_to_metric_families
 
 from primitives.dev_accounts import TEST_ACCOUNTS
 from primitives.errors import UserError
 from primitives.hashing import keccak256
 from primitives.types import Address
+from shardnet.client.rpc import Client, ShardClient
+from shardnet.client.sender import TIP_WEI, Fees, TransactionSender, load_account, poll
 from shardnet.cluster.layout import Layout
 
 OUTBOX = Address(0x5A01.to_bytes(20, "big"))
 POLL_SECONDS = 0.02
-WAIT_SECONDS_MAX = 60.0
+WAIT_TIMEOUT_SECONDS = 60.0
 NODES, SHARDS = 4, 2
 CHAIN_ID_BASE = 735_700
 BLOCK_SECONDS = 1.0
@@ -143,9 +143,9 @@ class Cluster:
         connection.close()
         return found
 
-    def rpc(self, shard: int, node: int = 0) -> Rpc:
+    def rpc(self, shard: int, node: int = 0) -> ShardClient:
         """A client of one shard at one node."""
-        return Rpc(self.base + PORTS_PER_NODE * node + shard)
+        return ShardClient(Client(self.url(node, shard), 30))
 
 
 def _descendants(root: int) -> list[int]:
@@ -156,64 +156,26 @@ def _descendants(root: int) -> list[int]:
     return found
 
 
-def _result(method: str, answer: dict[str, Any]) -> Any:
-    if "error" in answer:
-        raise RuntimeError(f"{method}: {answer['error']}")
-    return answer["result"]
+def wait_until(condition: Callable[[], Any], timeout: float = WAIT_TIMEOUT_SECONDS) -> float:
+    """Poll until `condition` returns a true value, and return the `time.monotonic()` at which it did."""
+    poll(lambda: condition() or None, time.monotonic() + timeout, lambda: AssertionError(f"not within {timeout} s"), POLL_SECONDS)
+    return time.monotonic()
 
 
-class Rpc:
-    """JSON-RPC over one connection that is kept."""
-
-    def __init__(self, port: int) -> None:
-        self._connection = http.client.HTTPConnection("127.0.0.1", port, timeout=30)
-
-    def __call__(self, method: str, *params: Any) -> Any:
-        """One call."""
-        return _result(method, self._exchange({"jsonrpc": "2.0", "id": 1, "method": method, "params": list(params)}))
-
-    def batch(self, calls: Sequence[tuple[str, Sequence[Any]]]) -> list[Any]:
-        """Several calls in one request."""
-        body = [{"jsonrpc": "2.0", "id": i, "method": method, "params": list(params)} for i, (method, params) in enumerate(calls)]
-        return [_result(method, answer) for (method, _), answer in zip(calls, self._exchange(body), strict=True)]
-
-    def _exchange(self, body: Any) -> Any:
-        self._connection.request("POST", "/", json.dumps(body).encode(), {"Content-Type": "application/json"})
-        return json.loads(self._connection.getresponse().read())
-
-    def wait(self, ask: Callable[[], Any], seconds_max: float = WAIT_SECONDS_MAX) -> float:
-        """Polls until `ask` gives something true; the moment it did."""
-        end = time.monotonic() + seconds_max
-        while not ask():
-            assert time.monotonic() < end, f"not within {seconds_max} s"
-            time.sleep(POLL_SECONDS)
-        return time.monotonic()
-
-
-class Sender:
+class AccountSigner:
     """A test account on one shard, whose nonce is counted here."""
 
-    def __init__(self, rpc: Rpc, shard: int, account: int) -> None:
+    def __init__(self, rpc: ShardClient, shard: int, account: int) -> None:
         self.rpc, self.shard = rpc, shard
-        self._key = TEST_ACCOUNTS[account].key
-        self._nonce = int(rpc("eth_getTransactionCount", TEST_ACCOUNTS[account].address, "pending"), 16)
+        self._account, self._sender = load_account(TEST_ACCOUNTS[account].key), TransactionSender(rpc, CHAIN_ID_BASE + shard)
+        self._nonce = int(rpc.call("eth_getTransactionCount", TEST_ACCOUNTS[account].address, "pending"), 16)
 
     def sign(self, to: bytes, value: int, data: bytes = b"", gas: int = 21_000) -> str:
         """The next transaction, signed."""
-        fields = {
-            "chainId": CHAIN_ID_BASE + self.shard,
-            "nonce": self._nonce,
-            "gas": gas,
-            "to": to,
-            "value": value,
-            "data": data,
-            "maxFeePerGas": 10**11,
-            "maxPriorityFeePerGas": 10**9,
-        }
         self._nonce += 1
-        return "0x" + bytes(Account.sign_transaction(fields, self._key).raw_transaction).hex()
+        return self._sender.sign(self._account, self._nonce - 1, to, value, data, gas, Fees(10**11, TIP_WEI))
 
-    def cross(self, to_shard: int, to: bytes, value: int) -> str:
+    def sign_cross_shard(self, to_shard: int, to: bytes, value: int) -> str:
         """A transfer through Outbox, signed."""
         data = keccak256(b"transfer(uint32,address)")[:4] + to_shard.to_bytes(32, "big") + to.rjust(32, b"\0")
         return self.sign(OUTBOX, value, data, 200_000)

@@ -16,7 +16,7 @@ from pathlib import Path
 import click
 import coincurve
 
-from benchmarks.cluster import BLOCK_SECONDS, CHAIN_ID_BASE, Cluster
+from benchmarks.cluster import BLOCK_SECONDS, CHAIN_ID_BASE, Cluster, wait_until
 from benchmarks.limits import Filling, Moment, bottleneck, costs_between, uses
 from benchmarks.load.fleet import Fleet, make_lanes
 from benchmarks.load.funding import fund
@@ -119,10 +119,10 @@ def _drain(cluster: Cluster) -> None:
     rpc = cluster.rpc(0)
 
     def is_empty() -> bool:
-        entries = rpc("shard_getNetwork")["shards"]
-        return not rpc("shard_getSupply")["inFlight"] and all(int(entry["pool"]["pending"], 16) == 0 for entry in entries)
+        entries = rpc.call("shard_getNetwork")["shards"]
+        return not rpc.call("shard_getSupply")["inFlight"] and all(int(entry["pool"]["pending"], 16) == 0 for entry in entries)
 
-    rpc.wait(is_empty, DRAIN_SECONDS_MAX)
+    wait_until(is_empty, DRAIN_SECONDS_MAX)
 
 
 def _paced(cluster: Cluster, rate: float, seconds: float) -> list[Figure]:

@@ -8,9 +8,10 @@ from collections.abc import Callable
 from functools import partial
 from pathlib import Path
 
-from benchmarks.cluster import BLOCK_SECONDS, Cluster, Rpc, Sender
+from benchmarks.cluster import BLOCK_SECONDS, AccountSigner, Cluster, wait_until
 from benchmarks.rpc import measure_rpc, measure_subscribers
 from benchmarks.statistics import Figure, percentile
+from shardnet.client.rpc import ShardClient
 
 SAMPLES = 20
 IDLE_SECONDS = 60.0
@@ -29,14 +30,14 @@ def measure_startup(cluster: Cluster) -> list[Figure]:
 def measure_latency(cluster: Cluster) -> list[Figure]:
     """Single transfers at random phases: when they are in `latest`, and in `finalized`."""
     rng, rpc = random.Random(1), cluster.rpc(0)
-    sender, included, finalized = Sender(rpc, 0, 0), [], []
+    sender, included, finalized = AccountSigner(rpc, 0, 0), [], []
     for _ in range(SAMPLES):
         time.sleep(rng.uniform(0.2, 1.2))
         began = time.monotonic()
-        sent = rpc("eth_sendRawTransaction", sender.sign(rng.randbytes(20), 1))
-        included_at = rpc.wait(partial(rpc, "eth_getTransactionReceipt", sent))
-        number = int(rpc("eth_getTransactionReceipt", sent)["blockNumber"], 16)
-        finalized_at = rpc.wait(partial(_is_finalized, rpc, number))
+        sent = rpc.call("eth_sendRawTransaction", sender.sign(rng.randbytes(20), 1))
+        included_at = wait_until(partial(rpc.call, "eth_getTransactionReceipt", sent))
+        number = int(rpc.call("eth_getTransactionReceipt", sent)["blockNumber"], 16)
+        finalized_at = wait_until(partial(_is_finalized, rpc, number))
         included.append(included_at - began)
         finalized.append(finalized_at - included_at)
     return [
@@ -47,24 +48,24 @@ def measure_latency(cluster: Cluster) -> list[Figure]:
     ]
 
 
-def _is_finalized(rpc: Rpc, number: int) -> bool:
-    return int(rpc("eth_getBlockByNumber", "finalized", False)["number"], 16) >= number
+def _is_finalized(rpc: ShardClient, number: int) -> bool:
+    return int(rpc.call("eth_getBlockByNumber", "finalized", False)["number"], 16) >= number
 
 
-def _holds_something(rpc: Rpc, address: bytes) -> bool:
-    return int(rpc("eth_getBalance", "0x" + address.hex(), "latest"), 16) > 0
+def _holds_something(rpc: ShardClient, address: bytes) -> bool:
+    return int(rpc.call("eth_getBalance", "0x" + address.hex(), "latest"), 16) > 0
 
 
-def _crossings(rng: random.Random, source: Rpc, destination: Rpc, samples: int, pause: Callable[[], float]) -> list[float]:
+def _crossings(rng: random.Random, source: ShardClient, destination: ShardClient, samples: int, pause: Callable[[], float]) -> list[float]:
     """Block times from inclusion at the source to the credit at the destination."""
-    sender, times = Sender(source, 0, 1), []
+    sender, times = AccountSigner(source, 0, 1), []
     for _ in range(samples):
         time.sleep(pause())
         receiver = rng.randbytes(20)
         assert not _holds_something(destination, receiver), "a credit is seen only at an account that had nothing"
-        sent = source("eth_sendRawTransaction", sender.cross(1, receiver, 7))
-        included_at = source.wait(partial(source, "eth_getTransactionReceipt", sent))
-        credited_at = destination.wait(partial(_holds_something, destination, receiver))
+        sent = source.call("eth_sendRawTransaction", sender.sign_cross_shard(1, receiver, 7))
+        included_at = wait_until(partial(source.call, "eth_getTransactionReceipt", sent))
+        credited_at = wait_until(partial(_holds_something, destination, receiver))
         times.append((credited_at - included_at) / BLOCK_SECONDS)
     return times
 
@@ -109,13 +110,13 @@ def _pss_bytes(process: int) -> int:
 def measure_throughput(cluster: Cluster) -> list[Figure]:
     """Signed transfers of one account in batches over one connection, until the last one is in a block of shard 0."""
     rpc = cluster.rpc(0)
-    sender = Sender(rpc, 0, 2)
+    sender = AccountSigner(rpc, 0, 2)
     signed = [sender.sign(b"\x99" * 20, 1) for _ in range(THROUGHPUT_TRANSACTIONS)]
     began, last = time.monotonic(), None
     for first in range(0, len(signed), BATCH):
         last = rpc.batch([("eth_sendRawTransaction", [raw]) for raw in signed[first : first + BATCH]])[-1]
     accepted = time.monotonic() - began
-    mined = rpc.wait(partial(rpc, "eth_getTransactionReceipt", last)) - began
+    mined = wait_until(partial(rpc.call, "eth_getTransactionReceipt", last)) - began
     return [
         Figure("throughput", "transfers accepted", len(signed) / accepted, "1/s"),
         Figure("throughput", "transfers in blocks", len(signed) / mined, "1/s"),

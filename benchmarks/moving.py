@@ -5,7 +5,7 @@ from __future__ import annotations
 import tempfile
 from pathlib import Path
 
-from benchmarks.cluster import BLOCK_SECONDS, NODES, Cluster, Sender
+from benchmarks.cluster import BLOCK_SECONDS, NODES, AccountSigner, Cluster, wait_until
 from benchmarks.statistics import Figure
 from primitives.dev_accounts import TEST_ACCOUNTS
 from primitives.genesis import Genesis, GenesisAccount
@@ -48,9 +48,9 @@ def measure_moving(slots: int = SLOTS, nodes: int = NODES) -> list[Figure]:
 
 def _send(cluster: Cluster, shard: int, value: int, data: bytes) -> dict[str, object]:
     rpc = cluster.rpc(shard)
-    name = rpc("eth_sendRawTransaction", Sender(rpc, shard, 0).sign(MOVER, value, data, REQUEST_GAS))
-    rpc.wait(lambda: rpc("eth_getTransactionReceipt", name), SECONDS_MAX)
-    receipt: dict[str, object] = rpc("eth_getTransactionReceipt", name)
+    name = rpc.call("eth_sendRawTransaction", AccountSigner(rpc, shard, 0).sign(MOVER, value, data, REQUEST_GAS))
+    wait_until(lambda: rpc.call("eth_getTransactionReceipt", name), SECONDS_MAX)
+    receipt: dict[str, object] = rpc.call("eth_getTransactionReceipt", name)
     assert receipt["status"] == "0x1", "Mover takes it"
     return receipt
 

@@ -12,10 +12,11 @@ from multiprocessing.synchronize import Event
 
 import trio
 
-from benchmarks.cluster import Cluster, Rpc, Sender
+from benchmarks.cluster import AccountSigner, Cluster, wait_until
 from benchmarks.connection import RawConnection
 from benchmarks.statistics import Figure, percentile
 from benchmarks.websocket import Subscriber
+from shardnet.client.rpc import ShardClient
 
 RATE_SECONDS = 5.0
 BATCH_CALLS = 1000
@@ -74,7 +75,7 @@ def _load(port: int, request: bytes, stop: Event) -> None:
 def _finality(cluster: Cluster, port: int) -> list[Figure]:
     """Pairs of the same transfers without and with load, one straight after the other, in changing order."""
     rng, rpc = random.Random(5), cluster.rpc(LOADED_SHARD, 1)
-    sender = Sender(rpc, LOADED_SHARD, 3)
+    sender = AccountSigner(rpc, LOADED_SHARD, 3)
     idle: list[float] = []
     loaded: list[float] = []
     ratios = []
@@ -107,26 +108,26 @@ def _under_load(port: int, measure: Callable[[], list[float]]) -> list[float]:
             client.join()
 
 
-def _transfers(rng: random.Random, rpc: Rpc, sender: Sender) -> list[float]:
+def _transfers(rng: random.Random, rpc: ShardClient, sender: AccountSigner) -> list[float]:
     times = []
     for _ in range(PAIR_TRANSFERS):
         time.sleep(rng.uniform(0.2, 1.2))
         began = time.monotonic()
-        sent = rpc("eth_sendRawTransaction", sender.sign(rng.randbytes(20), 1))
-        rpc.wait(partial(rpc, "eth_getTransactionReceipt", sent))
-        number = int(rpc("eth_getTransactionReceipt", sent)["blockNumber"], 16)
-        times.append(rpc.wait(partial(_is_finalized, rpc, number)) - began)
+        sent = rpc.call("eth_sendRawTransaction", sender.sign(rng.randbytes(20), 1))
+        wait_until(partial(rpc.call, "eth_getTransactionReceipt", sent))
+        number = int(rpc.call("eth_getTransactionReceipt", sent)["blockNumber"], 16)
+        times.append(wait_until(partial(_is_finalized, rpc, number)) - began)
     return times
 
 
-def _is_finalized(rpc: Rpc, number: int) -> bool:
-    return int(rpc("eth_getBlockByNumber", "finalized", False)["number"], 16) >= number
+def _is_finalized(rpc: ShardClient, number: int) -> bool:
+    return int(rpc.call("eth_getBlockByNumber", "finalized", False)["number"], 16) >= number
 
 
 def measure_subscribers(cluster: Cluster) -> list[Figure]:
     """Connections that each subscribe to newHeads at one node: from the first of them that has a head to the last."""
     rpc = cluster.rpc(LOADED_SHARD)
-    sender = Sender(rpc, LOADED_SHARD, 4)
+    sender = AccountSigner(rpc, LOADED_SHARD, 4)
     signed = [sender.sign(bytes(20), 1) for _ in range(2 * HEADS)]
     spreads = trio.run(_spreads, cluster.base + LOADED_SHARD, rpc, signed)
     return [
@@ -135,7 +136,7 @@ def measure_subscribers(cluster: Cluster) -> list[Figure]:
     ]
 
 
-async def _spreads(port: int, rpc: Rpc, signed: list[str]) -> list[float]:
+async def _spreads(port: int, rpc: ShardClient, signed: list[str]) -> list[float]:
     subscribers = [await Subscriber.connect(port) for _ in range(SUBSCRIBERS)]
     for subscriber in subscribers:
         await subscriber.subscribe("newHeads")
@@ -154,7 +155,7 @@ async def _spreads(port: int, rpc: Rpc, signed: list[str]) -> list[float]:
         for subscriber in subscribers:
             nursery.start_soon(listen, subscriber)
         for raw in signed:
-            await trio.to_thread.run_sync(rpc, "eth_sendRawTransaction", raw)
+            await trio.to_thread.run_sync(rpc.call, "eth_sendRawTransaction", raw)
             with trio.move_on_after(1.1):
                 await complete.wait()
                 break

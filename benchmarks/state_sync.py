@@ -15,9 +15,10 @@ from urllib.error import URLError
 
 import click
 
-from benchmarks.cluster import Cluster, Rpc, Sender, find_ports
+from benchmarks.cluster import AccountSigner, Cluster, find_ports, wait_until
 from benchmarks.statistics import Figure
 from primitives.errors import UserError
+from shardnet.client.rpc import ShardClient
 from shardnet.cluster.layout import Layout
 
 ACCOUNTS = 1_000_000
@@ -49,14 +50,14 @@ def measure_state_sync(accounts: int = ACCOUNTS) -> list[Figure]:
             click.echo(err=True)
             size = sum(file.stat().st_size for file in (cluster.folder / "node-0" / "shard-0").iterdir())
             with _observer(cluster, Path(folder) / "observer") as port:
-                began, before = time.monotonic(), int(rpc("eth_blockNumber"), 16)
+                began, before = time.monotonic(), int(rpc.call("eth_blockNumber"), 16)
                 while not _is_ready(port):
                     if time.monotonic() - began > JOIN_SECONDS_MAX:
                         raise UserError(f"the observer has not caught up in {JOIN_SECONDS_MAX:g} s: see that the machine is not busy")
                     spawner.spawn()
                     time.sleep(POLL_SECONDS)
                 seconds = time.monotonic() - began
-            blocks = int(rpc("eth_blockNumber"), 16) - before
+            blocks = int(rpc.call("eth_blockNumber"), 16) - before
     return [
         Figure("state-sync", f"observer of {spawner.made:,} accounts, until ready", seconds, "s", 300.0),
         Figure("state-sync", "blocks meanwhile", blocks, "blocks"),
@@ -67,21 +68,23 @@ def measure_state_sync(accounts: int = ACCOUNTS) -> list[Figure]:
 class _Spawner:
     """A contract that makes accounts."""
 
-    def __init__(self, rpc: Rpc) -> None:
-        self._rpc, self._sender = rpc, Sender(rpc, 0, 0)
+    def __init__(self, rpc: ShardClient) -> None:
+        self._rpc, self._sender = rpc, AccountSigner(rpc, 0, 0)
         self.made = 0
         size = len(SPAWNER)
-        made = rpc("eth_sendRawTransaction", self._sender.sign(b"", 0, bytes.fromhex(f"60{size:02x}8060095f395ff3") + SPAWNER, 300_000))
-        rpc.wait(lambda: rpc("eth_getTransactionReceipt", made))
-        self._address = bytes.fromhex(rpc("eth_getTransactionReceipt", made)["contractAddress"][2:])
-        rpc("eth_sendRawTransaction", self._sender.sign(self._address, 10**12, bytes(64), 100_000))
+        made = rpc.call(
+            "eth_sendRawTransaction", self._sender.sign(b"", 0, bytes.fromhex(f"60{size:02x}8060095f395ff3") + SPAWNER, 300_000)
+        )
+        wait_until(lambda: rpc.call("eth_getTransactionReceipt", made))
+        self._address = bytes.fromhex(rpc.call("eth_getTransactionReceipt", made)["contractAddress"][2:])
+        rpc.call("eth_sendRawTransaction", self._sender.sign(self._address, 10**12, bytes(64), 100_000))
         self._open: list[str] = []
 
     def spawn(self) -> None:
         """Sends one transaction more, and waits for earlier ones if many are under way."""
         data = self.made.to_bytes(32, "big") + ACCOUNTS_PER_TRANSACTION.to_bytes(32, "big")
         raw = self._sender.sign(self._address, ACCOUNTS_PER_TRANSACTION, data, GAS_PER_ACCOUNT * ACCOUNTS_PER_TRANSACTION)
-        self._open.append(self._rpc("eth_sendRawTransaction", raw))
+        self._open.append(self._rpc.call("eth_sendRawTransaction", raw))
         self.made += ACCOUNTS_PER_TRANSACTION
         self.settle(UNDER_WAY_MAX)
 
@@ -89,8 +92,8 @@ class _Spawner:
         """Waits until no more than so many transactions are under way."""
         while len(self._open) > under_way:
             oldest = self._open.pop(0)
-            self._rpc.wait(lambda: self._rpc("eth_getTransactionReceipt", oldest))  # noqa: B023
-            receipt = self._rpc("eth_getTransactionReceipt", oldest)
+            wait_until(lambda: self._rpc.call("eth_getTransactionReceipt", oldest))  # noqa: B023
+            receipt = self._rpc.call("eth_getTransactionReceipt", oldest)
             assert receipt["status"] == "0x1", "the accounts are made"
 
 

@@ -55,7 +55,7 @@ def _sides(settings: Settings, folder: Path, node: int, url: str | None) -> tupl
 
     other = Client(settings.url, option="--to", hint=lambda: "see that the node of the other chain runs")
     click.get_current_context().call_on_close(other.close)
-    here, there = Chain(open_client(folder, node, url), f"/shard/{settings.shard}"), Chain(other)
+    here, there = Chain(open_client(folder, node, url), settings.shard), Chain(other)
     return Side(here, there.id, settings), Side(there, here.id, settings)
 
 
@@ -192,7 +192,7 @@ def retry(number: int, back: bool, key: str, data_dir: Path, node: int, rpc: str
 
     home, away = _sides(_settings(data_dir), data_dir, node, rpc)
     source, destination = (away, home) if back else (home, away)
-    if number > (source.ask("sent") or 0):
+    if number > (source.read("sent") or 0):
         raise InvalidConfig("", f"{source.chain.name} has not sent so many messages: bridge send and bridge up print the number")
     [message] = source.messages(number, number)
     call = message.sender, message.recipient, message.payload
@@ -213,7 +213,7 @@ def status(data_dir: Path, node: int, rpc: str | None, as_json: bool) -> None:
         sent, received = road.counts()
         warning, oldest = road.witness.warning(), None
         if sent > received:
-            block = road.source.chain.ask("eth_getBlockByNumber", hex(road.source.ask("sentAt", received + 1)), False)
+            block = road.source.chain.rpc.call("eth_getBlockByNumber", hex(road.source.read("sentAt", received + 1)), False)
             oldest = max(0, int(time.time()) - int(block["timestamp"], 16))
         summary["directions"].append({"trust": _trust(road), "sent": sent, "received": received, "oldest": oldest, "warning": warning})
     token = away.chain.read(LOCKBOX, away.lockbox, "tokenOf", COIN_ORIGIN)

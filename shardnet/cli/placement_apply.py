@@ -9,7 +9,8 @@ from typing import Any
 from primitives.errors import UserError
 from shardnet.client.outbox import SourceTransaction
 from shardnet.client.rpc import BUSY_CODES, CallRefused, Client, Unreachable
-from shardnet.client.tracker import POLL_SECONDS, NotCompleted, Step, TransactionRequest, TransactionTracker
+from shardnet.client.sender import POLL_SECONDS
+from shardnet.client.tracker import NotCompleted, Step, TransactionRequest, TransactionTracker
 
 RETRY_SECONDS = 1.0
 """After a transaction was refused, because tokens or storage have not come yet."""

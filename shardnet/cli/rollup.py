@@ -227,7 +227,7 @@ def status(contract: str, shard: int, data_dir: Path, node: int, rpc: str | None
     """Show what is posted, what can still be challenged, and what waits."""
     settlement = _settlement(contract, shard, data_dir, node, rpc)
     terms, state, last = settlement.terms, settlement.state(), _last(settlement) or (0, 0)
-    coins = int(settlement.ask("eth_getBalance", contract, "latest"), 16)
+    coins = int(settlement.rpc.call("eth_getBalance", contract, "latest"), 16)
     found = {
         "chainId": terms.chain_id, "sequencer": "0x" + terms.sequencer.hex(), "posted": last[0], "batches": state.batches,
         "open": state.batches - state.settled, "deposits": state.deposits, "waiting": state.deposits - last[1],

@@ -98,8 +98,8 @@ def mint(contract: str, key: str, to: str, uri: str, timeout: float, data_dir: P
         raise click.BadParameter("the URI is longer than 256 bytes: choose a shorter one", param_hint="'--uri'")
     client = open_client(data_dir, node, rpc)
     nfts = _nft_contract(client, contract)
-    (home,) = nfts.ask(0, [("homeShard",)])
-    (minter,) = nfts.ask(home, [("minter",)])
+    (home,) = nfts.read(0, [("homeShard",)])
+    (minter,) = nfts.read(home, [("minter",)])
     if minter != int(Account.from_key(key).address, 16):
         raise UserError(f"only the deployer 0x{minter:040x} can create NFTs of {contract}: name its key with --from")
     through = SourceTransaction(bytes.fromhex(contract[2:]), 0, nfts.interface.call("mint", (to, uri)))
@@ -151,13 +151,13 @@ def send(
         raise UserError(f"{contract} is an NFT contract: name the NFT with --id")
     holder = str(Account.from_key(key).address)
     if number is None:
-        (owned,) = asset.ask(shard, [("balanceOf", holder)])
+        (owned,) = asset.read(shard, [("balanceOf", holder)])
         if owned < (amount or 1):
             more, has = client.place.command(f"token balance {contract} {holder}"), show_coins(owned)
             raise UserError(f"{holder} has {has} of the token on shard {shard}: send less, or find tokens on other shards with {more}")
     else:
         asset.require_sendable(shard, number, holder)
-    (price,) = asset.ask(shard, [("quoteTo", to_shard)])
+    (price,) = asset.read(shard, [("quoteTo", to_shard)])
     data = asset.interface.call("sendTo", (to_shard, to, amount if number is None else number))
     through = SourceTransaction(bytes.fromhex(contract[2:]), price * CALLBACK_QUOTE_PERCENT // 100, data)
     wanted = TransactionRequest(key, contract, 0, shard, to_shard, b"", wait, through=through)
@@ -216,10 +216,10 @@ def _nft_contract(client: Client, contract: str) -> Token:
 def _expected_supply(client: Client, asset: Token, blocks: list[int]) -> tuple[int, Callable[[int], str]]:
     """How much of it there should be over all shards, and how that is shown."""
     if not asset.is_nft():
-        return asset.ask(0, [("supplyEverywhere",)], hex(blocks[0]))[0], show_coins
+        return asset.read(0, [("supplyEverywhere",)], hex(blocks[0]))[0], show_coins
     nfts = _nft_contract(client, asset.address)
-    (home,) = nfts.ask(0, [("homeShard",)])
-    return nfts.ask(home, [("created",)], hex(blocks[home]))[0], str
+    (home,) = nfts.read(0, [("homeShard",)])
+    return nfts.read(home, [("created",)], hex(blocks[home]))[0], str
 
 
 def _shard_count(client: Client, **named: int) -> int:

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from primitives.errors import UserError
-from shardnet.client.rpc import CallRefused, Client
+from shardnet.client.rpc import CallRefused, Client, ShardClient
 
 ERC721 = bytes.fromhex("80ac58cd")
 """Its interface by ERC-165."""
@@ -37,26 +37,26 @@ class Token:
 
         self._client, self.address, self.interface = client, address, artefact(name)
 
-    def ask(self, shard: int, calls: list[tuple[Any, ...]], block: str = "latest") -> list[int]:
-        """What views answer, each with one number.
+    def read(self, shard: int, calls: list[tuple[Any, ...]], block: str = "latest") -> list[int]:
+        """What views result, each with one number.
 
         Raises:
             UserError: there is no token at the address.
         """
-        asked = [{"to": self.address, "data": "0x" + self.interface.call(each[0], each[1:]).hex()} for each in calls]
+        requests = [{"to": self.address, "data": "0x" + self.interface.call(each[0], each[1:]).hex()} for each in calls]
         try:
-            answers = self._client.batch([("eth_call", (each, block)) for each in asked], f"/shard/{shard}")
+            results = ShardClient(self._client, shard).batch([("eth_call", (each, block)) for each in requests])
         except CallRefused as error:
             if error.code != REVERTED:
                 raise
             raise UserError(f"what is at {self.address} on shard {shard} is no token: check the address") from error
-        if any(len(answer) != 66 for answer in answers):
+        if any(len(result) != 66 for result in results):
             raise UserError(f"there is no token at {self.address} on shard {shard} yet: check the address, or wait for the next crosslink")
-        return [int(answer, 16) for answer in answers]
+        return [int(result, 16) for result in results]
 
     def require_same_code(self, shards: list[int], block: str = "latest") -> None:
         """Raises UserError unless the same code is at the address on these shards, which is what its peers rely on."""
-        codes = [self._client.batch([("eth_getCode", (self.address, block))], f"/shard/{shard}")[0] for shard in shards]
+        codes = [ShardClient(self._client, shard).call("eth_getCode", self.address, block) for shard in shards]
         for shard, code in zip(shards, codes, strict=True):
             if code == "0x":
                 raise UserError(f"there is no token at {self.address} on shard {shard}: check the address, or deploy one with token deploy")
@@ -65,9 +65,9 @@ class Token:
 
     def require_sendable(self, shard: int, number: int, holder: str) -> None:
         """Raises UserError unless a thing is on a shard, and its holder's to send."""
-        thing = {"to": self.address, "data": "0x" + self.interface.call("ownerOf", (number,)).hex()}
+        query = {"to": self.address, "data": "0x" + self.interface.call("ownerOf", (number,)).hex()}
         try:
-            (owner,) = self._client.batch([("eth_call", (thing, "latest"))], f"/shard/{shard}")
+            owner = ShardClient(self._client, shard).call("eth_call", query, "latest")
         except CallRefused as error:
             if error.code != REVERTED:
                 raise
@@ -78,31 +78,31 @@ class Token:
         owner = "0x" + owner[-40:]
         if owner == holder.lower():
             return
-        approved, for_all = self.ask(shard, [("getApproved", number), ("isApprovedForAll", owner, holder)])
+        approved, for_all = self.read(shard, [("getApproved", number), ("isApprovedForAll", owner, holder)])
         if approved != int(holder, 16) and not for_all:
             whose = f"number {number} on shard {shard} belongs to {owner}, and {holder} may not send it"
             raise UserError(f"{whose}: name its owner's key with --from")
 
     def is_nft(self) -> bool:
         """Whether it says it is an ERC-721."""
-        return self.ask(0, [("supportsInterface", ERC721)]) == [1]
+        return self.read(0, [("supportsInterface", ERC721)]) == [1]
 
     def holding(self, shard: int, shards: int, block: int, account: str) -> Holding:
         """What an account has on a shard, and the shard's books."""
         calls: list[tuple[Any, ...]] = [("balanceOf", account), ("totalSupply",)]
         for name in ("sent", "arrived", "returned"):
             calls += [(name, other) for other in range(shards)]
-        balance, supply, *books = self.ask(shard, calls, hex(block))
-        sent, arrived, returned = (tuple(books[i * shards : (i + 1) * shards]) for i in range(3))
+        balance, supply, *counters = self.read(shard, calls, hex(block))
+        sent, arrived, returned = (tuple(counters[i * shards : (i + 1) * shards]) for i in range(3))
         return Holding(shard, block, balance, supply, sent, arrived, returned)
 
 
 def in_flight(holdings: list[Holding]) -> dict[tuple[int, int], int]:
     """What is on its way, or on its way back, by source and destination."""
-    flights = {}
+    amounts = {}
     for a in holdings:
         for b in holdings:
             amount = a.sent[b.shard] - b.arrived[a.shard] - a.returned[b.shard]
             if amount:
-                flights[a.shard, b.shard] = amount
-    return flights
+                amounts[a.shard, b.shard] = amount
+    return amounts

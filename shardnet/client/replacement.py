@@ -6,7 +6,8 @@ from typing import Any
 
 from primitives.dev_accounts import TEST_ACCOUNTS
 from shardnet.client.format import show_gas_price
-from shardnet.client.rpc import CallRefused, Client
+from shardnet.client.rpc import CallRefused, Client, ShardClient
+from shardnet.client.sender import Fees
 
 
 def explain_wait(client: Client, shard: int, sender: str, nonce: int) -> str | None:
@@ -16,40 +17,44 @@ def explain_wait(client: Client, shard: int, sender: str, nonce: int) -> str | N
         Unreachable: the node does not answer.
     """
     # the pool first: what is gone from it is counted by then
-    questions: list[tuple[str, tuple[object, ...]]] = [
+    calls: list[tuple[str, tuple[object, ...]]] = [
         ("txpool_contentFrom", (sender,)),
         ("eth_getTransactionCount", (sender, "latest")),
         ("eth_getBlockByNumber", ("latest", False)),
     ]
     try:
-        pool, count, block = client.batch(questions, f"/shard/{shard}")
+        pool, count, block = ShardClient(client, shard).batch(calls)
     except CallRefused:
         return None
-    due, base_fee = int(count, 16), int(block["baseFeePerGas"], 16)
-    if due > nonce:
+    next_nonce, base_fee = int(count, 16), int(block["baseFeePerGas"], 16)
+    if next_nonce > nonce:
         return None
-    blocking = _by_nonce(pool).get(due)
+    blocking = _by_nonce(pool).get(next_nonce)
     known = next((str(i) for i, account in enumerate(TEST_ACCOUNTS) if account.address == sender), "KEY")
-    again = client.place.command(f"send --from {known} --to {sender} --shard {shard} --nonce {due}")
+    command = client.place.command(f"send --from {known} --to {sender} --shard {shard} --nonce {next_nonce}")
     if blocking is None:
-        return None if due == nonce else f"it waits for nonce {due}, which the node does not have: {again} fills the gap with an empty one"
+        return (
+            None
+            if next_nonce == nonce
+            else f"it waits for nonce {next_nonce}, which the node does not have: {command} fills the gap with an empty one"
+        )
     offered = _offers(blocking)[0]
     if offered >= base_fee:
         return None
-    subject = "it" if due == nonce else f"it waits behind nonce {due}, which"
+    subject = "it" if next_nonce == nonce else f"it waits behind nonce {next_nonce}, which"
     price = f"{show_gas_price(offered)} a gas, less than the base fee of {show_gas_price(base_fee)}"
-    return f"{subject} offers {price}: {again} puts an empty one in its place"
+    return f"{subject} offers {price}: {command} puts an empty one in its place"
 
 
-def outbid(client: Client, path: str, sender: str, nonce: int, max_fee: int, tip: int) -> tuple[int, int]:
+def outbid(rpc: ShardClient, sender: str, nonce: int, fees: Fees) -> Fees:
     """Fee and tip, in wei a gas, with which a transaction takes the place of one that waits; those given where they are enough."""
     from shard.pool import PoolLimits
 
-    waiting = _by_nonce(client.batch([("txpool_contentFrom", (sender,))], path)[0]).get(nonce)
+    waiting = _by_nonce(rpc.call("txpool_contentFrom", sender)).get(nonce)
     if waiting is None:
-        return max_fee, tip
+        return fees
     raised = [offer * (100 + PoolLimits().price_bump_percent) // 100 + 1 for offer in _offers(waiting)]
-    return max(max_fee, *raised), max(tip, raised[1])
+    return Fees(max(fees.max_fee, *raised), max(fees.tip, raised[1]))
 
 
 def _offers(transaction: dict[str, str]) -> tuple[int, int]:

@@ -7,18 +7,18 @@ import json
 import os
 import threading
 from collections.abc import Callable, Sequence
-from typing import Any
+from typing import Any, Protocol
 from urllib.parse import urlsplit
 
 from primitives.errors import InvalidConfig, UserError
 from primitives.json_depth import exceeds_depth
 from shardnet.client.hints import CommandTarget
 
-ANSWER_BYTES_MAX = 32 * 1024 * 1024
-ANSWER_LEVELS_MAX = 4096
+RESPONSE_BYTES_MAX = 32 * 1024 * 1024
+RESPONSE_DEPTH_MAX = 4096
 """Nesting of an answer. A trace has two levels for each of 1,024 calls."""
-CALL_SECONDS_MAX = 15.0
-ADVICE = {
+CALL_TIMEOUT_SECONDS = 15.0
+ERROR_HINTS = {
     -32601: "the node is of another version, or its network not for development",
     -32002: "it takes longer than the node may spend on it",
     -32005: "the node is busy, try again in a moment",
@@ -28,8 +28,11 @@ BUSY_CODES = (-32002, -32005)
 """Codes of a busy node: the same call may succeed a moment later."""
 
 
-_WHERE = "the status command shows the addresses of a local network's nodes"
+_ADDRESS_HINT = "the status command shows the addresses of a local network's nodes"
 _HERE = CommandTarget()
+
+Calls = Sequence[tuple[str, Sequence[object]]]
+"""A batch of JSON-RPC calls, each a method name with its parameters."""
 
 
 class Unreachable(UserError):
@@ -42,7 +45,7 @@ class CallRefused(UserError):
     def __init__(self, method: str, code: int, message: str, data: object = None) -> None:
         """`data` is what the error has besides, such as the output of a call that reverted."""
         self.method, self.code, self.message, self.data = method, code, message, data
-        advice = f": {ADVICE[self.code]}" if self.code in ADVICE else ""
+        advice = f": {ERROR_HINTS[self.code]}" if self.code in ERROR_HINTS else ""
         super().__init__(f"{method} was refused: {self.message} ({self.code}){advice}")
 
 
@@ -50,7 +53,7 @@ class Client:
     """Calls one address; a connection that was lost is opened again by the next call."""
 
     def __init__(
-        self, url: str, seconds_max: float = CALL_SECONDS_MAX, place: CommandTarget = _HERE, hint: Callable[[], str] | None = None,
+        self, url: str, timeout: float = CALL_TIMEOUT_SECONDS, place: CommandTarget = _HERE, hint: Callable[[], str] | None = None,
         option: str = "--rpc",
     ) -> None:  # fmt: skip
         """`place` is where the command acts that asks; `hint` tells what to do when nobody answers; `option` gave the address.
@@ -67,8 +70,8 @@ class Client:
             raise InvalidConfig(option, f"{url} is not an address of JSON-RPC: write http://HOST:PORT") from error
         if parts.scheme != "http" or not parts.hostname:
             raise InvalidConfig(option, f"{url} is not an address of JSON-RPC: write http://HOST:PORT")
-        self._connection = http.client.HTTPConnection(parts.hostname, port or 80, timeout=seconds_max)
-        self._turn = threading.Lock()
+        self._connection = http.client.HTTPConnection(parts.hostname, port or 80, timeout=timeout)
+        self._lock = threading.Lock()
         """Several threads may ask: the one connection answers them in turn."""
 
     def call(self, method: str, *arguments: object) -> Any:
@@ -80,7 +83,7 @@ class Client:
         """
         return self.batch([(method, arguments)])[0]
 
-    def batch(self, calls: Sequence[tuple[str, Sequence[object]]], path: str | None = None) -> list[Any]:
+    def batch(self, calls: Calls, path: str | None = None) -> list[Any]:
         """The results of several calls, asked and answered together, at the client's own address or another path of it.
 
         Raises:
@@ -88,16 +91,18 @@ class Client:
             Unreachable: there was no answer.
         """
         body = [{"jsonrpc": "2.0", "id": i, "method": method, "params": list(arguments)} for i, (method, arguments) in enumerate(calls)]
-        answer = self._exchange(path or self._path, json.dumps(body).encode())
+        response = self._exchange(path or self._path, json.dumps(body).encode())
         try:
-            given = _decode(answer)
-            if isinstance(given, dict) and given.get("id") is None and "error" in given:
-                error = given["error"]  # of the request as a whole
+            decoded = _decode(response)
+            if isinstance(decoded, dict) and decoded.get("id") is None and "error" in decoded:
+                error = decoded["error"]  # of the request as a whole
                 raise CallRefused(calls[0][0], int(error["code"]), str(error["message"]))
-            by_id = {entry["id"]: entry for entry in (given if isinstance(given, list) else [given])}
-            entries = [_outcome(by_id[i]) for i in range(len(calls))]
+            by_id = {entry["id"]: entry for entry in (decoded if isinstance(decoded, list) else [decoded])}
+            entries = [_parse_entry(by_id[i]) for i in range(len(calls))]
         except (ValueError, TypeError, KeyError, RecursionError) as error:
-            raise Unreachable(f"{self.url} answers, but not as JSON-RPC does: it may be another of the node's ports; {_WHERE}") from error
+            raise Unreachable(
+                f"{self.url} answers, but not as JSON-RPC does: it may be another of the node's ports; {_ADDRESS_HINT}"
+            ) from error
         for (method, _), (_, refusal) in zip(calls, entries, strict=True):
             if refusal is not None:
                 raise CallRefused(method, *refusal)
@@ -108,39 +113,60 @@ class Client:
         self._connection.close()
 
     def _exchange(self, path: str, body: bytes) -> bytes:
-        with self._turn:
-            return self._ask(path, body)
+        with self._lock:
+            return self._post_with_reconnect(path, body)
 
-    def _ask(self, path: str, body: bytes) -> bytes:
+    def _post_with_reconnect(self, path: str, body: bytes) -> bytes:
         # A kept connection may have been closed by a server that restarted: that says nothing of it now.
         tries = 2 if self._connection.sock is not None else 1
         for left in reversed(range(tries)):
             try:
-                return self._once(path, body)
+                return self._post(path, body)
             except (OSError, http.client.HTTPException) as error:
                 self._connection.close()
                 if left == 0 or isinstance(error, TimeoutError):
-                    hint = _WHERE if self._hint is None else self._hint()
-                    raise Unreachable(f"{self.url} does not answer ({_why(error)}): {hint}") from error
+                    hint = _ADDRESS_HINT if self._hint is None else self._hint()
+                    raise Unreachable(f"{self.url} does not answer ({_describe(error)}): {hint}") from error
         raise AssertionError("one try is the last")
 
-    def _once(self, path: str, body: bytes) -> bytes:
+    def _post(self, path: str, body: bytes) -> bytes:
         self._connection.request("POST", path, body, {"Content-Type": "application/json"})
-        content = self._connection.getresponse().read(ANSWER_BYTES_MAX + 1)
-        if len(content) > ANSWER_BYTES_MAX:
-            raise http.client.HTTPException(f"an answer over {ANSWER_BYTES_MAX} bytes")
+        content = self._connection.getresponse().read(RESPONSE_BYTES_MAX + 1)
+        if len(content) > RESPONSE_BYTES_MAX:
+            raise http.client.HTTPException(f"an answer over {RESPONSE_BYTES_MAX} bytes")
         return content
 
 
-def _decode(answer: bytes) -> Any:
+class BatchClient(Protocol):
+    """The part of `Client` that `ShardClient` needs."""
+
+    def batch(self, calls: Calls, path: str | None = None) -> list[Any]: ...
+
+
+class ShardClient:
+    """Sends JSON-RPC calls to one shard over a shared connection. Without `shard`, it calls the client's own URL."""
+
+    def __init__(self, client: BatchClient, shard: int | None = None) -> None:
+        self._client, self._path = client, None if shard is None else f"/shard/{shard}"
+
+    def call(self, method: str, *arguments: object) -> Any:
+        """Return the result of one JSON-RPC call to the shard."""
+        return self.batch([(method, arguments)])[0]
+
+    def batch(self, calls: Calls) -> list[Any]:
+        """Send several JSON-RPC calls to the shard in one request, and return their results in order."""
+        return self._client.batch(calls, self._path)
+
+
+def _decode(response: bytes) -> Any:
     """Parses JSON. The recursion limit does not protect the stack, because importing eth_account raises it to 100,000."""
-    if answer.count(b"[") + answer.count(b"{") > ANSWER_LEVELS_MAX:
-        if exceeds_depth(answer, ANSWER_LEVELS_MAX):
+    if response.count(b"[") + response.count(b"{") > RESPONSE_DEPTH_MAX:
+        if exceeds_depth(response, RESPONSE_DEPTH_MAX):
             raise ValueError("nested too deeply")
-    return json.loads(answer.decode())  # the check above holds only for UTF-8
+    return json.loads(response.decode())  # the check above holds only for UTF-8
 
 
-def _outcome(entry: dict[str, Any]) -> tuple[Any, tuple[int, str, object] | None]:
+def _parse_entry(entry: dict[str, Any]) -> tuple[Any, tuple[int, str, object] | None]:
     """Result, or code, message and data; raises what a wrong form makes Python raise."""
     if "error" not in entry:
         return entry["result"], None
@@ -148,7 +174,7 @@ def _outcome(entry: dict[str, Any]) -> tuple[Any, tuple[int, str, object] | None
     return None, (int(error["code"]), str(error["message"]), error.get("data"))
 
 
-def _why(error: Exception) -> str:
+def _describe(error: Exception) -> str:
     """In words, without the number of the system's error."""
     number = error.errno if isinstance(error, OSError) else None
     return (os.strerror(number) if number is not None and number > 0 else str(error)).lower() or type(error).__name__

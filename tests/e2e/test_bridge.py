@@ -122,7 +122,7 @@ def test_a_message_whose_call_takes_too_long_holds_up_no_coins(tmp_path):
             gone = command(cluster, "bridge", "send", "--amount", "2", "--to", "1", "--from", "3")
             assert gone.returncode == 0, gone.stderr
         with sides(cluster, url) as (_, away):
-            to = away.ask("addressThere", greedy)
+            to = away.read("addressThere", greedy)
             away.chain.act(TEST_ACCOUNTS[5].key, GATEWAY, away.gateway, "sendMessage", to, b"", [])
         waits = command(cluster, "bridge", "send", "--amount", "0.5", "--to", FRIEND, "--from", "1", "--back", "--timeout", "1")
         assert "the message waits" in waits.stderr

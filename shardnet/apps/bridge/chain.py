@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import time
 from collections.abc import Sequence
 from contextlib import suppress
 from typing import Any
@@ -11,8 +12,9 @@ from shard.contracts.artefacts import DEPLOYER, artefact, created_address
 from shardnet.client import outbox
 from shardnet.client.format import show_coins
 from shardnet.client.replacement import outbid
-from shardnet.client.rpc import ADVICE, BUSY_CODES, CallRefused, Client
-from shardnet.client.tracker import BASE_FEE_MULTIPLE, TIP_WEI, NotCompleted, TransactionRequest, TransactionTracker, wait_for_value
+from shardnet.client.rpc import BUSY_CODES, ERROR_HINTS, CallRefused, Client, ShardClient
+from shardnet.client.sender import TransactionSender, load_account
+from shardnet.client.tracker import NotCompleted, TransactionRequest, TransactionTracker
 
 SECONDS_MAX = 120.0
 """For a transaction."""
@@ -36,12 +38,13 @@ class Reverted(UserError):
 class Chain:
     """A chain as a bridge uses it."""
 
-    def __init__(self, client: Client, path: str | None = None) -> None:
+    def __init__(self, client: Client, shard: int | None = None) -> None:
         """`path` is that of the shard at the node, if the client's own address is not."""
-        self._client, self._path = client, path
-        self.id = int(self.ask("eth_chainId"), 16)
+        self._client, self.rpc = client, ShardClient(client, shard)
+        self.id = int(self.rpc.call("eth_chainId"), 16)
+        self._sender = TransactionSender(self.rpc, self.id)
         try:
-            self.parameters: dict[str, Any] | None = self.ask("beacon_getParameters")
+            self.parameters: dict[str, Any] | None = self.rpc.call("beacon_getParameters")
         except CallRefused as error:
             if error.code in BUSY_CODES:
                 raise  # a busy shard is still one
@@ -59,10 +62,6 @@ class Chain:
         """The chain in a sentence."""
         return f"chain {self.id}" if self.parameters is None else f"shard {self.shard} (chain {self.id})"
 
-    def ask(self, method: str, *arguments: object) -> Any:
-        """One call."""
-        return self._client.batch([(method, arguments)], self._path)[0]
-
     def read(self, contract: str, address: str, method: str, *arguments: object, block: str = "latest") -> Any:
         """What a function of a contract returns; None if there is no contract.
 
@@ -71,9 +70,9 @@ class Chain:
         """
         code = artefact(contract)
         try:
-            answer = self.ask("eth_call", {"to": address, "data": "0x" + code.call(method, arguments).hex()}, block)
+            answer = self.rpc.call("eth_call", {"to": address, "data": "0x" + code.call(method, arguments).hex()}, block)
         except CallRefused as error:
-            if error.code in ADVICE:
+            if error.code in ERROR_HINTS:
                 raise  # the node is busy
             raise Reverted(f"{address} on {self.name} does not answer {method}: {error.message}") from error
         return None if answer == "0x" else code.decode_result(method, len(arguments), bytes.fromhex(answer[2:]))
@@ -98,7 +97,7 @@ class Chain:
 
     def has_code(self, address: str) -> bool:
         """Whether a contract is there."""
-        return bool(self.ask("eth_getCode", address, "latest") != "0x")
+        return bool(self.rpc.call("eth_getCode", address, "latest") != "0x")
 
     def logs(self, address: str, topics: Sequence[bytes], first: int, last: int | None = None) -> list[dict[str, Any]]:
         """Events of a contract."""
@@ -106,7 +105,7 @@ class Chain:
             "address": address, "topics": ["0x" + topic.hex() for topic in topics], "fromBlock": hex(first),
             "toBlock": "latest" if last is None else hex(last),
         }  # fmt: skip
-        found: list[dict[str, Any]] = self.ask("eth_getLogs", wanted)
+        found: list[dict[str, Any]] = self.rpc.call("eth_getLogs", wanted)
         return found
 
     def send(self, key: str, to: str, data: bytes, value: int, what: str) -> dict[str, Any]:
@@ -116,37 +115,33 @@ class Chain:
             NotDone: the contract refuses it, or it is in no block in time.
             UserError: the account has too few coins.
         """
-        from eth_account import Account
-
-        account = Account.from_key(key)
+        account = load_account(key)
         call = {"from": account.address, "to": to, "value": hex(value), "data": "0x" + data.hex()}
-        balance = int(self.ask("eth_getBalance", account.address, "latest"), 16)
+        balance = int(self.rpc.call("eth_getBalance", account.address, "latest"), 16)
         if balance <= value:
             raise UserError(f"account {account.address} has {show_coins(balance)} coins on {self.name}: give it more, or send less")
         try:
-            gas = int(self.ask("eth_estimateGas", call), 16)
+            gas = int(self.rpc.call("eth_estimateGas", call), 16)
         except CallRefused as error:
             if error.code == TIMEOUT and what in FOR_ANYBODY:
                 return self._send_from_another_shard(key, to, data, 0, what)
             raise NotCompleted(f"{what} is refused on {self.name}: {error.message}") from error
-        block = self.ask("eth_getBlockByNumber", "latest", False)
-        nonce = int(self.ask("eth_getTransactionCount", account.address, "pending"), 16)
-        fees = BASE_FEE_MULTIPLE * int(block["baseFeePerGas"], 16) + TIP_WEI, TIP_WEI
-        raw = self._sign(key, nonce, to, value, data, gas * GAS_PERCENT // 100, fees)
-        name = self.ask("eth_sendRawTransaction", raw)
-        lack = f"{what} ({name}) is in no block of {self.name}"
+        sender, fees = self._sender, self._sender.fees()
+        nonce = int(self.rpc.call("eth_getTransactionCount", account.address, "pending"), 16)
+        raw = sender.sign(account, nonce, bytes.fromhex(to[2:]), value, data, gas * GAS_PERCENT // 100, fees)
+        name = sender.send(raw)
         has_other_way = self._shards > 1 and what in FOR_ANYBODY
+        timeout = SHORT_SECONDS_MAX if has_other_way else SECONDS_MAX
+        late = NotCompleted(f"{what} ({name}) is in no block of {self.name} after {timeout:g} s")
         try:
-            receipt: dict[str, Any] = wait_for_value(
-                lambda: self._outcome(name, raw), lack, SHORT_SECONDS_MAX if has_other_way else SECONDS_MAX
-            )
+            (receipt,) = sender.wait_for_receipts([name], time.monotonic() + timeout, lambda: late, lambda _: self._resend(name, raw))
         except NotCompleted:
             if not has_other_way:
                 raise
             # an empty transaction takes its place, or the next ones would wait behind it
-            outbidding = outbid(self._client, self._path or "", account.address, nonce, *fees)
+            fees = outbid(self.rpc, account.address, nonce, fees)
             with suppress(CallRefused):
-                self.ask("eth_sendRawTransaction", self._sign(key, nonce, account.address, 0, b"", TRANSACTION_GAS, outbidding))
+                sender.send(sender.sign(account, nonce, bytes.fromhex(account.address[2:]), 0, b"", TRANSACTION_GAS, fees))
             receipt = {}
         if not receipt:
             return self._send_from_another_shard(key, to, data, gas, what)
@@ -154,41 +149,27 @@ class Chain:
             raise NotCompleted(f"{what} failed on {self.name}: {name}")
         return receipt
 
-    def _sign(self, key: str, nonce: int, to: str, value: int, data: bytes, gas: int, fees: tuple[int, int]) -> str:
-        """`fees` are the most a gas may cost, and the tip in it."""
-        from eth_account import Account
-
-        signed = Account.from_key(key).sign_transaction({
-            "chainId": self.id, "nonce": nonce, "to": bytes.fromhex(to[2:]), "value": value, "data": data, "gas": gas,
-            "maxFeePerGas": fees[0], "maxPriorityFeePerGas": fees[1],
-        })  # fmt: skip
-        return "0x" + str(signed.raw_transaction.hex()).removeprefix("0x")
-
     @property
     def _shards(self) -> int:
         """Of the network; 1 where that is none."""
         return 1 if self.parameters is None else int(self.parameters["shardCount"], 16)
 
-    def _outcome(self, name: str, raw: str) -> dict[str, Any] | None:
-        """The receipt; None while there is none, and an empty one if the transaction is too slow for a block."""
-        receipt: dict[str, Any] | None = self.ask("eth_getTransactionReceipt", name)
-        if receipt is None and self.ask("eth_getTransactionByHash", name) is None:
-            # it is gone from the pool: asked again, the node tells why
+    def _resend(self, name: str, raw: str) -> dict[str, Any] | None:
+        """Resend a transaction that left the pool, to learn why. Return an empty receipt if it is too slow for a block, else None."""
+        if self.rpc.call("eth_getTransactionByHash", name) is None:
             try:
-                self.ask("eth_sendRawTransaction", raw)
+                self._sender.send(raw)
             except CallRefused as error:
                 return {} if TOO_SLOW in error.message else None
-        return receipt
+        return None
 
     def _send_from_another_shard(self, key: str, to: str, data: bytes, gas: int, what: str) -> dict[str, Any]:
         """Calls from other shards have to be delivered, however long they run. `gas` is what it needs, as far as that is known."""
-        from eth_account import Account
-
         gas_max = 0 if self.parameters is None else int(self.parameters["receiptGasMax"], 16)
         if self._shards == 1 or gas > gas_max or what not in FOR_ANYBODY:
             raise NotCompleted(f"{what} takes too long for a transaction on {self.name}, and no other shard can call it")
-        call = outbox.Call(gas_max, Account.from_key(key).address.lower(), data)
+        call = outbox.Call(gas_max, load_account(key).address.lower(), data)
         wanted = TransactionRequest(key, to, 0, (self.shard + 1) % self._shards, self.shard, data, "finalized", call)
         called = next(step for step in TransactionTracker(self._client, wanted, SECONDS_MAX).steps() if step.name == "called")
-        receipt: dict[str, Any] = self.ask("eth_getTransactionReceipt", called.details["hash"])
+        receipt: dict[str, Any] = self.rpc.call("eth_getTransactionReceipt", called.details["hash"])
         return receipt

@@ -57,7 +57,7 @@ def cross(source: Side, destination: Side, key: str, transfer: Transfer, seconds
         _require_tokens(source, token, key, transfer, amount)
     if token != COINS and not transfer.is_back:
         chain.act(key, MODEL, token, "approve", source.lockbox, amount)
-    start = int(destination.chain.ask("eth_blockNumber"), 16)
+    start = int(destination.chain.rpc.call("eth_blockNumber"), 16)
     sent = chain.act(key, LOCKBOX, source.lockbox, "send", token, transfer.to, amount, value=amount if token == COINS else 0)
     topic, name = "0x" + artefact(LOCKBOX).topics["Sent"].hex(), sent["transactionHash"]
     id = next(log["topics"][1] for log in sent["logs"] if (log["address"].lower(), log["topics"][0]) == (source.lockbox, topic))
@@ -107,7 +107,7 @@ def _arrival(destination: Side, id: str, start: int, transfer: Transfer, seconds
             f"the call failed on {chain.name}, and the gateway keeps it: {retry_command(number, transfer.is_back)} repeats it"
         )
     arrived = "0x" + artefact(LOCKBOX).topics["Arrived"].hex()
-    receipt = chain.ask("eth_getTransactionReceipt", log["transactionHash"])
+    receipt = chain.rpc.call("eth_getTransactionReceipt", log["transactionHash"])
     if not any((each["address"].lower(), *each["topics"][:2]) == (destination.lockbox, arrived, id) for each in receipt["logs"]):
         raise NotCompleted(f"{transfer.to} does not take it on {chain.name}: it returns to its sender")
     where = {"block": int(log["blockNumber"], 16), "hash": log["transactionHash"]}

@@ -19,11 +19,11 @@ def counts(source: Side, destination: Side) -> tuple[int, int]:
     Raises:
         UserError: the source does not have those that arrived.
     """
-    received, sent = destination.ask("received") or 0, source.ask("sent") or 0
+    received, sent = destination.read("received") or 0, source.read("sent") or 0
     if received == 0:
         return sent, 0
-    is_one_history = received <= sent and source.ask("accumulators", received) == destination.ask("receivedHash")
-    if not is_one_history and destination.ask("received") == received:  # else another relayer was at work
+    is_one_history = received <= sent and source.read("accumulators", received) == destination.read("receivedHash")
+    if not is_one_history and destination.read("received") == received:  # else another relayer was at work
         why = f"{source.chain.name} does not have the {counted(received, 'messages')} that arrived from it"
         again = "If it began anew or undid blocks, make another"
         raise UserError(f"{why}. {again} bridge with {own_command('bridge up --name NAME')}. If only its node is behind, wait")

@@ -70,14 +70,14 @@ class Side:
         self.chain.create(key, MODEL, ())
         self.chain.create(key, LOCKBOX, self._lockbox)
 
-    def ask(self, method: str, *arguments: object, block: str = "latest") -> Any:
+    def read(self, method: str, *arguments: object, block: str = "latest") -> Any:
         """A function of the gateway; None if it is not there."""
         return self.chain.read(GATEWAY, self.gateway, method, *arguments, block=block)
 
     @property
     def witness(self) -> str | None:
         """Who vouches here for the other side; None while nobody does."""
-        found: str | None = self.ask("witness")
+        found: str | None = self.read("witness")
         return None if found is None or int(found, 16) == 0 else found
 
     def messages(self, first: int, last: int) -> list[Message]:
@@ -87,7 +87,7 @@ class Side:
             UserError: the node has forgotten one.
         """
         # Each block is asked for by itself: years may lie between two messages, and nodes do not search that many blocks at once.
-        blocks = {number: int(self.ask("sentAt", number)) for number in range(first, last + 1)}
+        blocks = {number: int(self.read("sentAt", number)) for number in range(first, last + 1)}
         sent = {block: self._sent_in(block) for block in set(blocks.values())}
         found = list[Message]()
         for number, block in blocks.items():

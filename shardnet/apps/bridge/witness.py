@@ -55,7 +55,7 @@ def create_witness(key: str, source: Chain, there: Chain, holders: Sequence[str]
     if source.parameters is None:
         return there.create(key, HOLDERS, (list(holders), needed))
     lack = f"the network of {source.name} has no final beacon block"
-    found: dict[str, Any] = wait_for_value(lambda: source.ask("beacon_getFinality", hex(source.shard)), lack, SECONDS_MAX)
+    found: dict[str, Any] = wait_for_value(lambda: source.rpc.call("beacon_getFinality", hex(source.shard)), lack, SECONDS_MAX)
     count, most = len(found["members"]), MEMBERS_MAX if there.parameters is None else MEMBERS_ON_SHARDS_MAX
     if count > most:
         raise UserError(f"{source.name} is of a network with {count} validators, and a light client on {there.name} can follow {most}")
@@ -86,7 +86,7 @@ def _vouched(source: Side, there: Chain, contract: str, address: str, first: int
     """The last one of some messages up to which a contract vouches already."""
     for number in range(last, first - 1, -1):
         word = there.read(contract, address, "word", source.chain.id, source.gateway, accumulator_slot(number))
-        if word == source.ask("accumulators", number):
+        if word == source.read("accumulators", number):
             return number
     return None
 
@@ -115,11 +115,13 @@ class Light:
         chain = self._source.chain
         lack = f"{chain.name} does not know the committee of epoch {epoch}, and may be of another network than this bridge,"
         # for a moment the newest block may be final without a signature of its own
-        return Finality(wait_for_value(lambda: chain.ask("beacon_getFinality", hex(chain.shard), hex(epoch)), lack, FINALITY_SECONDS_MAX))
+        return Finality(
+            wait_for_value(lambda: chain.rpc.call("beacon_getFinality", hex(chain.shard), hex(epoch)), lack, FINALITY_SECONDS_MAX)
+        )
 
     def _age(self) -> int:
         """Epochs since the known committee last proved itself."""
-        head = self._source.chain.ask("beacon_getHead")
+        head = self._source.chain.rpc.call("beacon_getHead")
         known: int = max(self._ask("epoch"), self._ask("height") // self._length)
         return int(head["epoch"], 16) - known
 
@@ -155,7 +157,7 @@ class Light:
 
     def vouch(self, key: str, first: int, count_max: int) -> int:
         """Proves the gateway's storage at the newest block that the beacon chain has recorded."""
-        last = min(self._source.ask("sent"), first + count_max - 1)
+        last = min(self._source.read("sent"), first + count_max - 1)
         known = _vouched(self._source, self._there, LIGHT, self._address, first, last)
         if known is not None:
             return known
@@ -169,15 +171,15 @@ class Light:
             return first - 1
         number, slot = finality.shard["number"], accumulator_slot(last)
         chain, shard = self._source.chain, self._source.chain.shard
-        header = bytes.fromhex(chain.ask("debug_getRawHeader", number)[2:])
-        proof = chain.ask("eth_getProof", self._source.gateway, ["0x" + slot.hex()], number)
+        header = bytes.fromhex(chain.rpc.call("debug_getRawHeader", number)[2:])
+        proof = chain.rpc.call("eth_getProof", self._source.gateway, ["0x" + slot.hex()], number)
         nodes = [[bytes.fromhex(node[2:]) for node in part] for part in (proof["accountProof"], proof["storageProof"][0]["proof"])]
         self._act(key, "prove", shard, header, finality.branch, self._source.gateway, slot, *nodes)
         return last
 
     def _sent_at(self, finality: Finality) -> int:
         assert finality.shard is not None
-        return self._source.ask("sent", block=finality.shard["number"]) or 0
+        return self._source.read("sent", block=finality.shard["number"]) or 0
 
     def trust(self) -> str:
         """See `Witness`."""
@@ -219,7 +221,7 @@ class Named:
         """Tells it in the name of the key's account, if that is one of the named. The others run relayers of their own."""
         from eth_account import Account
 
-        last = min(self._source.ask("sent"), first + count_max - 1)
+        last = min(self._source.read("sent"), first + count_max - 1)
         known = _vouched(self._source, self._there, HOLDERS, self._address, first, last)
         if known is not None or last < first:
             return known or first - 1
@@ -228,7 +230,7 @@ class Named:
             if last < first:
                 why = f"the named accounts have vouched for messages that {self._source.chain.name} undid"
                 raise UserError(f"{why}: the bridge goes on with the next message, so send another one")
-        value = self._source.ask("accumulators", last)
+        value = self._source.read("accumulators", last)
         if not self._is_due(str(Account.from_key(key).address).lower(), (*word, value)):
             return first - 1
         self._there.act(key, HOLDERS, self._address, "attest", *word, value)

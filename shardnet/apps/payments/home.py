@@ -12,7 +12,7 @@ from primitives.errors import UserError
 from shard.contracts.artefacts import DEPLOYER, artefact, created_address
 from shardnet.apps.payments.terms import Signed, Terms, close_digest, sign, split
 from shardnet.client.outbox import Call, SourceTransaction
-from shardnet.client.rpc import Client
+from shardnet.client.rpc import Client, ShardClient
 from shardnet.client.tracker import Step, TransactionRequest, TransactionTracker
 
 CONTRACT = "kit/payments"
@@ -43,7 +43,7 @@ class Home:
 
     def __init__(self, client: Client, shard: int) -> None:
         """Raises UserError where the network has no such shard."""
-        self.client, self.shard = client, shard
+        self.client, self.shard, self._rpc = client, shard, ShardClient(client, shard)
         shards = client.call("shard_getNetwork")["shards"]
         if not 0 <= shard < len(shards):
             raise UserError(f"there is no shard {shard}, this network has shards 0 to {len(shards) - 1}")
@@ -52,13 +52,9 @@ class Home:
         self._creation = artefact(CONTRACT).creation((first,))
         self.address = bytes.fromhex(created_address(SALT, self._creation)[2:])
 
-    def ask(self, method: str, *arguments: object) -> Any:
-        """One call to the shard."""
-        return self.client.batch([(method, arguments)], f"/shard/{self.shard}")[0]
-
     def deploy(self, key: str) -> Iterator[Step]:
         """Creates the contract if the shard does not have it yet."""
-        if self.ask("eth_getCode", self._to, "latest") == "0x":
+        if self._rpc.call("eth_getCode", self._to, "latest") == "0x":
             through = SourceTransaction(bytes.fromhex(DEPLOYER[2:]), 0, SALT + self._creation)
             for step in self._send(key, DEPLOYER, through):
                 if step.name == "included":
@@ -67,7 +63,7 @@ class Home:
     def state(self, id: bytes, tag: str = "latest") -> State:
         """A payment channel at a block tag."""
         code = artefact(CONTRACT)
-        answer = self.ask("eth_call", {"to": self._to, "data": "0x" + code.call("channel", (id,)).hex()}, tag)
+        answer = self._rpc.call("eth_call", {"to": self._to, "data": "0x" + code.call("channel", (id,)).hex()}, tag)
         if answer == "0x":  # no contract yet
             return State((0, 0), (0, 0), 0, 0, False)
         (one, other), until, until_block, is_over = code.decode_result("channel", 1, bytes.fromhex(answer[2:]))
@@ -106,7 +102,7 @@ class Home:
     def settle(self, key: str, terms: Terms) -> Iterator[Step]:
         """Pays both parties after the period."""
         locks: list[list[tuple[int, bytes, int]]] = [[], []]
-        began, head = self.state(terms.id).until_block - PERIOD_BLOCKS, int(self.ask("eth_blockNumber"), 16)
+        began, head = self.state(terms.id).until_block - PERIOD_BLOCKS, int(self._rpc.call("eth_blockNumber"), 16)
         for first in range(max(0, began), head + 1, LOG_BLOCKS_MAX):
             for log in self._logs("Claimed", terms.id, first, head):
                 payer, _, _, found = artefact(CONTRACT).decode_event("Claimed", bytes.fromhex(log["data"][2:]))
@@ -123,7 +119,7 @@ class Home:
 
     def fee(self, gas: int) -> int:
         """Wei that so much gas costs now."""
-        return gas * int(self.ask("eth_getBlockByNumber", "latest", False)["baseFeePerGas"], 16)
+        return gas * int(self._rpc.call("eth_getBlockByNumber", "latest", False)["baseFeePerGas"], 16)
 
     def is_period_over(self, state: State) -> bool:
         """Whether a payment channel that closes can be settled."""
@@ -131,7 +127,7 @@ class Home:
 
     def period_left(self, state: State) -> tuple[int, int]:
         """Seconds and blocks from the newest block until a payment channel that closes can be settled."""
-        head = self.ask("eth_getBlockByNumber", "latest", False)
+        head = self._rpc.call("eth_getBlockByNumber", "latest", False)
         return max(0, state.until - int(head["timestamp"], 16)), max(0, state.until_block - int(head["number"], 16))
 
     def is_hidden(self, secret: bytes) -> bool:
@@ -142,7 +138,7 @@ class Home:
         """The secret behind a hash, if somebody has revealed it here."""
         if not self._number("revealed", hash):
             return None
-        head = int(self.ask("eth_blockNumber"), 16)
+        head = int(self._rpc.call("eth_blockNumber"), 16)
         for first in range(head - LOG_BLOCKS_MAX + 1, -LOG_BLOCKS_MAX, -LOG_BLOCKS_MAX):
             if logs := self._logs("Revealed", hash, first, head):
                 return bytes.fromhex(logs[0]["data"][2:])
@@ -154,13 +150,13 @@ class Home:
 
     def _number(self, view: str, *arguments: object) -> int:
         data = artefact(CONTRACT).call(view, arguments)
-        answer = self.ask("eth_call", {"to": self._to, "data": "0x" + data.hex()}, "latest")
+        answer = self._rpc.call("eth_call", {"to": self._to, "data": "0x" + data.hex()}, "latest")
         return int(answer, 16) if answer != "0x" else 0
 
     def _logs(self, event: str, topic: bytes, first: int, head: int) -> list[dict[str, Any]]:
         topics = ["0x" + artefact(CONTRACT).topics[event].hex(), "0x" + topic.hex()]
         blocks = {"fromBlock": hex(max(0, first)), "toBlock": hex(min(head, first + LOG_BLOCKS_MAX - 1))}
-        found: list[dict[str, Any]] = self.ask("eth_getLogs", {"address": self._to, "topics": topics, **blocks})
+        found: list[dict[str, Any]] = self._rpc.call("eth_getLogs", {"address": self._to, "topics": topics, **blocks})
         return found
 
     def _call(self, key: str, method: str, *arguments: object) -> Iterator[Step]:

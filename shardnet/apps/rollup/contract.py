@@ -15,15 +15,17 @@ from shard.contracts.artefacts import DEPLOYER, artefact, created_address
 from shard.rollup.rules import CONTRACT, ROLLUP
 from shard.system import REPLAY_GAS_SLOT
 from shardnet.apps.rollup.posted import Batch, read_post
-from shardnet.apps.rollup.urgent import send_urgently
 from shardnet.client.outbox import SourceTransaction
-from shardnet.client.rpc import CallRefused, Client
+from shardnet.client.rpc import CallRefused, Client, ShardClient
+from shardnet.client.sender import TransactionSender, load_account
 from shardnet.client.tracker import Step, TransactionRequest, TransactionTracker
 
 NAME = "kit/rollup"
 SALT = bytes(32)
 SECONDS_MAX = 120.0
 """For a transaction."""
+RETRY_SECONDS, RETRY_POLL_SECONDS = 6.0, 0.25
+"""Time after which an urgent transaction doubles its tip, and the interval at which its receipt is polled."""
 LOG_BLOCKS = 5_000
 """Blocks of the shard that one question about logs covers."""
 
@@ -57,6 +59,7 @@ class Settlement:
     def __init__(self, client: Client, shard: int, address: str) -> None:
         """`address` is that of the contract."""
         self.client, self.shard, self.address = client, shard, address
+        self.rpc = ShardClient(client, shard)
         self._deposits: list[CrossShardReceipt] = []
         self._deposits_from = self._batches_from = 0
         self._posted: dict[int, str] = {}
@@ -68,17 +71,13 @@ class Settlement:
     def deploy(cls, client: Client, shard: int, key: str, terms: Terms) -> Iterator[Step]:
         """Creates the contract if it is not there."""
         made = cls(client, shard, address_of(terms))
-        if made.ask("eth_getCode", made.address, "latest") == "0x":
+        if made.rpc.call("eth_getCode", made.address, "latest") == "0x":
             creation = artefact(NAME).creation(tuple(terms))
             yield from made.send(key, DEPLOYER, 0, SALT + creation)
 
-    def ask(self, method: str, *arguments: object) -> Any:
-        """One call to the shard."""
-        return self.client.batch([(method, arguments)], f"/shard/{self.shard}")[0]
-
     def _read(self, *names: str) -> list[Any]:
         calls = [{"to": self.address, "data": "0x" + artefact(NAME).call(name, ()).hex()} for name in names]
-        answers = self.client.batch([("eth_call", (call, "latest")) for call in calls], f"/shard/{self.shard}")
+        answers = self.rpc.batch([("eth_call", (call, "latest")) for call in calls])
         if "0x" in answers:
             raise UserError(f"there is no rollup at {self.address} on shard {self.shard}: copy its address from rollup start")
         return [artefact(NAME).decode_result(name, 0, bytes.fromhex(answer[2:])) for name, answer in zip(names, answers, strict=True)]
@@ -86,7 +85,7 @@ class Settlement:
     def read(self, name: str, *arguments: object) -> str:
         """What a view of the contract returns, as hexadecimal text."""
         data = artefact(NAME).call(name, arguments)
-        return str(self.ask("eth_call", {"to": self.address, "data": "0x" + data.hex()}, "latest"))
+        return str(self.rpc.call("eth_call", {"to": self.address, "data": "0x" + data.hex()}, "latest"))
 
     @cached_property
     def terms(self) -> Terms:
@@ -115,7 +114,7 @@ class Settlement:
     def is_over(self, batch: int) -> bool:
         """Whether the window of a batch is over."""
         (_, until, until_block) = artefact(NAME).decode_result("window", 1, bytes.fromhex(self.read("window", batch)[2:]))
-        head = self.ask("eth_getBlockByNumber", "latest", False)
+        head = self.rpc.call("eth_getBlockByNumber", "latest", False)
         return bool(int(head["timestamp"], 16) >= until and int(head["number"], 16) >= until_block)
 
     def _logs(self, event: str, first: int, last: int) -> Iterator[dict[str, Any]]:
@@ -125,7 +124,7 @@ class Settlement:
             end = min(last, first + size - 1)
             wanted = {"address": self.address, "topics": [topic], "fromBlock": hex(first), "toBlock": hex(end)}
             try:
-                found = self.ask("eth_getLogs", wanted)
+                found = self.rpc.call("eth_getLogs", wanted)
             except CallRefused:
                 # There are too many for one answer, unless all are in one block.
                 if end == first:
@@ -137,7 +136,7 @@ class Settlement:
 
     def deposits(self, first: int = 0) -> Sequence[CrossShardReceipt]:
         """Deposits and calls from a place on, in order. Earlier ones are forgotten."""
-        last = int(self.ask("eth_blockNumber"), 16)
+        last = int(self.rpc.call("eth_blockNumber"), 16)
         for log in self._logs("Deposited", self._deposits_from, last):
             nonce = int(log["topics"][1], 16)
             self._deposits_from = int(log["blockNumber"], 16)
@@ -161,12 +160,12 @@ class Settlement:
 
     def _now(self) -> float:
         """An idle shard has an old block, and one for development may be ahead."""
-        return max(time.time(), int(self.ask("eth_getBlockByNumber", "latest", False)["timestamp"], 16))
+        return max(time.time(), int(self.rpc.call("eth_getBlockByNumber", "latest", False)["timestamp"], 16))
 
     def posted(self) -> tuple[dict[int, str], State]:
         """By index, the transactions that posted the batches which stand. A batch that has fallen gives its index to the next one."""
         # In this order, so that no batch of the state is missing.
-        state, last = self.state(), int(self.ask("eth_blockNumber"), 16)
+        state, last = self.state(), int(self.rpc.call("eth_blockNumber"), 16)
         for log in self._logs("Posted", self._batches_from, last):
             index = int(log["topics"][1], 16)
             self._posted[index], self._count = log["transactionHash"], index + 1
@@ -184,7 +183,7 @@ class Settlement:
 
     def newest(self) -> Batch | None:
         """The newest batch, without a look at all others."""
-        wanted, last = self.state().batches - 1, int(self.ask("eth_blockNumber"), 16)
+        wanted, last = self.state().batches - 1, int(self.rpc.call("eth_blockNumber"), 16)
         while wanted >= 0 and last >= 0:
             for log in reversed(list(self._logs("Posted", max(0, last - LOG_BLOCKS + 1), last))):
                 if int(log["topics"][1], 16) == wanted:
@@ -193,7 +192,7 @@ class Settlement:
         return None
 
     def _batch(self, index: int, transaction: str) -> Batch:
-        call = self.ask("eth_getTransactionByHash", transaction)
+        call = self.rpc.call("eth_getTransactionByHash", transaction)
         data = bytes.fromhex(call["input"][2:])
         if call.get("kind") == hex(ReceiptKind.CALL_WITH_CALLBACK):
             data = data[CALLBACK_GAS_BYTES:]  # the contract does not see the callback's gas
@@ -217,7 +216,10 @@ class Settlement:
 
     def call_urgently(self, key: str, method: str, *arguments: object, gas: int, cost_max: int, is_due: Callable[[], bool]) -> bool:
         """A call for which a higher and higher tip is paid. Whether it succeeded. See `send_urgently`."""
-        receipt = send_urgently(self.ask, key, self.address, artefact(NAME).call(method, arguments), gas, cost_max, is_due)
+        receipt = TransactionSender(self.rpc).send_with_rising_tip(
+            load_account(key), bytes.fromhex(self.address[2:]), artefact(NAME).call(method, arguments), gas,
+            cost_max=cost_max, retry_seconds=RETRY_SECONDS, poll_seconds=RETRY_POLL_SECONDS, is_needed=is_due,
+        )  # fmt: skip
         return receipt is not None and int(receipt["status"], 16) == 1
 
 
@@ -232,7 +234,7 @@ def gas_limit_on(client: Client, shard: int) -> int:
     Raises:
         UserError: it judges none.
     """
-    word = client.batch([("eth_getStorageAt", ("0x" + REPLAY.hex(), hex(REPLAY_GAS_SLOT), "latest"))], f"/shard/{shard}")[0]
+    word = ShardClient(client, shard).call("eth_getStorageAt", "0x" + REPLAY.hex(), hex(REPLAY_GAS_SLOT), "latest")
     if not int(word, 16):
         raise UserError("this network follows version 1 of the rules, which has no rollups: make a new network")
     return int(word, 16)

@@ -11,30 +11,15 @@ from eth_account.signers.local import LocalAccount
 
 from primitives.errors import UserError
 from shardnet.apps.scenarios.contracts import Payment, payments
-from shardnet.client.rpc import CallRefused, Unreachable
+from shardnet.client.rpc import BatchClient, CallRefused, Calls
+from shardnet.client.sender import POLL_SECONDS, Fees, RetryingClient, TransactionSender
 
 GAS = 3_500_000
 """Limit of a transaction, which is enough to create the largest contract of the kit."""
 TRANSFER_GAS = 100_000
 """The same where coins are sent, perhaps to a contract."""
-TIP_WEI = 10**9
 BASE_FEE_MULTIPLE = 4
 """Of the newest base fee: what a transaction offers at most."""
-POLL_SECONDS = 0.1
-BATCH_MAX = 100
-"""Calls in one request."""
-BUSY = (-32002, -32005)
-"""Codes of errors that say only that the node has no time."""
-TAKEN = ("already known", "nonce too low")
-"""What it answers if it has a transaction from the first time."""
-
-
-class Asking(Protocol):
-    """What answers JSON-RPC calls; `shardnet.client.rpc.Client` does."""
-
-    def batch(self, calls: Sequence[tuple[str, Sequence[object]]], path: str | None = None) -> list[Any]:
-        """The results of several calls."""
-        ...
 
 
 class HasAddress(Protocol):
@@ -98,43 +83,20 @@ class Receipt:
 class Chain:
     """A shard."""
 
-    def __init__(self, client: Asking, shard: int, seconds_max: float) -> None:
+    def __init__(self, client: BatchClient, shard: int, seconds_max: float) -> None:
         """`seconds_max` is how long a transaction or a message may take."""
-        self.shard, self._client, self._seconds_max = shard, client, seconds_max
+        self.shard, self._timeout = shard, seconds_max
+        self._rpc = RetryingClient(client, shard, seconds_max, self.pause)
         self.chain_id = int(self.ask("eth_chainId"), 16)
+        self._sender = TransactionSender(self._rpc, self.chain_id, BASE_FEE_MULTIPLE)
 
     def ask(self, method: str, *arguments: object) -> Any:
         """The result of one JSON-RPC call."""
-        return self.ask_many([(method, arguments)])[0]
+        return self._rpc.call(method, *arguments)
 
-    def ask_many(self, calls: Sequence[tuple[str, Sequence[object]]]) -> list[Any]:
+    def ask_many(self, calls: Calls) -> list[Any]:
         """The results of many calls."""
-        parts = [calls[at : at + BATCH_MAX] for at in range(0, len(calls), BATCH_MAX)]
-        return [answer for part in parts for answer in self._patiently(part, time.monotonic() + self._seconds_max)]
-
-    def _patiently(self, calls: Sequence[tuple[str, Sequence[object]]], deadline: float, is_again: bool = False) -> list[Any]:
-        """The results of one request.
-
-        A busy node gets it again, in two halves if it refused it. Transactions that it took the first time have no result then.
-        """
-        while True:
-            try:
-                return self._client.batch(calls, f"/shard/{self.shard}")
-            except Unreachable:
-                self.pause(deadline, "does not answer")
-                is_again = True
-                continue
-            except CallRefused as error:
-                is_taken = is_again and error.message in TAKEN
-                if not is_taken and error.code not in BUSY:
-                    raise
-            if len(calls) > 1:
-                parts = calls[: len(calls) // 2], calls[len(calls) // 2 :]
-                return [answer for part in parts for answer in self._patiently(part, deadline, True)]
-            if is_taken:
-                return [None]
-            self.pause(deadline, "is busy")
-            is_again = True
+        return self._rpc.batch(calls)
 
     def balances(self, addresses: Sequence[str]) -> list[int]:
         """In wei."""
@@ -142,21 +104,13 @@ class Chain:
 
     def max_fee(self) -> int:
         """Wei a gas that a transaction offers at most."""
-        return BASE_FEE_MULTIPLE * int(self.ask("eth_getBlockByNumber", "latest", False)["baseFeePerGas"], 16) + TIP_WEI
+        return self._sender.fees().max_fee
 
     def send(self, transactions: Sequence[Transaction], fee: tuple[int, int] | None = None) -> list[str]:
         """Signs and sends. Returns the hashes. `fee` has wei a gas: at most, and for the proposer."""
-        max_fee, tip = fee or (self.max_fee(), TIP_WEI)
-        calls, hashes = [], []
-        for each in transactions:
-            signed = each.account.sign_transaction({
-                "chainId": self.chain_id, "nonce": each.nonce, "to": bytes.fromhex(each.to[2:]), "value": each.value, "data": each.data,
-                "gas": each.gas, "maxFeePerGas": max_fee, "maxPriorityFeePerGas": tip,
-            })  # fmt: skip
-            calls.append(("eth_sendRawTransaction", ("0x" + signed.raw_transaction.hex().removeprefix("0x"),)))
-            hashes.append("0x" + signed.hash.hex().removeprefix("0x"))
-        self.ask_many(calls)
-        return hashes
+        fees, sign = Fees(*fee) if fee else self._sender.fees(), self._sender.sign
+        raws = [sign(each.account, each.nonce, bytes.fromhex(each.to[2:]), each.value, each.data, each.gas, fees) for each in transactions]
+        return self._sender.send_all(raws)
 
     def receipts(self, transactions: Sequence[Transaction], hashes: Sequence[str]) -> list[Receipt]:
         """Waits until all are in blocks.
@@ -164,17 +118,12 @@ class Chain:
         Raises:
             NotPlayed: one failed, or the shard took too long.
         """
-        found: dict[str, Any] = {}
-        deadline = time.monotonic() + self._seconds_max
-        while missing := [each for each in hashes if each not in found]:
-            answers = self.ask_many([("eth_getTransactionReceipt", (each,)) for each in missing])
-            found |= {name: answer for name, answer in zip(missing, answers, strict=True) if answer is not None}
-            if len(found) < len(hashes):
-                self.pause(deadline, "takes no transactions")
-        for each, name in zip(transactions, hashes, strict=True):
-            if found[name]["status"] != "0x1":
-                raise NotPlayed(f"{each.words} failed on shard {self.shard}{self._reason(each, found[name])}: run the scenario again")
-        return [_receipt(found[name]) for name in hashes]
+        deadline = time.monotonic() + self._timeout
+        found = self._sender.wait_for_receipts(hashes, deadline, lambda: self._timeout_error("takes no transactions"))
+        for each, receipt in zip(transactions, found, strict=True):
+            if receipt["status"] != "0x1":
+                raise NotPlayed(f"{each.words} failed on shard {self.shard}{self._reason(each, receipt)}: run the scenario again")
+        return [_receipt(receipt) for receipt in found]
 
     def pause(self, deadline: float, problem: str) -> None:
         """Waits a moment for the network.
@@ -183,9 +132,12 @@ class Chain:
             NotPlayed: the deadline is over.
         """
         if time.monotonic() > deadline:
-            advice = "see shardnet status, and run the scenario again when its blocks grow"
-            raise NotPlayed(f"shard {self.shard} {problem} for {self._seconds_max:g} s: {advice}")
+            raise self._timeout_error(problem)
         time.sleep(POLL_SECONDS)
+
+    def _timeout_error(self, problem: str) -> NotPlayed:
+        advice = "see shardnet status, and run the scenario again when its blocks grow"
+        return NotPlayed(f"shard {self.shard} {problem} for {self._timeout:g} s: {advice}")
 
     def _reason(self, failed: Transaction, receipt: dict[str, Any]) -> str:
         """Why a transaction failed, as its repetition in the same block says; nothing where it says nothing."""
@@ -201,6 +153,6 @@ class Chain:
         return None
 
 
-def _receipt(told: dict[str, Any]) -> Receipt:
-    cost = int(told["gasUsed"], 16) * int(told["effectiveGasPrice"], 16)
-    return Receipt(told["transactionHash"], int(told["blockNumber"], 16), cost, tuple(payments(told["logs"])))
+def _receipt(result: dict[str, Any]) -> Receipt:
+    cost = int(result["gasUsed"], 16) * int(result["effectiveGasPrice"], 16)
+    return Receipt(result["transactionHash"], int(result["blockNumber"], 16), cost, tuple(payments(result["logs"])))

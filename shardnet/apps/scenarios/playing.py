@@ -13,11 +13,12 @@ from primitives.hashing import keccak256
 from shard.contracts.artefacts import DEPLOYER
 from shardnet.apps.scenarios.account import Account, Accounts
 from shardnet.apps.scenarios.books import Books, is_sound, summary, with_network
-from shardnet.apps.scenarios.chain import GAS, Asking, Chain, NotPlayed, WrongNetwork
+from shardnet.apps.scenarios.chain import GAS, Chain, NotPlayed, WrongNetwork
 from shardnet.apps.scenarios.packs import OF_CONTRACTS, OF_NETWORK, load
 from shardnet.apps.scenarios.paying import pay_out
 from shardnet.apps.scenarios.report import COIN, Story
 from shardnet.apps.scenarios.stage import Actor, Stage, fund, no_key
+from shardnet.client.rpc import BatchClient
 
 ACTOR_COINS = 100 * COIN
 """That each actor gets on each shard."""
@@ -83,7 +84,7 @@ class Outcome:
         }  # fmt: skip
 
 
-def perform(client: Callable[[], Asking], wanted: PlayOptions, tell: Callable[[str], None]) -> Outcome:
+def perform(client: Callable[[], BatchClient], wanted: PlayOptions, tell: Callable[[str], None]) -> Outcome:
     """Plays a scenario. `client` opens a connection of its own for each play; `tell` takes the sentences of the first.
 
     Raises:

@@ -15,7 +15,8 @@ from primitives.errors import InvalidConfig
 from primitives.hashing import keccak256
 from shard.contracts import OUTBOX, OUTBOX_CONTRACT
 from shard.contracts.artefacts import DEPLOYER, Artefact, artefact, created_address
-from shardnet.apps.scenarios.chain import GAS, TRANSFER_GAS, Asking, Chain, NotPlayed, Receipt, Transaction
+from shardnet.apps.scenarios.chain import GAS, TRANSFER_GAS, Chain, NotPlayed, Receipt, Transaction
+from shardnet.client.rpc import BatchClient
 
 QUOTE_PERCENT = 150
 """Of the price of a message: what is attached, as the base fee may rise until the block. The excess comes back."""
@@ -114,7 +115,7 @@ class Stage:
     """
 
     def __init__(
-        self, client: Asking, shard_count: int, shards_used: int, salt: bytes, seconds_max: float, first: int, lot: Random,
+        self, client: BatchClient, shard_count: int, shards_used: int, salt: bytes, seconds_max: float, first: int, lot: Random,
         tell: Callable[[str], None] = lambda sentence: None,
     ) -> None:  # fmt: skip
         """`salt` decides the accounts and addresses; shard 0 of the scenario is shard `first` of the network."""

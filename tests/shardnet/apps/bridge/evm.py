@@ -33,12 +33,13 @@ class LocalChain(Chain):
         self.id = self.world.shard.parameters.chain_id(shard)
         self.parameters = None if beacon is None else finished(get_parameters(beacon, [])) | {"economy": {"unbonding": "0x8"}}
         self.height, self.epoch, self.committee = 1, 0, 0
+        self.rpc = self
         self.found, self.blocks = [], {}
         """Logs with their blocks, and the recorded header and state root by number."""
         self.before = lambda what, data: None
         """Runs before a transaction, with its name and data: a relayer may die there, or another one be faster."""
 
-    def ask(self, method, *arguments):
+    def call(self, method, *arguments):
         return getattr(self, "_" + method)(*arguments)
 
     def _eth_call(self, call, block):

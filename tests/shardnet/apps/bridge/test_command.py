@@ -60,7 +60,7 @@ def test_coins_that_only_went_out_arrive_on_the_new_chain_again(bridge):
 def test_a_call_that_failed_is_repeated_by_its_number(bridge):
     home, away = bridge.home, bridge.away
     receiver = created_address(bytes(32), CREATION)
-    home.chain.act(USER, GATEWAY, home.gateway, "sendMessage", home.ask("addressThere", receiver), b"hello", [])
+    home.chain.act(USER, GATEWAY, home.gateway, "sendMessage", home.read("addressThere", receiver), b"hello", [])
     assert "the call of message 1 failed on chain 735700: " in (told := bridge.run("up", "--to", "http://x"))
     assert "bridge retry 1 repeats it" in told
     assert "it fails again" in bridge.run("retry", "1", key=KEYS[1])

@@ -5,10 +5,10 @@ import pytest
 from primitives.receipts import CrossShardReceipt, ReceiptKind
 from shard.database import MemoryDatabase
 from shardnet.apps.rollup import follower as module
-from shardnet.apps.rollup import urgent
 from shardnet.apps.rollup.follower import Follower, follow
 from shardnet.apps.rollup.ledger import Ledger
 from shardnet.apps.rollup.posted import read_post
+from shardnet.client.sender import TIP_WEI
 from tests.shard.engine.support import address
 from tests.shardnet.apps.rollup.lab import BOND, CHAIN_ID, GAS, SEQUENCER, USER, VERIFIER
 from tests.shardnet.apps.rollup.node import DirectSettlement, secret
@@ -81,16 +81,16 @@ def test_a_batch_that_comes_during_a_look_is_checked_by_the_next_one(lab, method
 
 def test_a_challenge_pays_more_until_it_is_in_a_block(lab, monkeypatch):
     """Who lied can fill the one place that a block has for it."""
-    monkeypatch.setattr(urgent, "TRY_SECONDS", 0.01)
+    monkeypatch.setattr("shardnet.apps.rollup.contract.RETRY_SECONDS", 0.01)
     lie(lab)
-    lab.node.tip_min = 10 * urgent.TIP_WEI
+    lab.node.tip_min = 10 * TIP_WEI
     Verifier(lab, lab.node).look()
     assert lab.contract.ask("count") == 1
 
 
 def test_a_payment_that_waited_cannot_hold_up_a_challenge(lab, monkeypatch):
     """It comes into a block at the last moment, and takes the number that the challenge was to have."""
-    monkeypatch.setattr(urgent, "TRY_SECONDS", 0.01)
+    monkeypatch.setattr("shardnet.apps.rollup.contract.RETRY_SECONDS", 0.01)
     lie(lab)
     lab.node.meanwhile("send_raw_transaction", lambda: lab.world.pay(VERIFIER, address(9), 1))
     Verifier(lab, lab.node).look()

@@ -1,0 +1,166 @@
+"""Signs transactions, sends them and waits for their receipts. No other module of the product signs a transaction."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable, Sequence
+from typing import TYPE_CHECKING, Any, NamedTuple, TypeVar
+
+from shardnet.client.rpc import BUSY_CODES, BatchClient, CallRefused, Calls, ShardClient, Unreachable
+
+if TYPE_CHECKING:
+    from eth_account.signers.local import LocalAccount
+
+POLL_SECONDS = 0.1
+TIP_WEI = 10**9
+"""Default priority fee offered to the proposer, in wei per gas."""
+BASE_FEE_MULTIPLE = 2
+"""Default fee cap as a multiple of the latest base fee. It stays sufficient through five full blocks."""
+BATCH_MAX = 100
+"""Maximum number of calls that `RetryingClient` puts in one request."""
+ALREADY_SENT = ("already known", "nonce too low")
+"""Error messages which, on a retry, mean that the node accepted the transaction the first time."""
+
+Value = TypeVar("Value")
+
+
+class Fees(NamedTuple):
+    """The EIP-1559 fee cap and priority fee of a transaction, in wei per gas."""
+
+    max_fee: int
+    tip: int
+
+
+def load_account(key: str | bytes) -> LocalAccount:
+    """Return the account of a secret key. `eth_account` is slow to import, so it is loaded on first use."""
+    from eth_account import Account
+
+    account: LocalAccount = Account.from_key(key)
+    return account
+
+
+def poll(fetch: Callable[[], Value | None], deadline: float, on_timeout: Callable[[], Exception], interval: float = POLL_SECONDS) -> Value:
+    """Call `fetch` until it returns something other than None. Raise `on_timeout()` once `time.monotonic()` passes `deadline`."""
+    while (value := fetch()) is None:
+        if time.monotonic() > deadline:
+            raise on_timeout()
+        time.sleep(interval)
+    return value
+
+
+class TransactionSender:
+    """Signs and sends the transactions of any account on one chain. Callers choose nonces and gas limits."""
+
+    def __init__(self, rpc: ShardClient, chain_id: int | None = None, fee_multiple: int = BASE_FEE_MULTIPLE) -> None:
+        """Create a sender. Without `chain_id`, the first signature fetches it from the node."""
+        self._rpc, self._chain_id, self._fee_multiple = rpc, chain_id, fee_multiple
+
+    def fees(self, block: dict[str, Any] | None = None, tip: int = TIP_WEI) -> Fees:
+        """Return the fees to offer after `block`, which defaults to the latest block."""
+        latest = self._rpc.call("eth_getBlockByNumber", "latest", False) if block is None else block
+        return Fees(self._fee_multiple * int(latest["baseFeePerGas"], 16) + tip, tip)
+
+    def sign(self, account: LocalAccount, nonce: int, to: bytes, value: int, data: bytes, gas: int, fees: Fees) -> str:
+        """Return a signed EIP-1559 transaction as hex. An empty `to` creates a contract."""
+        if self._chain_id is None:
+            self._chain_id = int(self._rpc.call("eth_chainId"), 16)
+        signed = account.sign_transaction({
+            "chainId": self._chain_id, "nonce": nonce, "to": to, "value": value, "data": data, "gas": gas,
+            "maxFeePerGas": fees.max_fee, "maxPriorityFeePerGas": fees.tip,
+        })  # fmt: skip
+        return "0x" + bytes(signed.raw_transaction).hex()
+
+    def send(self, raw: str) -> str:
+        """Submit a signed transaction and return the hash that the node reports."""
+        return str(self._rpc.call("eth_sendRawTransaction", raw))
+
+    def send_all(self, raws: Sequence[str]) -> list[str]:
+        """Submit signed transactions as a batch. Return their hashes, computed locally because a retried call may have no result."""
+        from primitives.hashing import keccak256
+
+        self._rpc.batch([("eth_sendRawTransaction", (raw,)) for raw in raws])
+        return ["0x" + keccak256(bytes.fromhex(raw[2:])).hex() for raw in raws]
+
+    def wait_for_receipts(
+        self, hashes: Sequence[str], deadline: float, on_timeout: Callable[[], Exception],
+        on_missing: Callable[[str], dict[str, Any] | None] = lambda _: None,
+    ) -> list[dict[str, Any]]:  # fmt: skip
+        """Wait until all transactions are in blocks and return their receipts in order. Raise `on_timeout()` after `deadline`.
+
+        Each poll calls `on_missing` with every hash that has no receipt. A result other than None is used as the receipt.
+        """
+        found: dict[str, dict[str, Any]] = {}
+
+        def fetch() -> list[dict[str, Any]] | None:
+            missing = [hash for hash in hashes if hash not in found]
+            for hash, result in zip(missing, self._rpc.batch([("eth_getTransactionReceipt", (each,)) for each in missing]), strict=True):
+                if (receipt := on_missing(hash) if result is None else result) is not None:
+                    found[hash] = receipt
+            return [found[hash] for hash in hashes] if found.keys() >= set(hashes) else None
+
+        return poll(fetch, deadline, on_timeout)
+
+    def send_with_rising_tip(
+        self, account: LocalAccount, to: bytes, data: bytes, gas: int, *, cost_max: int, retry_seconds: float, poll_seconds: float,
+        is_needed: Callable[[], bool],
+    ) -> dict[str, Any] | None:  # fmt: skip
+        """Send a call in place of any pending transaction, and resend it every `retry_seconds` until it is in a block.
+
+        Each retry doubles the tip, as long as it costs at most `cost_max` wei. Return the receipt, or None once `is_needed()` is false.
+        """
+        tip, sent, refusal = TIP_WEI, list[str](), None
+        while True:
+            nonce = int(self._rpc.call("eth_getTransactionCount", account.address, "latest"), 16)
+            raw = self.sign(account, nonce, to, 0, data, gas, self.fees(tip=tip))
+            try:
+                sent.append(self.send(raw))
+            except CallRefused as error:
+                # A transaction with this nonce is pending and offers as much, or is in a block by now.
+                refusal = error
+            end = time.monotonic() + retry_seconds
+            while sent and time.monotonic() < end:
+                for hash in sent:
+                    if (receipt := self._rpc.call("eth_getTransactionReceipt", hash)) is not None:
+                        return dict(receipt)
+                time.sleep(poll_seconds)
+            if not is_needed():
+                return None
+            if gas * 2 * tip <= cost_max:
+                tip *= 2
+            elif not sent and refusal is not None:
+                raise refusal
+
+
+class RetryingClient(ShardClient):
+    """A shard client that retries while the node is busy or unreachable. It is safe for sending transactions."""
+
+    def __init__(self, client: BatchClient, shard: int, timeout: float, pause: Callable[[float, str], None]) -> None:
+        """Retry each request for `timeout` seconds. `pause(deadline, problem)` sleeps between attempts, and raises after the deadline."""
+        super().__init__(client, shard)
+        self._timeout, self._pause = timeout, pause
+
+    def batch(self, calls: Calls) -> list[Any]:
+        """Return the results of any number of calls. A transaction that an earlier attempt delivered has the result None."""
+        parts = [calls[at : at + BATCH_MAX] for at in range(0, len(calls), BATCH_MAX)]
+        return [result for part in parts for result in self._retry(part, time.monotonic() + self._timeout)]
+
+    def _retry(self, calls: Calls, deadline: float, is_retry: bool = False) -> list[Any]:
+        """Send one request until it succeeds. Split it in halves if a busy node rejects it."""
+        while True:
+            try:
+                return super().batch(calls)
+            except Unreachable:
+                self._pause(deadline, "does not answer")
+                is_retry = True
+                continue
+            except CallRefused as error:
+                was_sent = is_retry and error.message in ALREADY_SENT
+                if not was_sent and error.code not in BUSY_CODES:
+                    raise
+            if len(calls) > 1:
+                halves = calls[: len(calls) // 2], calls[len(calls) // 2 :]
+                return [result for half in halves for result in self._retry(half, deadline, True)]
+            if was_sent:
+                return [None]
+            self._pause(deadline, "is busy")
+            is_retry = True
