@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any, TypeVar
 import click
 
 from primitives.errors import InvalidConfig, UserError
-from shardnet.apps.bridge.answers import sensible
+from shardnet.apps.bridge.responses import catch_malformed_responses
 from shardnet.cli.options import ADDRESS, AMOUNT, CONTRACT, SENDER, SHARD, on_network, open_client, print_json
 from shardnet.cli.steps import print_steps
 from shardnet.client.format import counted, show_coins
@@ -79,7 +79,7 @@ def bridge() -> None:
 @click.option("--needed", type=click.IntRange(1, HOLDERS_MAX), help="Holders that have to agree; all by default.")
 @_KEY
 @on_network
-@sensible()
+@catch_malformed_responses()
 def up(
     url: str, shard: int, name: str, owner: str | None, holders: tuple[str, ...], needed: int | None, key: str, data_dir: Path, node: int,
     rpc: str | None, as_json: bool,
@@ -127,7 +127,7 @@ def _connect(side: Side, other: Side, key: str, is_owner: bool, holders: tuple[s
         raise UserError(f"there is no bridge of this owner on {side.chain.name}: its owner has to run bridge up first")
     side.create(key)
     witness = create_witness(key, other.chain, side.chain, holders, needed)
-    side.chain.act(key, GATEWAY, side.gateway, "connect", side.peer, witness)
+    side.chain.transact(key, GATEWAY, side.gateway, "connect", side.peer, witness)
 
 
 def _relay(roads: tuple[Route, ...], key: str, as_json: bool) -> None:
@@ -135,7 +135,7 @@ def _relay(roads: tuple[Route, ...], key: str, as_json: bool) -> None:
     while True:
         for road in roads:
             try:
-                with sensible():
+                with catch_malformed_responses():
                     for sentence in road.step(key):
                         _report(as_json, sentence)
                         last = ""
@@ -163,18 +163,20 @@ def _trust(road: Route) -> str:
 @click.option("--timeout", type=click.FloatRange(1), default=120.0, show_default=True, help="Seconds to wait for the arrival.")
 @_KEY
 @on_network
-@sensible()
+@catch_malformed_responses()
 def send(
     amount: int, to: str, token: str, back: bool, timeout: float, key: str, data_dir: Path, node: int, rpc: str | None, as_json: bool
 ) -> None:
     """Send coins or tokens over the bridge, and wait until they arrive."""
-    from shardnet.apps.bridge.crossing import Transfer, cross
+    from shardnet.apps.bridge.transfer import Transfer, send_transfer
 
     if amount == 0:
         raise InvalidConfig("--amount", "must be more than 0")
     home, away = _sides(_settings(data_dir), data_dir, node, rpc)
     source, destination = (away, home) if back else (home, away)
-    print_steps(cross(source, destination, key, Transfer(token, to, amount, back), timeout), CommandTarget(data_dir, node, rpc), as_json)
+    print_steps(
+        send_transfer(source, destination, key, Transfer(token, to, amount, back), timeout), CommandTarget(data_dir, node, rpc), as_json
+    )
 
 
 @bridge.command(epilog="Example: shardnet bridge retry 3")
@@ -182,7 +184,7 @@ def send(
 @click.option("--back", is_flag=True, help="The message came from the other chain.")
 @_KEY
 @on_network
-@sensible()
+@catch_malformed_responses()
 def retry(number: int, back: bool, key: str, data_dir: Path, node: int, rpc: str | None, as_json: bool) -> None:
     """Repeat the call of a message that failed.
 
@@ -196,13 +198,13 @@ def retry(number: int, back: bool, key: str, data_dir: Path, node: int, rpc: str
         raise InvalidConfig("", f"{source.chain.name} has not sent so many messages: bridge send and bridge up print the number")
     [message] = source.messages(number, number)
     call = message.sender, message.recipient, message.payload
-    receipt = destination.chain.act(key, GATEWAY, destination.gateway, "retry", number, call)
+    receipt = destination.chain.transact(key, GATEWAY, destination.gateway, "retry", number, call)
     _report(as_json, f"message {number} arrived on {destination.chain.name}: {receipt['transactionHash']}")
 
 
 @bridge.command(epilog="Example: shardnet bridge status")
 @on_network
-@sensible()
+@catch_malformed_responses()
 def status(data_dir: Path, node: int, rpc: str | None, as_json: bool) -> None:
     """Show what waits, whom the bridge trusts, and whether its coins add up."""
     from shardnet.apps.bridge.side import LOCKBOX, MODEL

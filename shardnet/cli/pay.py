@@ -166,7 +166,7 @@ def open_channel(
     as_json: bool,
 ) -> None:  # fmt: skip
     """Open a payment channel with the party at URL, or add coins to it."""
-    from shardnet.apps.payments.home import SECONDS_MAX
+    from shardnet.apps.payments.home import TRANSACTION_TIMEOUT_SECONDS
     from shardnet.apps.payments.rules import check_period
 
     if period is not None:
@@ -181,7 +181,7 @@ def open_channel(
         if deposit:
             yield from place.deposit(key, channel.terms, channel.me, deposit, shard)
         is_ready = lambda: place.state(channel.terms.id, "finalized").deposits[channel.me] >= before + deposit or None  # noqa: E731
-        wait_for_value(is_ready, "the deposit is in no final block", SECONDS_MAX)
+        wait_for_value(is_ready, "the deposit is in no final block", TRANSACTION_TIMEOUT_SECONDS)
         account.party.refresh(channel.terms.id)
         name = "0x" + channel.terms.id.hex()
         yield Step("open", f"{show_coins(before + deposit)} coins are ready in payment channel {name}", {"channel": name})
@@ -242,7 +242,7 @@ def list_channels(key: str, data_dir: Path, node: int, rpc: str | None, as_json:
 @on_network
 def close(channel: bytes, key: str, silent: bool, data_dir: Path, node: int, rpc: str | None, as_json: bool) -> None:
     """Pay both parties what they have, and end a payment channel."""
-    from shardnet.apps.payments.home import SECONDS_MAX
+    from shardnet.apps.payments.home import TRANSACTION_TIMEOUT_SECONDS
     from shardnet.apps.payments.watchtower import Watchtower
 
     account = _Account(key, 0, data_dir, node, rpc)
@@ -265,7 +265,7 @@ def close(channel: bytes, key: str, silent: bool, data_dir: Path, node: int, rpc
             left = f"waiting for the period to end: {seconds} s and at least {counted(blocks, 'blocks')} are left"
             yield Step("waiting", left, {"secondsLeft": seconds, "blocksLeft": blocks})
         guard = Watchtower(key, account.homes, account.store, account.party)
-        for sentence in guard.end(channel, found.terms.period + SECONDS_MAX):
+        for sentence in guard.end(channel, found.terms.period + TRANSACTION_TIMEOUT_SECONDS):
             yield Step("guarded", sentence, {"event": sentence})
         me, shard = found.terms.parties[found.me], found.terms.shards[found.me]
         if waiting := home.owed(me, shard):

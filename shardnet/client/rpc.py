@@ -103,9 +103,9 @@ class Client:
             raise Unreachable(
                 f"{self.url} answers, but not as JSON-RPC does: it may be another of the node's ports; {_ADDRESS_HINT}"
             ) from error
-        for (method, _), (_, refusal) in zip(calls, entries, strict=True):
-            if refusal is not None:
-                raise CallRefused(method, *refusal)
+        for (method, _), (_, failure) in zip(calls, entries, strict=True):
+            if failure is not None:
+                raise CallRefused(method, *failure)
         return [result for result, _ in entries]
 
     def close(self) -> None:

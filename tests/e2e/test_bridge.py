@@ -123,7 +123,7 @@ def test_a_message_whose_call_takes_too_long_holds_up_no_coins(tmp_path):
             assert gone.returncode == 0, gone.stderr
         with sides(cluster, url) as (_, away):
             to = away.read("addressThere", greedy)
-            away.chain.act(TEST_ACCOUNTS[5].key, GATEWAY, away.gateway, "sendMessage", to, b"", [])
+            away.chain.transact(TEST_ACCOUNTS[5].key, GATEWAY, away.gateway, "sendMessage", to, b"", [])
         waits = command(cluster, "bridge", "send", "--amount", "0.5", "--to", FRIEND, "--from", "1", "--back", "--timeout", "1")
         assert "the message waits" in waits.stderr
         home = cluster.client(0, 0)
@@ -141,4 +141,4 @@ def _forge(cluster, url):
         assert forged != true.payload
         for payload in (forged, true.payload):
             with pytest.raises(NotCompleted, match="nobody vouches for these messages"):
-                home.chain.act(TEST_ACCOUNTS[5].key, GATEWAY, home.gateway, "receive", [(true.sender, true.recipient, payload)])
+                home.chain.transact(TEST_ACCOUNTS[5].key, GATEWAY, home.gateway, "receive", [(true.sender, true.recipient, payload)])

@@ -30,7 +30,7 @@ with serving() as server:
     "answer of a party": """
 from shardnet.apps.payments.wire import Agreed, Peer, Refused
 Peer._exchange = lambda *_: (200, DEEP)
-pytest.raises(Refused, Peer("http://127.0.0.1:1").ask, "bill", Agreed(), Agreed)
+pytest.raises(Refused, Peer("http://127.0.0.1:1").request, "bill", Agreed(), Agreed)
 """,
     "answer of a node": r"""
 from shardnet.client.rpc import Client, Unreachable

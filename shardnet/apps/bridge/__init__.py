@@ -7,6 +7,6 @@
 | `light.py` | final beacon blocks, as the light client `shard/contracts/kit/beacon_light.vy` takes them |
 | `side.py` | the contracts of a bridge on one chain, whose addresses follow from its settings |
 | `witness.py` | who vouches for one side on the other: a light client, or named accounts |
-| `crossing.py` | a user's coins or tokens, followed to their arrival |
+| `transfer.py` | a user's coins or tokens, followed to their arrival |
 | `relay.py` | brings messages over, without a state of its own |
 """

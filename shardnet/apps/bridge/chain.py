@@ -16,18 +16,18 @@ from shardnet.client.rpc import BUSY_CODES, ERROR_HINTS, CallRefused, Client, Sh
 from shardnet.client.sender import TransactionSender, load_account
 from shardnet.client.tracker import NotCompleted, TransactionRequest, TransactionTracker
 
-SECONDS_MAX = 120.0
+TRANSACTION_TIMEOUT_SECONDS = 120.0
 """For a transaction."""
-SHORT_SECONDS_MAX = 30.0
+SHORT_TIMEOUT_SECONDS = 30.0
 """The same where another shard can call instead. Only nodes that make the shard's blocks know that a transaction is too slow."""
 GAS_PERCENT = 120
 """Of the estimate: the state may change until the transaction is in a block."""
 SALT = bytes(32)
 TRANSACTION_GAS = 21_000
-TIMEOUT = -32002
+TIMEOUT_CODE = -32002
 TOO_SLOW = "execution too slow"
 """How a node of a shard refuses a transaction that ran for too long."""
-FOR_ANYBODY = frozenset({"update", "change", "prove", "receive", "retry"})
+PERMISSIONLESS = frozenset({"update", "change", "prove", "receive", "retry"})
 """Functions that serve every caller alike. The sender of a call from another shard is an alias."""
 
 
@@ -70,14 +70,14 @@ class Chain:
         """
         code = artefact(contract)
         try:
-            answer = self.rpc.call("eth_call", {"to": address, "data": "0x" + code.call(method, arguments).hex()}, block)
+            result = self.rpc.call("eth_call", {"to": address, "data": "0x" + code.call(method, arguments).hex()}, block)
         except CallRefused as error:
             if error.code in ERROR_HINTS:
                 raise  # the node is busy
             raise Reverted(f"{address} on {self.name} does not answer {method}: {error.message}") from error
-        return None if answer == "0x" else code.decode_result(method, len(arguments), bytes.fromhex(answer[2:]))
+        return None if result == "0x" else code.decode_result(method, len(arguments), bytes.fromhex(result[2:]))
 
-    def act(self, key: str, contract: str, address: str, method: str, *arguments: object, value: int = 0) -> dict[str, Any]:
+    def transact(self, key: str, contract: str, address: str, method: str, *arguments: object, value: int = 0) -> dict[str, Any]:
         """Calls a function in a transaction. Returns the receipt.
 
         Raises:
@@ -101,14 +101,14 @@ class Chain:
 
     def logs(self, address: str, topics: Sequence[bytes], first: int, last: int | None = None) -> list[dict[str, Any]]:
         """Events of a contract."""
-        wanted = {
+        query = {
             "address": address, "topics": ["0x" + topic.hex() for topic in topics], "fromBlock": hex(first),
             "toBlock": "latest" if last is None else hex(last),
         }  # fmt: skip
-        found: list[dict[str, Any]] = self.rpc.call("eth_getLogs", wanted)
+        found: list[dict[str, Any]] = self.rpc.call("eth_getLogs", query)
         return found
 
-    def send(self, key: str, to: str, data: bytes, value: int, what: str) -> dict[str, Any]:
+    def send(self, key: str, to: str, data: bytes, value: int, action: str) -> dict[str, Any]:
         """A transaction, followed into its block. If it runs too long for a shard, another shard may call instead.
 
         Raises:
@@ -123,20 +123,20 @@ class Chain:
         try:
             gas = int(self.rpc.call("eth_estimateGas", call), 16)
         except CallRefused as error:
-            if error.code == TIMEOUT and what in FOR_ANYBODY:
-                return self._send_from_another_shard(key, to, data, 0, what)
-            raise NotCompleted(f"{what} is refused on {self.name}: {error.message}") from error
+            if error.code == TIMEOUT_CODE and action in PERMISSIONLESS:
+                return self._send_from_another_shard(key, to, data, 0, action)
+            raise NotCompleted(f"{action} is refused on {self.name}: {error.message}") from error
         sender, fees = self._sender, self._sender.fees()
         nonce = int(self.rpc.call("eth_getTransactionCount", account.address, "pending"), 16)
         raw = sender.sign(account, nonce, bytes.fromhex(to[2:]), value, data, gas * GAS_PERCENT // 100, fees)
         name = sender.send(raw)
-        has_other_way = self._shards > 1 and what in FOR_ANYBODY
-        timeout = SHORT_SECONDS_MAX if has_other_way else SECONDS_MAX
-        late = NotCompleted(f"{what} ({name}) is in no block of {self.name} after {timeout:g} s")
+        has_fallback = self._shards > 1 and action in PERMISSIONLESS
+        timeout = SHORT_TIMEOUT_SECONDS if has_fallback else TRANSACTION_TIMEOUT_SECONDS
+        late = NotCompleted(f"{action} ({name}) is in no block of {self.name} after {timeout:g} s")
         try:
             (receipt,) = sender.wait_for_receipts([name], time.monotonic() + timeout, lambda: late, lambda _: self._resend(name, raw))
         except NotCompleted:
-            if not has_other_way:
+            if not has_fallback:
                 raise
             # an empty transaction takes its place, or the next ones would wait behind it
             fees = outbid(self.rpc, account.address, nonce, fees)
@@ -144,9 +144,9 @@ class Chain:
                 sender.send(sender.sign(account, nonce, bytes.fromhex(account.address[2:]), 0, b"", TRANSACTION_GAS, fees))
             receipt = {}
         if not receipt:
-            return self._send_from_another_shard(key, to, data, gas, what)
+            return self._send_from_another_shard(key, to, data, gas, action)
         if receipt["status"] != "0x1":
-            raise NotCompleted(f"{what} failed on {self.name}: {name}")
+            raise NotCompleted(f"{action} failed on {self.name}: {name}")
         return receipt
 
     @property
@@ -163,13 +163,15 @@ class Chain:
                 return {} if TOO_SLOW in error.message else None
         return None
 
-    def _send_from_another_shard(self, key: str, to: str, data: bytes, gas: int, what: str) -> dict[str, Any]:
+    def _send_from_another_shard(self, key: str, to: str, data: bytes, gas: int, action: str) -> dict[str, Any]:
         """Calls from other shards have to be delivered, however long they run. `gas` is what it needs, as far as that is known."""
         gas_max = 0 if self.parameters is None else int(self.parameters["receiptGasMax"], 16)
-        if self._shards == 1 or gas > gas_max or what not in FOR_ANYBODY:
-            raise NotCompleted(f"{what} takes too long for a transaction on {self.name}, and no other shard can call it")
+        if self._shards == 1 or gas > gas_max or action not in PERMISSIONLESS:
+            raise NotCompleted(f"{action} takes too long for a transaction on {self.name}, and no other shard can call it")
         call = outbox.Call(gas_max, load_account(key).address.lower(), data)
-        wanted = TransactionRequest(key, to, 0, (self.shard + 1) % self._shards, self.shard, data, "finalized", call)
-        called = next(step for step in TransactionTracker(self._client, wanted, SECONDS_MAX).steps() if step.name == "called")
+        request = TransactionRequest(key, to, 0, (self.shard + 1) % self._shards, self.shard, data, "finalized", call)
+        called = next(
+            step for step in TransactionTracker(self._client, request, TRANSACTION_TIMEOUT_SECONDS).steps() if step.name == "called"
+        )
         receipt: dict[str, Any] = self.rpc.call("eth_getTransactionReceipt", called.details["hash"])
         return receipt

@@ -38,23 +38,23 @@ def _signature(signature: bytes) -> bytes:
 class Finality:
     """A final beacon block with its proofs."""
 
-    def __init__(self, answer: dict[str, Any]) -> None:
+    def __init__(self, result: dict[str, Any]) -> None:
         """`answer` is that of `beacon_getFinality`."""
-        self._answer = answer
-        self.header = BeaconHeader.decode(bytes.fromhex(answer["header"][2:]))
-        self.height, self.instance = self.header.height, int(answer["finalization"]["epoch"], 16)
-        self.stakes = [int(member["stake"], 16) for member in answer["members"]]
-        self.committee = b"".join(point(bytes.fromhex(member["publicKey"][2:])) for member in answer["members"]), self.stakes
+        self._result = result
+        self.header = BeaconHeader.decode(bytes.fromhex(result["header"][2:]))
+        self.height, self.instance = self.header.height, int(result["finalization"]["epoch"], 16)
+        self.stakes = [int(member["stake"], 16) for member in result["members"]]
+        self.committee = b"".join(point(bytes.fromhex(member["publicKey"][2:])) for member in result["members"]), self.stakes
         """As the contract takes it."""
-        successor = answer["successor"]
+        successor = result["successor"]
         self.successor = None if successor is None else SetProof.decode(bytes.fromhex(successor[2:]))
-        self.shard: dict[str, Any] | None = answer["shard"]
+        self.shard: dict[str, Any] | None = result["shard"]
 
     @property
     def final(self) -> tuple[object, ...]:
         """The block and its signature."""
-        finalization = self._answer["finalization"]
-        signers = sum(1 << place for place, member in enumerate(self._answer["members"]) if member["signed"])
+        finalization = self._result["finalization"]
+        signers = sum(1 << place for place, member in enumerate(self._result["members"]) if member["signed"])
         signature = _signature(bytes.fromhex(finalization["signature"][2:]))
         return list(field_roots(self.header).values()), self.instance, int(finalization["view"], 16), signers, signature
 

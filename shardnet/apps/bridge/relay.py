@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from primitives.errors import UserError
 from shard.contracts.artefacts import artefact
 from shardnet.apps.bridge.side import BATCH_MAX, GATEWAY, Side
-from shardnet.apps.bridge.witness import Witness, witness_of
+from shardnet.apps.bridge.witness import Witness, load_witness
 from shardnet.client.format import counted
 from shardnet.client.hints import own_command
 from shardnet.client.tracker import NotCompleted
@@ -41,10 +41,10 @@ class Route:
     def __init__(self, source: Side, destination: Side, *, is_back: bool = False) -> None:
         """`is_back` if it leads to this network. Raises UserError where the bridge does not lead there."""
         self.source, self.destination, self._is_back = source, destination, is_back
-        self.witness: Witness = witness_of(source, destination.chain, self._connected())
+        self.witness: Witness = load_witness(source, destination.chain, self._witness_address())
         self._count_max = BATCH_MAX
 
-    def _connected(self) -> str:
+    def _witness_address(self) -> str:
         """Address of the witness."""
         witness = self.destination.witness
         if witness is None:
@@ -57,7 +57,7 @@ class Route:
 
     def step(self, key: str) -> Iterator[str]:
         """Does what can be done now. Yields what was done."""
-        self._connected()  # anvil forgets everything when it ends
+        self._witness_address()  # anvil forgets everything when it ends
         self.witness.check()
         sent, received = self.counts()
         yield from self.witness.refresh(key)
@@ -77,7 +77,7 @@ class Route:
     def _deliver(self, key: str, first: int, last: int) -> Iterator[str]:
         here, there = self.source.chain.name, self.destination.chain.name
         batch = [(message.sender, message.recipient, message.payload) for message in self.source.messages(first, last)]
-        receipt = self.destination.chain.act(key, GATEWAY, self.destination.gateway, "receive", batch)
+        receipt = self.destination.chain.transact(key, GATEWAY, self.destination.gateway, "receive", batch)
         yield f"{len(batch)} message{'s' if len(batch) > 1 else ''} from {here} to {there}"
         topic = "0x" + artefact(GATEWAY).topics["Received"].hex()
         for log in receipt["logs"]:

@@ -10,14 +10,14 @@ from eth_utils import to_checksum_address
 
 from primitives.errors import UserError
 from shard.contracts.artefacts import artefact, created_address
-from shardnet.apps.bridge.chain import SALT, SECONDS_MAX, Chain, Reverted
+from shardnet.apps.bridge.chain import SALT, TRANSACTION_TIMEOUT_SECONDS, Chain, Reverted
 from shardnet.apps.bridge.light import MEMBERS_MAX, MEMBERS_ON_SHARDS_MAX, Finality, change_arguments, creation_arguments
 from shardnet.apps.bridge.side import GATEWAY, Side, accumulator_slot
 from shardnet.client.hints import own_command
 from shardnet.client.tracker import wait_for_value
 
 LIGHT, HOLDERS = "kit/beacon_light", "kit/holders"
-FINALITY_SECONDS_MAX = 20.0
+FINALITY_TIMEOUT_SECONDS = 20.0
 """To wait for a block that a known committee has signed."""
 
 
@@ -54,22 +54,24 @@ def create_witness(key: str, source: Chain, there: Chain, holders: Sequence[str]
     """
     if source.parameters is None:
         return there.create(key, HOLDERS, (list(holders), needed))
-    lack = f"the network of {source.name} has no final beacon block"
-    found: dict[str, Any] = wait_for_value(lambda: source.rpc.call("beacon_getFinality", hex(source.shard)), lack, SECONDS_MAX)
-    count, most = len(found["members"]), MEMBERS_MAX if there.parameters is None else MEMBERS_ON_SHARDS_MAX
-    if count > most:
-        raise UserError(f"{source.name} is of a network with {count} validators, and a light client on {there.name} can follow {most}")
+    problem = f"the network of {source.name} has no final beacon block"
+    found: dict[str, Any] = wait_for_value(
+        lambda: source.rpc.call("beacon_getFinality", hex(source.shard)), problem, TRANSACTION_TIMEOUT_SECONDS
+    )
+    count, limit = len(found["members"]), MEMBERS_MAX if there.parameters is None else MEMBERS_ON_SHARDS_MAX
+    if count > limit:
+        raise UserError(f"{source.name} is of a network with {count} validators, and a light client on {there.name} can follow {limit}")
     finality = Finality(found)
     return there.create(key, LIGHT, creation_arguments(source.parameters, finality.instance, finality.committee))
 
 
-def witness_of(source: Side, there: Chain, address: str) -> Witness:
+def load_witness(source: Side, there: Chain, address: str) -> Witness:
     """The witness for one side of a bridge.
 
     Raises:
         UserError: the bridge's owner named a contract that could vouch for anything.
     """
-    witness = Named(source, there, address) if source.chain.parameters is None else Light(source, there, address)
+    witness = AttesterWitness(source, there, address) if source.chain.parameters is None else LightClientWitness(source, there, address)
     try:
         # both gateways have one address
         is_for_source = there.read(GATEWAY, source.gateway, "peerChain") == source.chain.id
@@ -82,7 +84,7 @@ def witness_of(source: Side, there: Chain, address: str) -> Witness:
     return witness
 
 
-def _vouched(source: Side, there: Chain, contract: str, address: str, first: int, last: int) -> int | None:
+def _last_vouched(source: Side, there: Chain, contract: str, address: str, first: int, last: int) -> int | None:
     """The last one of some messages up to which a contract vouches already."""
     for number in range(last, first - 1, -1):
         word = there.read(contract, address, "word", source.chain.id, source.gateway, accumulator_slot(number))
@@ -91,7 +93,7 @@ def _vouched(source: Side, there: Chain, contract: str, address: str, first: int
     return None
 
 
-class Light:
+class LightClientWitness:
     """A light client: it believes the committee of the beacon chain."""
 
     def __init__(self, source: Side, there: Chain, address: str) -> None:
@@ -101,55 +103,55 @@ class Light:
         self._length = int(self._parameters["epochLength"], 16)
         economy = self._parameters.get("economy")
         self._unbonding = None if economy is None else int(economy["unbonding"], 16)
-        self._patience = max(1, (self._unbonding or 0) // 2)
+        self._refresh_epochs = max(1, (self._unbonding or 0) // 2)
         """Epochs after which the relayer brings news of the committee."""
 
-    def _ask(self, method: str, *arguments: object) -> Any:
+    def _read(self, method: str, *arguments: object) -> Any:
         return self._there.read(LIGHT, self._address, method, *arguments)
 
-    def _act(self, key: str, method: str, *arguments: object) -> None:
-        self._there.act(key, LIGHT, self._address, method, *arguments)
+    def _transact(self, key: str, method: str, *arguments: object) -> None:
+        self._there.transact(key, LIGHT, self._address, method, *arguments)
 
     def _finality(self, epoch: int | None = None) -> Finality:
-        epoch = self._ask("epoch") if epoch is None else epoch
+        epoch = self._read("epoch") if epoch is None else epoch
         chain = self._source.chain
-        lack = f"{chain.name} does not know the committee of epoch {epoch}, and may be of another network than this bridge,"
+        problem = f"{chain.name} does not know the committee of epoch {epoch}, and may be of another network than this bridge,"
         # for a moment the newest block may be final without a signature of its own
         return Finality(
-            wait_for_value(lambda: chain.rpc.call("beacon_getFinality", hex(chain.shard), hex(epoch)), lack, FINALITY_SECONDS_MAX)
+            wait_for_value(lambda: chain.rpc.call("beacon_getFinality", hex(chain.shard), hex(epoch)), problem, FINALITY_TIMEOUT_SECONDS)
         )
 
     def _age(self) -> int:
         """Epochs since the known committee last proved itself."""
         head = self._source.chain.rpc.call("beacon_getHead")
-        known: int = max(self._ask("epoch"), self._ask("height") // self._length)
+        known: int = max(self._read("epoch"), self._read("height") // self._length)
         return int(head["epoch"], 16) - known
 
     def creation(self) -> bytes:
         """Code and arguments of its deployment, with the committee that the beacon chain had then."""
-        first = self._ask("FIRST_EPOCH")
+        first = self._read("FIRST_EPOCH")
         return artefact(LIGHT).creation(creation_arguments(self._parameters, first, self._finality(first).committee))
 
     def check(self) -> None:
         """See `Witness`."""
-        if self._ask("isFrozen"):
+        if self._read("isFrozen"):
             why = f"the light client on {self._there.name} has seen two final blocks of one height and stopped for ever"
             raise UserError(f"{why}: make another bridge with {own_command('bridge up --name NAME')}")
 
     def refresh(self, key: str) -> Iterator[str]:
         """Follows the committee long before its members can withdraw their stake."""
-        if self._unbonding is not None and self._age() >= self._patience:
+        if self._unbonding is not None and self._age() >= self._refresh_epochs:
             height = self._follow(key).height
-            yield f"the light client on {self._there.name} knows beacon block {height} and the committee of epoch {self._ask('epoch')}"
+            yield f"the light client on {self._there.name} knows beacon block {height} and the committee of epoch {self._read('epoch')}"
 
     def _follow(self, key: str) -> Finality:
         """Brings the light client up to the newest final block, over as many committees as it takes."""
         while True:
             finality = self._finality()
-            if self._ask("heights", finality.header.state_root) == 0:
-                self._act(key, "update", finality.committee, finality.final)
+            if self._read("heights", finality.header.state_root) == 0:
+                self._transact(key, "update", finality.committee, finality.final)
             if finality.successor is not None:
-                self._act(key, "change", *change_arguments(finality.successor))
+                self._transact(key, "change", *change_arguments(finality.successor))
             if finality.shard is not None:
                 return finality
             if finality.successor is None:
@@ -158,7 +160,7 @@ class Light:
     def vouch(self, key: str, first: int, count_max: int) -> int:
         """Proves the gateway's storage at the newest block that the beacon chain has recorded."""
         last = min(self._source.read("sent"), first + count_max - 1)
-        known = _vouched(self._source, self._there, LIGHT, self._address, first, last)
+        known = _last_vouched(self._source, self._there, LIGHT, self._address, first, last)
         if known is not None:
             return known
         finality = self._finality()
@@ -174,7 +176,7 @@ class Light:
         header = bytes.fromhex(chain.rpc.call("debug_getRawHeader", number)[2:])
         proof = chain.rpc.call("eth_getProof", self._source.gateway, ["0x" + slot.hex()], number)
         nodes = [[bytes.fromhex(node[2:]) for node in part] for part in (proof["accountProof"], proof["storageProof"][0]["proof"])]
-        self._act(key, "prove", shard, header, finality.branch, self._source.gateway, slot, *nodes)
+        self._transact(key, "prove", shard, header, finality.branch, self._source.gateway, slot, *nodes)
         return last
 
     def _sent_at(self, finality: Finality) -> int:
@@ -183,7 +185,7 @@ class Light:
 
     def trust(self) -> str:
         """See `Witness`."""
-        return f"the validators of its beacon chain (committee of epoch {self._ask('epoch')}) and the committee of its shard"
+        return f"the validators of its beacon chain (committee of epoch {self._read('epoch')}) and the committee of its shard"
 
     def warning(self) -> str | None:
         """See `Witness`."""
@@ -192,7 +194,7 @@ class Light:
         except UserError as error:
             return str(error)
         age = self._age()
-        if self._unbonding is None or age <= self._patience:
+        if self._unbonding is None or age <= self._refresh_epochs:
             return None
         return (
             f"the light client on {self._there.name} last heard from its committee {age} epochs ago. After {self._unbonding}, members "
@@ -200,7 +202,7 @@ class Light:
         )
 
 
-class Named:
+class AttesterWitness:
     """Accounts that tell what they have read."""
 
     def __init__(self, source: Side, there: Chain, address: str) -> None:
@@ -222,7 +224,7 @@ class Named:
         from eth_account import Account
 
         last = min(self._source.read("sent"), first + count_max - 1)
-        known = _vouched(self._source, self._there, HOLDERS, self._address, first, last)
+        known = _last_vouched(self._source, self._there, HOLDERS, self._address, first, last)
         if known is not None or last < first:
             return known or first - 1
         while self._there.read(HOLDERS, self._address, "word", *(word := self._word(last))) != bytes(32):
@@ -231,22 +233,24 @@ class Named:
                 why = f"the named accounts have vouched for messages that {self._source.chain.name} undid"
                 raise UserError(f"{why}: the bridge goes on with the next message, so send another one")
         value = self._source.read("accumulators", last)
-        if not self._is_due(str(Account.from_key(key).address).lower(), (*word, value)):
+        if not self._should_attest(str(Account.from_key(key).address).lower(), (*word, value)):
             return first - 1
-        self._there.act(key, HOLDERS, self._address, "attest", *word, value)
-        return _vouched(self._source, self._there, HOLDERS, self._address, first, last) or first - 1
+        self._there.transact(key, HOLDERS, self._address, "attest", *word, value)
+        return _last_vouched(self._source, self._there, HOLDERS, self._address, first, last) or first - 1
 
     def _word(self, number: int) -> tuple[int, str, bytes]:
         return self._source.chain.id, self._source.gateway, accumulator_slot(number)
 
-    def _is_due(self, account: str, told: tuple[object, ...]) -> bool:
+    def _should_attest(self, account: str, attestation: tuple[object, ...]) -> bool:
         from eth_abi import encode
 
         from primitives.hashing import keccak256
 
         if account not in self._holders():
             return False
-        bits = self._there.read(HOLDERS, self._address, "told", keccak256(encode(["uint256", "address", "bytes32", "bytes32"], told)))
+        bits = self._there.read(
+            HOLDERS, self._address, "told", keccak256(encode(["uint256", "address", "bytes32", "bytes32"], attestation))
+        )
         return not bits >> self._holders().index(account) & 1
 
     def _holders(self) -> list[str]:

@@ -17,7 +17,7 @@ from shardnet.client.tracker import Step, TransactionRequest, TransactionTracker
 
 CONTRACT = "kit/payments"
 SALT = bytes(32)
-SECONDS_MAX = 120.0
+TRANSACTION_TIMEOUT_SECONDS = 120.0
 """For a transaction, or a message to another shard."""
 DEPOSIT_GAS = 200_000
 """Of a deposit from another shard."""
@@ -63,10 +63,10 @@ class Home:
     def state(self, id: bytes, tag: str = "latest") -> State:
         """A payment channel at a block tag."""
         code = artefact(CONTRACT)
-        answer = self._rpc.call("eth_call", {"to": self._to, "data": "0x" + code.call("channel", (id,)).hex()}, tag)
-        if answer == "0x":  # no contract yet
+        result = self._rpc.call("eth_call", {"to": self._to, "data": "0x" + code.call("channel", (id,)).hex()}, tag)
+        if result == "0x":  # no contract yet
             return State((0, 0), (0, 0), 0, 0, False)
-        (one, other), until, until_block, is_over = code.decode_result("channel", 1, bytes.fromhex(answer[2:]))
+        (one, other), until, until_block, is_over = code.decode_result("channel", 1, bytes.fromhex(result[2:]))
         return State((one[0], other[0]), (one[1], other[1]), until, until_block, is_over)
 
     def deposit(self, key: str, terms: Terms, party: int, value: int, from_shard: int) -> Iterator[Step]:
@@ -77,8 +77,8 @@ class Home:
             return
         refund_to = "0x" + terms.parties[party].hex()
         call = Call(DEPOSIT_GAS, refund_to, data)
-        wanted = TransactionRequest(key, self._to, value, from_shard, self.shard, data, "finalized", call)
-        yield from TransactionTracker(self.client, wanted, SECONDS_MAX).steps()
+        request = TransactionRequest(key, self._to, value, from_shard, self.shard, data, "finalized", call)
+        yield from TransactionTracker(self.client, request, TRANSACTION_TIMEOUT_SECONDS).steps()
 
     def close(self, key: str, terms: Terms, party: int, signer: Any) -> Iterator[Step]:
         """Begins the period."""
@@ -102,8 +102,8 @@ class Home:
     def settle(self, key: str, terms: Terms) -> Iterator[Step]:
         """Pays both parties after the period."""
         locks: list[list[tuple[int, bytes, int]]] = [[], []]
-        began, head = self.state(terms.id).until_block - PERIOD_BLOCKS, int(self._rpc.call("eth_blockNumber"), 16)
-        for first in range(max(0, began), head + 1, LOG_BLOCKS_MAX):
+        start, head = self.state(terms.id).until_block - PERIOD_BLOCKS, int(self._rpc.call("eth_blockNumber"), 16)
+        for first in range(max(0, start), head + 1, LOG_BLOCKS_MAX):
             for log in self._logs("Claimed", terms.id, first, head):
                 payer, _, _, found = artefact(CONTRACT).decode_event("Claimed", bytes.fromhex(log["data"][2:]))
                 locks[payer] = [tuple(lock) for lock in found]
@@ -150,8 +150,8 @@ class Home:
 
     def _number(self, view: str, *arguments: object) -> int:
         data = artefact(CONTRACT).call(view, arguments)
-        answer = self._rpc.call("eth_call", {"to": self._to, "data": "0x" + data.hex()}, "latest")
-        return int(answer, 16) if answer != "0x" else 0
+        result = self._rpc.call("eth_call", {"to": self._to, "data": "0x" + data.hex()}, "latest")
+        return int(result, 16) if result != "0x" else 0
 
     def _logs(self, event: str, topic: bytes, first: int, head: int) -> list[dict[str, Any]]:
         topics = ["0x" + artefact(CONTRACT).topics[event].hex(), "0x" + topic.hex()]
@@ -163,8 +163,8 @@ class Home:
         yield from self._send(key, self._to, SourceTransaction(self.address, 0, artefact(CONTRACT).call(method, arguments)))
 
     def _send(self, key: str, to: str, through: SourceTransaction) -> Iterator[Step]:
-        wanted = TransactionRequest(key, to, through.value, self.shard, self.shard, b"", "included", through=through)
-        yield from TransactionTracker(self.client, wanted, SECONDS_MAX).steps()
+        request = TransactionRequest(key, to, through.value, self.shard, self.shard, b"", "included", through=through)
+        yield from TransactionTracker(self.client, request, TRANSACTION_TIMEOUT_SECONDS).steps()
 
 
 def require_contract(home: Home, terms: Terms) -> None:

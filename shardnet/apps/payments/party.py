@@ -10,10 +10,10 @@ import coincurve
 
 from shardnet.apps.payments.home import Home, require_contract
 from shardnet.apps.payments.payer import FIRST_LOCK_SECONDS, Payer
-from shardnet.apps.payments.rules import LOCK_SECONDS_MIN, Channel, Refused, balances_at_end, check_terms, require_promised, take
-from shardnet.apps.payments.store import Kept, Store
+from shardnet.apps.payments.rules import LOCK_SECONDS_MIN, Channel, Refused, accept_voucher, balances_at_end, check_terms, require_promised
+from shardnet.apps.payments.store import Claim, Store
 from shardnet.apps.payments.terms import LOCKS_MAX, Signed, close_digest, finish_digest, has_signed, sign, voucher_digest
-from shardnet.apps.payments.wire import VOUCHERS_MAX, Agreed, Bill, Finish, Handlers, Held, Hello, Locked, Offer, Pay, Peer, Promise, Secret
+from shardnet.apps.payments.wire import VOUCHERS_MAX, Ack, Agreed, Bill, Finish, Handlers, Hello, Locked, Offer, Pay, Peer, Promise, Secret
 from shardnet.client.format import show_coins
 
 LAST_LOCK_SECONDS = FIRST_LOCK_SECONDS - 60
@@ -45,7 +45,7 @@ class Party(Payer):
         return {
             "hello": (Hello, lambda _: Hello(self.address, self.shard)),
             "offer": (Offer, self.agree),
-            "pay": (Pay, self.be_paid),
+            "pay": (Pay, self.receive_payment),
             "bill": (Bill, self.promise),
             "lock": (Locked, self.open_lock),
             "finish": (Finish, self.agree_to_finish),
@@ -73,12 +73,12 @@ class Party(Payer):
         self.store.add(Channel(terms, me))
         return Agreed()
 
-    def be_paid(self, message: Pay) -> Held:
+    def receive_payment(self, message: Pay) -> Ack:
         """Takes vouchers. Old ones change nothing."""
         if not 0 < len(message.vouchers) <= VOUCHERS_MAX:
             raise Refused(f"a message has 1 to {VOUCHERS_MAX} vouchers")
-        channel = self._take(message.channel, message.vouchers)
-        return Held(channel.newest(1 - channel.me).version)
+        channel = self._accept(message.channel, message.vouchers)
+        return Ack(channel.newest(1 - channel.me).version)
 
     def promise(self, bill: Bill) -> Promise:
         """Makes a secret for a payment that comes through others."""
@@ -91,29 +91,29 @@ class Party(Payer):
         lock = next((lock for lock in message.signed.voucher.locks if lock.hash == message.hash), None)
         if lock is None:
             raise Refused("the voucher has no lock with this hash")
-        known, way = self.store.secret(lock.hash), None
+        known, route = self.store.secret(lock.hash), None
         if known is None:
             if message.onward is None or not self._forwards:
                 raise Refused("this party does not know the secret" + ("" if message.onward is None else ", and forwards nothing"))
             before = self.store.locked(lock.hash)
-            way = self._way_to(message.onward, lock.amount) if before is None else before[0]
+            route = self._route_to(message.onward, lock.amount) if before is None else before[0]
             if before is None and lock.expiry < self._now() + HUB_SECONDS + LOCK_SECONDS_MIN:
                 raise Refused(f"the lock is over too early: let it last {FIRST_LOCK_SECONDS} s")
         else:
             require_promised(lock, known[1])
-        channel = self._take(message.channel, [message.signed])
+        channel = self._accept(message.channel, [message.signed])
         if lock not in channel.newest(1 - channel.me).locks:
             raise Refused("the newest voucher does not have this lock: it is paid or over")
         if known is not None:
             if lock.expiry < self._now() + LOCK_SECONDS_MIN:
                 raise Refused("the lock is over too soon to tell the secret: send the payment again")
             return Secret(known[0])
-        assert way is not None, "nothing is taken without a secret or a way to it"
+        assert route is not None, "nothing is taken without a secret or a way to it"
         expiry = min(lock.expiry - HUB_SECONDS, self._now() + LAST_LOCK_SECONDS)
-        secret = self.pay_locked(way, lock.amount, lock.hash, expiry)
+        secret = self.pay_locked(route, lock.amount, lock.hash, expiry)
         if self._tower is not None and (claim := self.claim_of(self.store.channel(message.channel))) is not None:
             with suppress(Refused):  # it has the voucher, and this party claims in time if it runs
-                self._tower.ask("keep", claim, Agreed)
+                self._tower.request("keep", claim, Agreed)
         return Secret(secret)
 
     def agree_to_finish(self, message: Finish) -> Agreed:
@@ -123,7 +123,7 @@ class Party(Payer):
             raise Refused("only the other party can end this payment channel: use pay close with its account")
         channel = self.refresh(message.channel)
         self._balances_at_end(channel)
-        with self.store.changing():
+        with self.store.transaction():
             channel = self.store.channel(message.channel)
             if message.amounts != balances_at_end(channel, self._now()):
                 first, second = map(show_coins, channel.balances())
@@ -131,15 +131,15 @@ class Party(Payer):
             self.mark_closing(message.channel)
         return Agreed(sign(self.key, finish_digest(channel.terms, *message.amounts)))
 
-    def claim_of(self, channel: Channel) -> Kept | None:
+    def claim_of(self, channel: Channel) -> Claim | None:
         """What this party can claim, signed. A secret is part of it only if its lock pays what was promised."""
         if channel.taken is None or not channel.taken.voucher.total + channel.taken.voucher.locked:
             return None
         known = [(lock, self.store.secret(lock.hash)) for lock in channel.taken.voucher.locks]
         signature = sign(self.key, voucher_digest(channel.terms, channel.terms.id, channel.taken.voucher))
-        return Kept(channel.terms, channel.taken, signature, tuple(each[0] for lock, each in known if each and each[1] == lock.amount))
+        return Claim(channel.terms, channel.taken, signature, tuple(each[0] for lock, each in known if each and each[1] == lock.amount))
 
-    def _take(self, id: bytes, vouchers: list[Signed]) -> Channel:
+    def _accept(self, id: bytes, vouchers: list[Signed]) -> Channel:
         """Stores what the other party has paid. A watchtower has it first."""
         channel, newest = self.store.channel(id), vouchers[-1].voucher
         payer = 1 - channel.me
@@ -150,29 +150,29 @@ class Party(Payer):
             self._checked = {each: at for each, at in self._checked.items() if _is_recent(at, now)} | {id: now}
         elif is_short and has_signed(channel.terms.parties[payer], voucher_digest(channel.terms, id, newest), vouchers[-1].signature):
             channel = self.refresh(id)
-        if self._tower is not None and (claim := self.claim_of(self._taken(channel, vouchers))) is not None:
-            self._tower.ask("keep", claim, Agreed)
-        with self.store.changing():
-            channel = self._taken(self.store.channel(id), vouchers)
+        if self._tower is not None and (claim := self.claim_of(self._with_vouchers(channel, vouchers))) is not None:
+            self._tower.request("keep", claim, Agreed)
+        with self.store.transaction():
+            channel = self._with_vouchers(self.store.channel(id), vouchers)
             self.store.put(channel)
         return channel
 
-    def _taken(self, channel: Channel, vouchers: list[Signed]) -> Channel:
+    def _with_vouchers(self, channel: Channel, vouchers: list[Signed]) -> Channel:
         for signed in vouchers:
             before = channel.newest(1 - channel.me)
             if signed.voucher.version > before.version:
                 hashes = [lock.hash for lock in (*before.locks, *signed.voucher.locks[: LOCKS_MAX + 1])]
                 known = {hash: found[1] for hash in hashes if (found := self.store.secret(hash))}
-                channel = take(channel, signed, known, self._now())
+                channel = accept_voucher(channel, signed, known, self._now())
         return channel
 
-    def _way_to(self, address: bytes, amount: int) -> bytes:
+    def _route_to(self, address: bytes, amount: int) -> bytes:
         for channel in self.store.channels():
             is_open = not (channel.is_closing or channel.is_over) and bool(channel.url)
             if is_open and channel.terms.parties[1 - channel.me] == address and channel.free(channel.me) >= amount:
                 return channel.terms.id
-        wanted = f"to 0x{address[:20].hex()} with {show_coins(amount)} coins left"
-        raise Refused(f"the hub has no payment channel {wanted}: ask its operator to open one")
+        needed = f"to 0x{address[:20].hex()} with {show_coins(amount)} coins left"
+        raise Refused(f"the hub has no payment channel {needed}: ask its operator to open one")
 
 
 def _is_recent(at: int, now: int) -> bool:

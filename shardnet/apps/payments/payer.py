@@ -36,18 +36,18 @@ from shardnet.apps.payments.terms import (
     sign,
     voucher_digest,
 )
-from shardnet.apps.payments.wire import Agreed, Bill, Finish, Held, Hello, Locked, Offer, Pay, Peer, Promise, Secret, Unanswered
+from shardnet.apps.payments.wire import Ack, Agreed, Bill, Finish, Hello, Locked, NoResponse, Offer, Pay, Peer, Promise, Secret
 from shardnet.client.format import show_coins
 
 FIRST_LOCK_SECONDS = 90
 """Of a payment through a hub, towards the hub."""
 BATCH = 50
 """Payments in one message."""
-ALONE = "pay close --silent ends it without the other party"
+SILENT_CLOSE_HINT = "pay close --silent ends it without the other party"
 
 
 @contextmanager
-def _counting(done: int, count: int) -> Iterator[None]:
+def _with_progress(done: int, count: int) -> Iterator[None]:
     """Adds to a refusal how many payments of a series were made before it."""
     try:
         yield
@@ -80,13 +80,13 @@ class Payer:
         Raises:
             Refused: one with another period has a deposit, or the other party does not agree.
         """
-        other = self._peer(url).ask("hello", Hello(), Hello)
+        other = self._peer(url).request("hello", Hello(), Hello)
         place = self.homes(home)
         known = self._open_with(other.address, home)
         funded = [each for each in known if any(place.state(each.terms.id).deposits)]
         for channel in funded or known:
             if period in (None, channel.terms.period):
-                self._peer(url).ask("offer", Offer(channel.terms), Agreed)  # it may have forgotten an offer without a deposit
+                self._peer(url).request("offer", Offer(channel.terms), Agreed)  # it may have forgotten an offer without a deposit
                 return self._change(channel.terms.id, url=url)
         if funded:
             has = f"payment channel 0x{funded[0].terms.id.hex()} with this party has a period of {funded[0].terms.period} s"
@@ -95,7 +95,7 @@ class Payer:
         parties, shards = (self.address, other.address), (self.shard, other.shard)
         terms = Terms(parties, shards, period, secrets.randbits(63), home, place.chain_id, place.address)
         check_terms(terms)
-        self._peer(url).ask("offer", Offer(terms), Agreed)
+        self._peer(url).request("offer", Offer(terms), Agreed)
         return self.store.add(Channel(terms, 0, url))
 
     def pay(self, id: bytes, amount: int, count: int = 1) -> Iterator[int]:
@@ -107,9 +107,9 @@ class Payer:
         done = 0
         while done < count:
             size = min(BATCH, count - done)
-            with self.store.changing():
+            with self.store.transaction():
                 channel, vouchers, now = self.store.channel(id), [], self._now()
-                with _counting(done, count):  # another command may have paid or closed meanwhile
+                with _with_progress(done, count):  # another command may have paid or closed meanwhile
                     require_covered(channel, amount, count - done, now)
                 for _ in range(size):
                     vouchers.append(self._sign(channel, next_voucher(channel, amount, now)))
@@ -127,11 +127,11 @@ class Payer:
         """Pays a party with whom the hub of this payment channel has one, so many times. The deposit has to cover all of them."""
         payee = self._peer(url)
         for done in range(count):
-            with _counting(done, count):
+            with _with_progress(done, count):
                 self._resume(id)
                 require_covered(self.store.channel(id), amount, count - done, self._now())
-                address = payee.ask("hello", Hello(), Hello).address
-                promise = payee.ask("bill", Bill(amount), Promise)
+                address = payee.request("hello", Hello(), Hello).address
+                promise = payee.request("bill", Bill(amount), Promise)
                 self.pay_locked(id, amount, promise.hash, self._now() + FIRST_LOCK_SECONDS, address)
 
     def pay_locked(self, id: bytes, amount: int, hash: bytes, expiry: int, onward: bytes | None = None) -> bytes:
@@ -142,8 +142,8 @@ class Payer:
         """
         if len(hash) != 32:
             raise Refused("the payee names no hash of a secret: see that it uses the same version of shardnet")
-        self._repeat(id)
-        with self.store.changing():
+        self._resend(id)
+        with self.store.transaction():
             before = self.store.locked(hash)
             if before is None:
                 if expiry < self._now() + LOCK_SECONDS_MIN:
@@ -160,16 +160,16 @@ class Payer:
             self._resume(id)
             channel = self.refresh(id)
             amounts = self._balances_at_end(channel)
-            question = Finish(id, amounts, sign(self.key, close_digest(channel.terms)))
-            theirs = self._other(channel).ask("finish", question, Agreed).signature
+            request = Finish(id, amounts, sign(self.key, close_digest(channel.terms)))
+            theirs = self._other(channel).request("finish", request, Agreed).signature
         except Refused as error:
-            raise Refused(f"{error}; {ALONE}") from error
+            raise Refused(f"{error}; {SILENT_CLOSE_HINT}") from error
         digest = finish_digest(channel.terms, *amounts)
         if not has_signed(channel.terms.parties[1 - channel.me], digest, theirs):
-            raise Refused(f"the other party has not signed what each gets: {ALONE}")
-        with self.store.changing():
+            raise Refused(f"the other party has not signed what each gets: {SILENT_CLOSE_HINT}")
+        with self.store.transaction():
             if self.store.channel(id).balances() != amounts:
-                raise Refused(f"a payment came meanwhile: use pay close again; {ALONE}")
+                raise Refused(f"a payment came meanwhile: use pay close again; {SILENT_CLOSE_HINT}")
             channel = self._change(id, is_closing=True)
         mine = sign(self.key, digest)
         return channel, amounts, (mine, theirs) if channel.me == 0 else (theirs, mine)
@@ -179,7 +179,7 @@ class Payer:
         terms = self.store.channel(id).terms
         home = self.homes(terms.home)
         final, latest = home.state(id, "finalized"), home.state(id)
-        with self.store.changing():
+        with self.store.transaction():
             known = self.store.channel(id)
             if known.terms != terms:  # the id does not depend on the home shard
                 raise Refused("an offer with another home shard has replaced this payment channel: open another one")
@@ -200,7 +200,7 @@ class Payer:
         return [each for each in fresh if not each.is_closing]
 
     def _change(self, id: bytes, **changes: object) -> Channel:
-        with self.store.changing():
+        with self.store.transaction():
             channel = replace(self.store.channel(id), **changes)
             self.store.put(channel)
         return channel
@@ -211,12 +211,12 @@ class Payer:
         lock = next((lock for lock in channel.newest(channel.me).locks if lock.hash == hash and lock.amount == amount), None)
         if lock is None or channel.given is None:
             raise Refused("coins were locked for this secret before: ask the payee for a new one")
-        question = Locked(id, channel.given, hash, onward)
+        request = Locked(id, channel.given, hash, onward)
         try:
             try:
-                secret = self._other(channel).ask("lock", question, Secret).secret
-            except Unanswered:
-                secret = self._other(channel).ask("lock", question, Secret).secret  # its own partner may have been slow
+                secret = self._other(channel).request("lock", request, Secret).secret
+            except NoResponse:
+                secret = self._other(channel).request("lock", request, Secret).secret  # its own partner may have been slow
             if len(secret) != 32 or hashlib.sha256(secret).digest() != hash:
                 raise Refused("the other party told a wrong secret")
         except Refused as error:
@@ -225,7 +225,7 @@ class Payer:
             raise Refused(f"{error}; {stays}") from error
         self.store.add_secret(secret, amount)
         with suppress(Refused):  # the payee claims on the chain what it does not get here
-            with self.store.changing():
+            with self.store.transaction():
                 channel = self.store.channel(id)
                 if lock not in channel.newest(channel.me).locks:
                     return secret  # another command has paid for it
@@ -246,14 +246,14 @@ class Payer:
 
     def _resume(self, id: bytes) -> None:
         """Ends what a command before this one began: vouchers without an answer, and locks without a secret."""
-        self._repeat(id)
+        self._resend(id)
         channel = self.store.channel(id)
         with suppress(Refused):
             for lock in channel.newest(channel.me).locks:
                 if lock.expiry > self._now():
                     self._unlock(id, lock.hash, lock.amount, None)
 
-    def _repeat(self, id: bytes) -> None:
+    def _resend(self, id: bytes) -> None:
         """Brings the newest voucher again if its answer was lost. Without an address nothing is signed."""
         channel = self.store.channel(id)
         self._other(channel)
@@ -262,12 +262,14 @@ class Payer:
 
     def _deliver(self, channel: Channel, vouchers: list[Signed]) -> None:
         id, newest = channel.terms.id, vouchers[-1].voucher.version
-        held = self._other(channel).ask("pay", Pay(id, vouchers), Held).version
-        with self.store.changing():
+        acked = self._other(channel).request("pay", Pay(id, vouchers), Ack).version
+        with self.store.transaction():
             known = self.store.channel(id)
-            if held > known.newest(known.me).version:
-                raise Refused(f"the other party holds voucher {held}, which this folder does not know, so it is an old copy: {ALONE}")
-            self._change(id, acknowledged=max(known.acknowledged, min(held, newest)))
+            if acked > known.newest(known.me).version:
+                raise Refused(
+                    f"the other party holds voucher {acked}, which this folder does not know, so it is an old copy: {SILENT_CLOSE_HINT}"
+                )
+            self._change(id, acknowledged=max(known.acknowledged, min(acked, newest)))
 
     def _sign(self, channel: Channel, voucher: Voucher) -> Signed:
         return Signed(voucher, sign(self.key, voucher_digest(channel.terms, channel.terms.id, voucher)))

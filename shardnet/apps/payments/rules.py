@@ -131,7 +131,7 @@ def next_voucher(channel: Channel, amount: int, now: int, *, lock: Lock | None =
     return voucher
 
 
-def take(channel: Channel, signed: Signed, known: Mapping[bytes, int], now: int) -> Channel:
+def accept_voucher(channel: Channel, signed: Signed, known: Mapping[bytes, int], now: int) -> Channel:
     """The payment channel after a voucher of the other party.
 
     Args:

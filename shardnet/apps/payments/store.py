@@ -16,7 +16,7 @@ from primitives.errors import StorageFailed
 from shardnet.apps.payments.rules import Channel, Refused
 from shardnet.apps.payments.terms import Signed, Terms
 
-BUSY_SECONDS_MAX = 10.0
+BUSY_TIMEOUT_SECONDS = 10.0
 """Wait for another process of the same party, such as `pay send` beside `pay serve`."""
 SECRETS_MAX = 100_000
 """Secrets that are kept. The oldest are forgotten first, unless a lock that is open needs them."""
@@ -24,7 +24,7 @@ CHANNELS_MAX = 1000
 """Payment channels that are not over, and as many that are."""
 OFFERS_MAX = 100
 """Payment channels that others offered, and in which nobody deposited. The oldest is forgotten first."""
-KEPT_MAX = 1000
+CLAIMS_MAX = 1000
 """Payment channels that a watchtower looks after."""
 _TABLES = """
 create table if not exists channels (id blob primary key, body blob not null);
@@ -34,7 +34,7 @@ create table if not exists kept (id blob, payer integer, body blob not null, pri
 """
 
 
-class Kept(msgspec.Struct, frozen=True):
+class Claim(msgspec.Struct, frozen=True):
     """A claim that a watchtower makes for a payee."""
 
     terms: Terms
@@ -44,7 +44,7 @@ class Kept(msgspec.Struct, frozen=True):
     secrets: tuple[bytes, ...] = ()
 
 
-_CHANNEL, _KEPT = msgspec.json.Decoder(Channel), msgspec.json.Decoder(Kept)
+_CHANNEL, _CLAIM = msgspec.json.Decoder(Channel), msgspec.json.Decoder(Claim)
 
 
 class Store:
@@ -52,20 +52,20 @@ class Store:
 
     def __init__(self, path: Path) -> None:
         self._path, self._lock = path, threading.RLock()
-        with self._told():
+        with self._storage_errors():
             path.parent.mkdir(parents=True, exist_ok=True, mode=0o700)
-            self._base = sqlite3.connect(path, timeout=BUSY_SECONDS_MAX, isolation_level=None, check_same_thread=False)
-            self._base.execute("pragma journal_mode=wal")
-            self._base.execute("pragma synchronous=full")
-            self._base.executescript(_TABLES)
+            self._db = sqlite3.connect(path, timeout=BUSY_TIMEOUT_SECONDS, isolation_level=None, check_same_thread=False)
+            self._db.execute("pragma journal_mode=wal")
+            self._db.execute("pragma synchronous=full")
+            self._db.executescript(_TABLES)
 
     def close(self) -> None:
         """Closes the file."""
         with self._lock:
-            self._base.close()
+            self._db.close()
 
     @contextmanager
-    def _told(self) -> Iterator[None]:
+    def _storage_errors(self) -> Iterator[None]:
         """Errors of the disk or the file in words."""
         try:
             yield
@@ -74,26 +74,26 @@ class Store:
             raise StorageFailed(f"payments in {self._path} cannot be read or written ({error}): {advice}") from error
 
     @contextmanager
-    def changing(self) -> Iterator[None]:
+    def transaction(self) -> Iterator[None]:
         """What is written inside is on disk at the end, all of it or nothing."""
         with self._lock:
-            if self._base.in_transaction:
+            if self._db.in_transaction:
                 yield
                 return
-            with self._told():
-                self._base.execute("begin immediate")
+            with self._storage_errors():
+                self._db.execute("begin immediate")
             try:
                 yield
-                with self._told():
-                    self._base.execute("commit")
+                with self._storage_errors():
+                    self._db.execute("commit")
             except BaseException:
-                if self._base.in_transaction:
-                    self._base.execute("rollback")
+                if self._db.in_transaction:
+                    self._db.execute("rollback")
                 raise
 
-    def _rows(self, question: str, *values: object) -> list[Any]:
-        with self._lock, self._told():
-            return self._base.execute(question, values).fetchall()
+    def _rows(self, query: str, *values: object) -> list[Any]:
+        with self._lock, self._storage_errors():
+            return self._db.execute(query, values).fetchall()
 
     def channel(self, id: bytes) -> Channel:
         """A payment channel.
@@ -117,7 +117,7 @@ class Store:
     def put(self, channel: Channel) -> None:
         """Stores a payment channel."""
         body = msgspec.json.encode(channel)
-        with self.changing():
+        with self.transaction():
             self._rows("insert into channels values (?, ?) on conflict (id) do update set body = excluded.body", channel.terms.id, body)
 
     def add(self, channel: Channel) -> Channel:
@@ -126,7 +126,7 @@ class Store:
         Raises:
             Refused: there are too many, or one with another home shard has its id.
         """
-        with self.changing():
+        with self.transaction():
             found = self.channels()
             if known := [each for each in found if each.terms.id == channel.terms.id]:
                 if known[0].terms != channel.terms:
@@ -144,19 +144,19 @@ class Store:
     def add_secret(self, secret: bytes, amount: int = 0) -> bytes:
         """Remembers a secret, and what it was promised for. Returns its hash."""
         hash = hashlib.sha256(secret).digest()
-        with self.changing():
+        with self.transaction():
             self._rows("insert or ignore into secrets values (?, ?, ?)", hash, secret, str(amount))
             ((first, last),) = self._rows("select min(rowid), max(rowid) from secrets")
             if last - first >= SECRETS_MAX + SECRETS_MAX // 10:
-                self._forget_secrets(last - SECRETS_MAX)
+                self._evict_secrets(last - SECRETS_MAX)
         return hash
 
-    def _forget_secrets(self, last: int) -> None:
+    def _evict_secrets(self, last: int) -> None:
         """Forgets old secrets, but keeps those of locks at the end of the table."""
         needed = [lock.hash for each in self.channels() if not each.is_over for payer in (0, 1) for lock in each.newest(payer).locks]
-        kept = [row for hash in needed for row in self._rows("select hash, secret, amount from secrets where hash = ?", hash)]
+        retained = [row for hash in needed for row in self._rows("select hash, secret, amount from secrets where hash = ?", hash)]
         self._rows("delete from secrets where rowid <= ?", last)
-        for row in kept:
+        for row in retained:
             self._rows("insert or ignore into secrets values (?, ?, ?)", *row)
 
     def secret(self, hash: bytes) -> tuple[bytes, int] | None:
@@ -171,37 +171,37 @@ class Store:
 
     def add_locked(self, hash: bytes, id: bytes, amount: int) -> None:
         """Notes that coins are locked for a secret, so that this happens once."""
-        with self.changing():
+        with self.transaction():
             self._rows("insert into locked values (?, ?, ?)", hash, id, str(amount))
             self._rows("delete from locked where rowid <= (select max(rowid) from locked) - ?", SECRETS_MAX)
 
-    def keep(self, kept: Kept) -> None:
+    def add_claim(self, claim: Claim) -> None:
         """Remembers a claim, unless it has nothing new.
 
         Raises:
             Refused: there are too many.
         """
-        id, payer = kept.terms.id, kept.signed.voucher.payer
-        with self.changing():
-            if not self.has_kept(id) and self._rows("select count(distinct id) from kept")[0][0] >= KEPT_MAX:
-                raise Refused(f"this watchtower looks after {KEPT_MAX} payment channels: use another one")
+        id, payer = claim.terms.id, claim.signed.voucher.payer
+        with self.transaction():
+            if not self.has_claim(id) and self._rows("select count(distinct id) from kept")[0][0] >= CLAIMS_MAX:
+                raise Refused(f"this watchtower looks after {CLAIMS_MAX} payment channels: use another one")
             rows = self._rows("select body from kept where id = ? and payer = ?", id, payer)
-            if not rows or _worth(_KEPT.decode(rows[0][0])) < _worth(kept):
-                self._rows("insert or replace into kept values (?, ?, ?)", id, payer, msgspec.json.encode(kept))
+            if not rows or _rank(_CLAIM.decode(rows[0][0])) < _rank(claim):
+                self._rows("insert or replace into kept values (?, ?, ?)", id, payer, msgspec.json.encode(claim))
 
-    def has_kept(self, id: bytes) -> bool:
+    def has_claim(self, id: bytes) -> bool:
         """Whether a claim in a payment channel is kept."""
         return bool(self._rows("select 1 from kept where id = ?", id))
 
-    def kept(self) -> list[Kept]:
+    def claims(self) -> list[Claim]:
         """All claims that are kept for others."""
-        return [_KEPT.decode(body) for (body,) in self._rows("select body from kept")]
+        return [_CLAIM.decode(body) for (body,) in self._rows("select body from kept")]
 
-    def drop(self, kept: Kept) -> None:
+    def drop_claims(self, claim: Claim) -> None:
         """Forgets a claim whose payment channel is over."""
-        with self.changing():
-            self._rows("delete from kept where id = ?", kept.terms.id)
+        with self.transaction():
+            self._rows("delete from kept where id = ?", claim.terms.id)
 
 
-def _worth(kept: Kept) -> tuple[int, int]:
-    return kept.signed.voucher.version, len(kept.secrets)
+def _rank(claim: Claim) -> tuple[int, int]:
+    return claim.signed.voucher.version, len(claim.secrets)

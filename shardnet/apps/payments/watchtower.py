@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterable, Iterator
 from shardnet.apps.payments.home import Home, State, require_contract
 from shardnet.apps.payments.party import Party
 from shardnet.apps.payments.rules import CLAIM_SECONDS, Refused, check_terms
-from shardnet.apps.payments.store import Kept, Store
+from shardnet.apps.payments.store import Claim, Store
 from shardnet.apps.payments.terms import LOCKS_MAX, Terms, has_signed, voucher_digest
 from shardnet.apps.payments.wire import Agreed, Handlers
 from shardnet.client.format import counted, show_coins
@@ -23,7 +23,7 @@ LATE_SECONDS = 2
 """A secret is not revealed so shortly before its lock is over: everybody would know it, and nobody would pay for it."""
 CLAIM_GAS = 300_000
 """For a secret, a claim and the settlement."""
-TOLD_MAX = 10_000
+REPORTED_MAX = 10_000
 """Errors that are remembered, so that each is reported once."""
 
 
@@ -33,88 +33,88 @@ class Watchtower:
     def __init__(self, key: str, homes: Callable[[int], Home], store: Store, party: Party | None) -> None:
         """`party` is None for a watchtower, which only acts for others."""
         self._key, self._homes, self._store, self._party = key, homes, store, party
-        self._told: dict[str, str] = {}
+        self._reported: dict[str, str] = {}
         self._closing: dict[tuple[bytes, int], int] = {}
         """By closing payment channel and payer: the version that a watchtower claims. Each newer one would cost it gas again."""
 
     @property
     def handlers(self) -> Handlers:
         """What payees may ask of a watchtower."""
-        return {"keep": (Kept, self.keep)}
+        return {"keep": (Claim, self.accept_claim)}
 
-    def keep(self, kept: Kept) -> Agreed:
+    def accept_claim(self, claim: Claim) -> Agreed:
         """Keeps a claim for a payee. The contract has to accept it, or it would be of no use."""
-        terms, voucher = kept.terms, kept.signed.voucher
+        terms, voucher = claim.terms, claim.signed.voucher
         check_terms(terms)
         hashes = {lock.hash for lock in voucher.locks}
-        if len(voucher.locks) > LOCKS_MAX or len(kept.secrets) > len(hashes) or not {_hash(each) for each in kept.secrets} <= hashes:
+        if len(voucher.locks) > LOCKS_MAX or len(claim.secrets) > len(hashes) or not {_hash(each) for each in claim.secrets} <= hashes:
             raise Refused(f"a claim has at most {LOCKS_MAX} locks, and only their secrets")
         digest = voucher_digest(terms, terms.id, voucher)
         parties = (terms.parties[voucher.payer], terms.parties[1 - voucher.payer]) if voucher.payer in (0, 1) else ()
-        if not parties or not all(map(has_signed, parties, (digest, digest), (kept.signed.signature, kept.taken))):
+        if not parties or not all(map(has_signed, parties, (digest, digest), (claim.signed.signature, claim.taken))):
             raise Refused("both parties have to sign the voucher")
         home = self._homes(terms.home)
         require_contract(home, terms)
-        if not self._store.has_kept(terms.id) and not any(home.state(terms.id).deposits):
+        if not self._store.has_claim(terms.id) and not any(home.state(terms.id).deposits):
             raise Refused("the payment channel has no deposit: wait until it is in a block")
         if voucher.version > self._closing.get((terms.id, voucher.payer), voucher.version):
             raise Refused("the payment channel is closing: end it with pay close, and open another one")
-        self._store.keep(kept)
+        self._store.add_claim(claim)
         return Agreed()
 
-    def run(self, shard: int, tell: Callable[[str], None], stopped: Callable[[float], bool]) -> None:
+    def run(self, shard: int, report: Callable[[str], None], stopped: Callable[[float], bool]) -> None:
         """Looks at one shard until it is stopped; `stopped` waits that long at most. A shard that stands still delays no other."""
         while not stopped(POLL_SECONDS):
-            for sentence in self.look(int(time.time()), shard):
-                tell(sentence)
+            for text in self.poll(int(time.time()), shard):
+                report(text)
 
-    def look(self, now: int, shard: int = 0) -> Iterator[str]:
+    def poll(self, now: int, shard: int = 0) -> Iterator[str]:
         """Does all that is due on a shard. Yields what was done."""
-        yield from self._safely(f"shard {shard}", self._look_at_all(now, shard))
+        yield from self._report_errors(f"shard {shard}", self._check_all(now, shard))
 
-    def _look_at_all(self, now: int, shard: int) -> Iterator[str]:
+    def _check_all(self, now: int, shard: int) -> Iterator[str]:
         channels = [] if self._party is None else [each for each in self._store.channels() if not each.is_over]
         here = [each.terms.id for each in channels if each.terms.home == shard]
         for lock in (lock for each in channels if each.terms.home == shard for lock in each.newest(1 - each.me).locks):
             # the hub is paid for it, if it was taken from the hub on another shard
             if lock.expiry > now and (paid := self._store.locked(lock.hash)) and self._store.secret(lock.hash) is None:
                 homes = {each.terms.home for each in channels}
-                yield from self._safely(f"secret {lock.hash.hex()}", self._learn(lock.hash, paid[1], homes))
+                yield from self._report_errors(f"secret {lock.hash.hex()}", self._learn_secret(lock.hash, paid[1], homes))
         for id in here:
-            yield from self._safely(_name(id), self._look_if_known(id, now))
-        for kept in self._store.kept():
-            if kept.terms.home == shard:
-                yield from self._safely(_name(kept.terms.id), self._look_after(kept, now))
+            yield from self._report_errors(_name(id), self._check_if_known(id, now))
+        for claim in self._store.claims():
+            if claim.terms.home == shard:
+                yield from self._report_errors(_name(claim.terms.id), self._check_claim(claim, now))
 
-    def _look_if_known(self, id: bytes, now: int) -> Iterator[str]:
+    def _check_if_known(self, id: bytes, now: int) -> Iterator[str]:
         """Newer offers can push an offer out of the store at any time. That is no error."""
         try:
-            yield from self.look_at(id, now)
+            yield from self.check_channel(id, now)
         except Refused:
             if self._store.has_channel(id):
                 raise
 
-    def _safely(self, name: str, steps: Iterator[str]) -> Iterator[str]:
+    def _report_errors(self, name: str, steps: Iterator[str]) -> Iterator[str]:
         """What is wrong with one payment channel must not keep the guard from the others. It is told once."""
         try:
             yield from steps
-            self._told.pop(name, None)
+            self._reported.pop(name, None)
         except Exception as error:
-            sentence = f"{name} cannot be guarded now: {str(error) or repr(error)}"
-            if self._told.get(name) != sentence:
-                if len(self._told) >= TOLD_MAX:
-                    self._told.clear()
-                self._told[name] = sentence
-                yield sentence
+            text = f"{name} cannot be guarded now: {str(error) or repr(error)}"
+            if self._reported.get(name) != text:
+                if len(self._reported) >= REPORTED_MAX:
+                    self._reported.clear()
+                self._reported[name] = text
+                yield text
 
-    def _learn(self, hash: bytes, amount: int, shards: Iterable[int]) -> Iterator[str]:
+    def _learn_secret(self, hash: bytes, amount: int, shards: Iterable[int]) -> Iterator[str]:
         for shard in shards:
             if (secret := self._homes(shard).secret(hash)) is not None:
                 self._store.add_secret(secret, amount)
                 yield "learned a secret from the chain"
                 return
 
-    def look_at(self, id: bytes, now: int) -> Iterator[str]:
+    def check_channel(self, id: bytes, now: int) -> Iterator[str]:
         """Does what is due in a payment channel of this party."""
         party, channel = self._party, self._store.channel(id)
         assert party is not None, "a watchtower has none"
@@ -133,13 +133,13 @@ class Watchtower:
         elif state.until and home.is_period_over(state) and channel.balances()[channel.me] >= home.fee(CLAIM_GAS):
             yield from self._settle(home, channel.terms)
 
-    def end(self, id: bytes, seconds_max: float) -> Iterator[str]:
+    def end(self, id: bytes, timeout: float) -> Iterator[str]:
         """Does all that is left in a payment channel that closes, until both parties are paid.
 
         Raises:
             NotDone: it took too long.
         """
-        terms, latest = self._store.channel(id).terms, time.monotonic() + seconds_max
+        terms, deadline = self._store.channel(id).terms, time.monotonic() + timeout
         home = self._homes(terms.home)
         while True:
             try:
@@ -149,53 +149,53 @@ class Watchtower:
                 if state.until and home.is_period_over(state):
                     yield from self._settle(home, terms)
                 else:
-                    yield from self.look_at(id, int(time.time()))
+                    yield from self.check_channel(id, int(time.time()))
             except Unreachable:  # a node that answers again in time is no reason to leave claims undone
-                if time.monotonic() > latest:
+                if time.monotonic() > deadline:
                     raise
-            if time.monotonic() > latest:
+            if time.monotonic() > deadline:
                 raise NotCompleted("the period is not over, because the shard makes no blocks: use pay close again later")
             time.sleep(POLL_SECONDS)
 
-    def _look_after(self, kept: Kept, now: int) -> Iterator[str]:
+    def _check_claim(self, claim: Claim, now: int) -> Iterator[str]:
         """Does what is due for somebody else."""
-        home, id = self._homes(kept.terms.home), kept.terms.id
-        state, voucher = home.state(id), kept.signed.voucher
+        home, id = self._homes(claim.terms.home), claim.terms.id
+        state, voucher = home.state(id), claim.signed.voucher
         if state.until:
             self._closing[id, voucher.payer] = voucher.version
         if state.is_over:
             self._closing.pop((id, voucher.payer), None)
             if home.state(id, "finalized").is_over:
-                self._store.drop(kept)
-        elif (state.until or self._is_due(home, kept, now, TOWER_SECONDS)) and self._is_worth_it(home, kept, state):
-            yield from self._defend(kept, state, now)
+                self._store.drop_claims(claim)
+        elif (state.until or self._is_due(home, claim, now, TOWER_SECONDS)) and self._is_worth_it(home, claim, state):
+            yield from self._defend(claim, state, now)
 
-    def _is_due(self, home: Home, claim: Kept, now: int, seconds: int) -> bool:
+    def _is_due(self, home: Home, claim: Claim, now: int, seconds: int) -> bool:
         """Whether a lock is over soon whose secret is known, and which the payer has not paid."""
         known = {_hash(secret) for secret in claim.secrets}
         due = [lock for lock in claim.signed.voucher.locks if lock.hash in known and now + LATE_SECONDS < lock.expiry <= now + seconds]
         return bool(due) and max(lock.amount for lock in due) >= home.fee(CLAIM_GAS)
 
-    def _is_worth_it(self, home: Home, claim: Kept, state: State) -> bool:
+    def _is_worth_it(self, home: Home, claim: Claim, state: State) -> bool:
         """Whether there is more to get than the gas costs. Otherwise strangers could spend this account's coins."""
         voucher = claim.signed.voucher
         return min(voucher.total + voucher.locked, sum(state.deposits)) >= home.fee(CLAIM_GAS)
 
-    def _defend(self, claim: Kept, state: State, now: int) -> Iterator[str]:
+    def _defend(self, claim: Claim, state: State, now: int) -> Iterator[str]:
         """Reveals secrets, claims once, and settles when the period is over."""
         home, voucher, name = self._homes(claim.terms.home), claim.signed.voucher, _name(claim.terms.id)
         if state.until and home.is_period_over(state):
             yield from self._settle(home, claim.terms)
             return
-        least = home.fee(CLAIM_GAS)
-        open_ = {lock.hash for lock in voucher.locks if lock.expiry > now + LATE_SECONDS and lock.amount >= least}
+        cost = home.fee(CLAIM_GAS)
+        open_ = {lock.hash for lock in voucher.locks if lock.expiry > now + LATE_SECONDS and lock.amount >= cost}
         secrets = [secret for secret in claim.secrets if _hash(secret) in open_ and home.is_hidden(secret)]
-        ways = [home.reveal(self._key, secret) for secret in secrets]
+        transactions = [home.reveal(self._key, secret) for secret in secrets]
         is_new = state.versions[voucher.payer] < voucher.version
         if is_new:
-            ways.append(home.claim(self._key, claim.terms, claim.signed, claim.taken))
+            transactions.append(home.claim(self._key, claim.terms, claim.signed, claim.taken))
         try:
-            _carry_out_together(ways)
+            _run_together(transactions)
         except NotCompleted:
             if home.state(claim.terms.id).versions[voucher.payer] < voucher.version:  # else somebody else has claimed it
                 raise
@@ -221,11 +221,11 @@ def _hash(secret: bytes) -> bytes:
     return hashlib.sha256(secret).digest()
 
 
-def _carry_out_together(ways: list[Iterator[Step]]) -> None:
+def _run_together(transactions: list[Iterator[Step]]) -> None:
     """Sends all transactions before it waits for the first, because their time is short."""
-    for way in ways:
-        for step in way:
+    for steps in transactions:
+        for step in steps:
             if step.name == "sent":
                 break
-    for way in ways:
-        run_steps(way)
+    for steps in transactions:
+        run_steps(steps)

@@ -22,13 +22,13 @@ from shardnet.apps.payments.rules import Refused
 from shardnet.apps.payments.terms import Signed, Terms
 
 BODY_BYTES_MAX = 256 * 1024
-LEVELS_MAX = 64
+DEPTH_MAX = 64
 """Nesting of a message or an answer."""
 CONNECTIONS_MAX = 64
 """One more is closed at once."""
-REQUEST_SECONDS_MAX = 60.0
+REQUEST_TIMEOUT_SECONDS = 60.0
 """From one answer of a connection to the end of the next request."""
-ANSWER_SECONDS_MAX = 30.0
+RESPONSE_TIMEOUT_SECONDS = 30.0
 """Until an answer has come, all of it."""
 WAITING_MAX = 8
 """Questions to one party that wait for their turn."""
@@ -58,7 +58,7 @@ class Pay(msgspec.Struct, frozen=True):
     vouchers: list[Signed]
 
 
-class Held(msgspec.Struct, frozen=True):
+class Ack(msgspec.Struct, frozen=True):
     """The newest version that the payee holds."""
 
     version: int
@@ -108,12 +108,12 @@ class Agreed(msgspec.Struct, frozen=True):
     signature: bytes = b""
 
 
-Answer = TypeVar("Answer", bound=msgspec.Struct)
+Response = TypeVar("Response", bound=msgspec.Struct)
 Handlers = Mapping[str, tuple[type[msgspec.Struct], Callable[[Any], msgspec.Struct]]]
 """By name: the kind of question, and what answers it."""
 
 
-class Unanswered(Refused):
+class NoResponse(Refused):
     """The other party did not answer, so nobody knows what it did."""
 
 
@@ -130,26 +130,26 @@ class Peer:
         if not host or parts.scheme != "http":
             raise InvalidConfig("", f"{url} is not an address of a party: write http://HOST:PORT")
         self.url = url
-        self._turn, self._room = threading.Lock(), threading.BoundedSemaphore(WAITING_MAX)
-        self._connection = http.client.HTTPConnection(host, port, timeout=ANSWER_SECONDS_MAX)
+        self._lock, self._slots = threading.Lock(), threading.BoundedSemaphore(WAITING_MAX)
+        self._connection = http.client.HTTPConnection(host, port, timeout=RESPONSE_TIMEOUT_SECONDS)
 
-    def ask(self, name: str, question: msgspec.Struct, kind: type[Answer]) -> Answer:
+    def request(self, name: str, message: msgspec.Struct, kind: type[Response]) -> Response:
         """The other party's answer.
 
         Raises:
             Refused: it does not agree.
             Unanswered: it does not answer.
         """
-        if not self._room.acquire(blocking=False):
+        if not self._slots.acquire(blocking=False):
             raise Refused(f"{self.url} has {WAITING_MAX} questions to answer: try again in a minute")
         try:
-            with self._turn:
-                status, content = self._exchange(name, msgspec.json.encode(question))
+            with self._lock:
+                status, content = self._exchange(name, msgspec.json.encode(message))
         finally:
-            self._room.release()
+            self._slots.release()
         if status == HTTPStatus.NOT_FOUND:
-            lack, command = ("is no watchtower", "pay watch") if name == "keep" else ("takes no payments", "pay serve or pay hub")
-            raise Refused(f"{self.url} {lack}: use the URL that {command} prints")
+            problem, command = ("is no watchtower", "pay watch") if name == "keep" else ("takes no payments", "pay serve or pay hub")
+            raise Refused(f"{self.url} {problem}: use the URL that {command} prints")
         if status != HTTPStatus.OK:
             reason = "".join(each if each.isprintable() else " " for each in content.decode(errors="replace").strip())
             raise Refused(f"{self.url} refuses: {reason[:REASON_CHARACTERS_MAX]}")
@@ -162,34 +162,34 @@ class Peer:
         is_last = self._connection.sock is None
         while True:
             try:
-                return self._once(name, body)
+                return self._post(name, body)
             except (OSError, http.client.HTTPException, UnicodeError) as error:
                 self._connection.close()
                 if is_last or isinstance(error, TimeoutError):
                     why = getattr(error, "strerror", None) or error or type(error).__name__
-                    raise Unanswered(f"{self.url} does not answer ({why}): see that its command runs") from error
+                    raise NoResponse(f"{self.url} does not answer ({why}): see that its command runs") from error
                 is_last = True  # a connection that was kept may have been closed meanwhile
 
-    def _once(self, name: str, body: bytes) -> tuple[int, bytes]:
+    def _post(self, name: str, body: bytes) -> tuple[int, bytes]:
         self._connection.request("POST", f"/{name}", body, {"Content-Type": "application/json"})
         # the timeout of a socket begins again with each byte
-        late = threading.Timer(ANSWER_SECONDS_MAX, _cut, (self._connection.sock,))
-        late.start()
+        timer = threading.Timer(RESPONSE_TIMEOUT_SECONDS, _abort, (self._connection.sock,))
+        timer.start()
         try:
-            answer = self._connection.getresponse()
-            content = answer.read(BODY_BYTES_MAX)
-            if answer.length and len(content) < BODY_BYTES_MAX:
-                raise http.client.IncompleteRead(content, answer.length)
-            return answer.status, content
+            response = self._connection.getresponse()
+            content = response.read(BODY_BYTES_MAX)
+            if response.length and len(content) < BODY_BYTES_MAX:
+                raise http.client.IncompleteRead(content, response.length)
+            return response.status, content
         finally:
-            late.cancel()
+            timer.cancel()
 
     def close(self) -> None:
         """Closes the connection."""
         self._connection.close()
 
 
-def _cut(connection: socket.socket) -> None:
+def _abort(connection: socket.socket) -> None:
     """Ends whatever waits for the other side."""
     with suppress(OSError):
         connection.shutdown(socket.SHUT_RDWR)
@@ -203,8 +203,8 @@ class Server(ThreadingHTTPServer):
     def __init__(self, host: str, port: int, handlers: Handlers) -> None:
         """Raises StartupRefused where the port cannot be opened."""
         self.handlers = handlers
-        self._room = threading.BoundedSemaphore(CONNECTIONS_MAX)
-        self.awaited: dict[socket.socket, float] = {}
+        self._slots = threading.BoundedSemaphore(CONNECTIONS_MAX)
+        self.deadlines: dict[socket.socket, float] = {}
         """Connections whose next request has not come, and when that is too late."""
         try:
             super().__init__((host, port), _Connection)
@@ -215,13 +215,13 @@ class Server(ThreadingHTTPServer):
     def service_actions(self) -> None:
         """Ends connections that take too long to ask."""
         now = time.monotonic()
-        for connection, latest in list(self.awaited.items()):
-            if latest < now:
-                _cut(connection)
+        for connection, deadline in list(self.deadlines.items()):
+            if deadline < now:
+                _abort(connection)
 
     def process_request(self, request: Any, client_address: Any) -> None:
         """Gives a connection its thread, if there is room."""
-        if self._room.acquire(blocking=False):
+        if self._slots.acquire(blocking=False):
             super().process_request(request, client_address)
         else:
             self.shutdown_request(request)
@@ -231,7 +231,7 @@ class Server(ThreadingHTTPServer):
         try:
             super().process_request_thread(request, client_address)
         finally:
-            self._room.release()
+            self._slots.release()
 
     def handle_error(self, request: Any, client_address: Any) -> None:
         """A connection that broke off needs no answer."""
@@ -239,40 +239,40 @@ class Server(ThreadingHTTPServer):
 
 class _Connection(BaseHTTPRequestHandler):
     protocol_version = "HTTP/1.1"
-    timeout = REQUEST_SECONDS_MAX
+    timeout = REQUEST_TIMEOUT_SECONDS
     disable_nagle_algorithm = True
     wbufsize = -1  # head and body leave together
     server: Server
 
     def handle_one_request(self) -> None:
         """Answers one request, if it comes in time."""
-        self.server.awaited[self.connection] = time.monotonic() + REQUEST_SECONDS_MAX
+        self.server.deadlines[self.connection] = time.monotonic() + REQUEST_TIMEOUT_SECONDS
         try:
             super().handle_one_request()
         finally:
-            self.server.awaited.pop(self.connection, None)
+            self.server.deadlines.pop(self.connection, None)
 
     def do_POST(self) -> None:
-        status, content = self._answer()
+        status, content = self._dispatch()
         self.send_response_only(status)
         self.send_header("Content-Type", "application/json" if status == HTTPStatus.OK else "text/plain; charset=utf-8")
         self.send_header("Content-Length", str(len(content)))
         self.end_headers()
         self.wfile.write(content)
 
-    def _answer(self) -> tuple[HTTPStatus, bytes]:
+    def _dispatch(self) -> tuple[HTTPStatus, bytes]:
         length = self.headers.get("Content-Length", "")
         if not length.isdecimal() or len(length) > 9 or int(length) > BODY_BYTES_MAX:
             self.close_connection = True
             return HTTPStatus.REQUEST_ENTITY_TOO_LARGE, b"a message has a length, of at most 256 KiB\n"
         body = self.rfile.read(int(length))
-        self.server.awaited.pop(self.connection, None)
+        self.server.deadlines.pop(self.connection, None)
         known = self.server.handlers.get(self.path.removeprefix("/"))
         if known is None:
             return HTTPStatus.NOT_FOUND, f"no such request: use one of {', '.join(self.server.handlers)}\n".encode()
-        kind, answer = known
+        kind, handler = known
         try:
-            return HTTPStatus.OK, msgspec.json.encode(answer(_decode(body, kind)))
+            return HTTPStatus.OK, msgspec.json.encode(handler(_decode(body, kind)))
         except msgspec.MsgspecError as error:
             return HTTPStatus.BAD_REQUEST, f"{error}\n".encode()
         except (EncodingError, OverflowError):
@@ -284,7 +284,7 @@ class _Connection(BaseHTTPRequestHandler):
         """Says nothing: parties tell what they do."""
 
 
-def _decode(body: bytes, kind: type[Answer]) -> Answer:
-    if exceeds_depth(body, LEVELS_MAX):
+def _decode(body: bytes, kind: type[Response]) -> Response:
+    if exceeds_depth(body, DEPTH_MAX):
         raise msgspec.DecodeError("the message is nested too deeply")
     return msgspec.json.decode(body, type=kind)

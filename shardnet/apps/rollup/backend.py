@@ -19,7 +19,7 @@ from shard.rollup.rules import ROLLUP
 from shard.views import BlockSelector, OutgoingReceipt
 from shardnet.apps.rollup.chain import Chain
 
-_NONE = "a rollup has no beacon chain: ask a node of the network that it settles on"
+_NO_BEACON = "a rollup has no beacon chain: ask a node of the network that it settles on"
 
 
 class RollupFeed:
@@ -32,7 +32,7 @@ class RollupFeed:
         """See `node.backend.interface.Feed`."""
         self._listeners.append(listener)
 
-    def tell(self, event: FeedEvent) -> None:
+    def publish(self, event: FeedEvent) -> None:
         """Passes an event on."""
         for listener in self._listeners:
             listener(event)
@@ -104,7 +104,7 @@ class RollupBackend:
     @property
     def beacon(self) -> NoReturn:
         """There is none."""
-        raise InvalidQuery(QueryReason.NOT_TRACEABLE, _NONE)
+        raise InvalidQuery(QueryReason.NOT_TRACEABLE, _NO_BEACON)
 
     channels = beacon
 
@@ -115,11 +115,11 @@ class RollupBackend:
 
     def instruct(self, instruction: Instruction) -> None:
         """There are no validators."""
-        raise InvalidQuery(QueryReason.NOT_TRACEABLE, _NONE)
+        raise InvalidQuery(QueryReason.NOT_TRACEABLE, _NO_BEACON)
 
     def accuse(self, evidence: Evidence) -> None:
         """There are no validators."""
-        raise InvalidQuery(QueryReason.NOT_TRACEABLE, _NONE)
+        raise InvalidQuery(QueryReason.NOT_TRACEABLE, _NO_BEACON)
 
     def serves(self, shard: int) -> bool:
         """See `NetworkBackend`."""
@@ -143,7 +143,7 @@ class RollupBackend:
 
     def supply(self) -> SupplyTerms:
         """The contract holds the coins: `shardnet rollup status` tells of them."""
-        raise InvalidQuery(QueryReason.NOT_TRACEABLE, _NONE)
+        raise InvalidQuery(QueryReason.NOT_TRACEABLE, _NO_BEACON)
 
     def final_at(self, chain: int, height: int) -> None:
         """See `NetworkBackend`."""
@@ -178,7 +178,7 @@ class RollupBackend:
         return []
 
 
-class Quiet:
+class NullObserver:
     """Takes what the server reports, for a command without metrics."""
 
     def request(self, method: str, outcome: str) -> None:

@@ -39,9 +39,9 @@ HEAD_READS_MAX = 16
 class Chain:
     """Makes blocks of what waits in the pool, and of deposits."""
 
-    def __init__(self, ledger: Ledger, executor: Executor, coinbase: bytes, tell: Callable[[FeedEvent], None]) -> None:
+    def __init__(self, ledger: Ledger, executor: Executor, coinbase: bytes, publish: Callable[[FeedEvent], None]) -> None:
         """`coinbase` gets the tips."""
-        self._ledger, self._executor, self._coinbase, self._tell = ledger, executor, coinbase, tell
+        self._ledger, self._executor, self._coinbase, self._publish = ledger, executor, coinbase, publish
         self.pool = Pool(PoolLimits())
         parameters = ledger.genesis.parameters
         self._check_stateless = partial(
@@ -92,7 +92,7 @@ class Chain:
         self.safe, self.finalized = await self._ref(safe), await self._ref(finalized)
         if (self.safe, self.finalized) != before:
             await self._executor.request(SetFinalized(finalized))
-            self._tell(HeadMoved(self._beacon, finalized, self.finalized.hash, b""))
+            self._publish(HeadMoved(self._beacon, finalized, self.finalized.hash, b""))
 
     async def _ref(self, number: int) -> BlockRef:
         return BlockRef(number, ShardHeader.decode(self._ledger.entry(number).header).hash())
@@ -106,7 +106,7 @@ class Chain:
         """
         if self.is_full:
             raise Busy("unposted_max", "busy: the sequencer cannot post its blocks to the shard, try again later")
-        transaction, sender = await trio.to_thread.run_sync(self._examine, raw)
+        transaction, sender = await trio.to_thread.run_sync(self._validate, raw)
         for _ in range(HEAD_READS_MAX):
             head = self._latest
             account = await self._executor.request(Account(head.hash, sender))
@@ -120,10 +120,10 @@ class Chain:
             allow_nonce_gap=True, allow_fee_below_base=True,
         )  # fmt: skip
         self.pool.add(transaction, sender, account.nonce, balance, _now_ms(), is_delegated=account.is_delegated)
-        self._tell(TransactionPooled(ROLLUP, transaction.hash, PooledTransaction(transaction.raw, sender)))
+        self._publish(TransactionPooled(ROLLUP, transaction.hash, PooledTransaction(transaction.raw, sender)))
         return transaction.hash
 
-    def _examine(self, raw: bytes) -> tuple[Transaction, Address]:
+    def _validate(self, raw: bytes) -> tuple[Transaction, Address]:
         transaction = decode_transaction(raw)
         self._check_stateless(transaction)
         return transaction, recover_sender(transaction)
@@ -190,7 +190,7 @@ class Chain:
         for made in finalized:
             accounts = {Address(sender): (nonce, small(balance)) for sender, (nonce, balance) in made.senders.items()}
             self.pool.on_block(accounts, _now_ms())
-        self._tell(HeadMoved(ROLLUP, result.number, result.hash, result.header))
+        self._publish(HeadMoved(ROLLUP, result.number, result.hash, result.header))
 
 
 def _now_ms() -> int:

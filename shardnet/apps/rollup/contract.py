@@ -22,7 +22,7 @@ from shardnet.client.tracker import Step, TransactionRequest, TransactionTracker
 
 NAME = "kit/rollup"
 SALT = bytes(32)
-SECONDS_MAX = 120.0
+TRANSACTION_TIMEOUT_SECONDS = 120.0
 """For a transaction."""
 RETRY_SECONDS, RETRY_POLL_SECONDS = 6.0, 0.25
 """Time after which an urgent transaction doubles its tip, and the interval at which its receipt is polled."""
@@ -70,17 +70,17 @@ class Settlement:
     @classmethod
     def deploy(cls, client: Client, shard: int, key: str, terms: Terms) -> Iterator[Step]:
         """Creates the contract if it is not there."""
-        made = cls(client, shard, address_of(terms))
-        if made.rpc.call("eth_getCode", made.address, "latest") == "0x":
+        settlement = cls(client, shard, address_of(terms))
+        if settlement.rpc.call("eth_getCode", settlement.address, "latest") == "0x":
             creation = artefact(NAME).creation(tuple(terms))
-            yield from made.send(key, DEPLOYER, 0, SALT + creation)
+            yield from settlement.send(key, DEPLOYER, 0, SALT + creation)
 
     def _read(self, *names: str) -> list[Any]:
         calls = [{"to": self.address, "data": "0x" + artefact(NAME).call(name, ()).hex()} for name in names]
-        answers = self.rpc.batch([("eth_call", (call, "latest")) for call in calls])
-        if "0x" in answers:
+        results = self.rpc.batch([("eth_call", (call, "latest")) for call in calls])
+        if "0x" in results:
             raise UserError(f"there is no rollup at {self.address} on shard {self.shard}: copy its address from rollup start")
-        return [artefact(NAME).decode_result(name, 0, bytes.fromhex(answer[2:])) for name, answer in zip(names, answers, strict=True)]
+        return [artefact(NAME).decode_result(name, 0, bytes.fromhex(result[2:])) for name, result in zip(names, results, strict=True)]
 
     def read(self, name: str, *arguments: object) -> str:
         """What a view of the contract returns, as hexadecimal text."""
@@ -122,9 +122,9 @@ class Settlement:
         size = LOG_BLOCKS
         while first <= last:
             end = min(last, first + size - 1)
-            wanted = {"address": self.address, "topics": [topic], "fromBlock": hex(first), "toBlock": hex(end)}
+            query = {"address": self.address, "topics": [topic], "fromBlock": hex(first), "toBlock": hex(end)}
             try:
-                found = self.rpc.call("eth_getLogs", wanted)
+                found = self.rpc.call("eth_getLogs", query)
             except CallRefused:
                 # There are too many for one answer, unless all are in one block.
                 if end == first:
@@ -183,11 +183,11 @@ class Settlement:
 
     def newest(self) -> Batch | None:
         """The newest batch, without a look at all others."""
-        wanted, last = self.state().batches - 1, int(self.rpc.call("eth_blockNumber"), 16)
-        while wanted >= 0 and last >= 0:
+        index, last = self.state().batches - 1, int(self.rpc.call("eth_blockNumber"), 16)
+        while index >= 0 and last >= 0:
             for log in reversed(list(self._logs("Posted", max(0, last - LOG_BLOCKS + 1), last))):
-                if int(log["topics"][1], 16) == wanted:
-                    return self._batch(wanted, log["transactionHash"])
+                if int(log["topics"][1], 16) == index:
+                    return self._batch(index, log["transactionHash"])
             last -= LOG_BLOCKS
         return None
 
@@ -202,17 +202,25 @@ class Settlement:
         """Drops the batches before a place."""
         self._posted = {index: transaction for index, transaction in self._posted.items() if index >= end}
 
-    def send(self, key: str, to: str, value: int, data: bytes, gas: int | None = None, seconds_max: float = SECONDS_MAX) -> Iterator[Step]:
+    def send(
+        self, key: str, to: str, value: int, data: bytes, gas: int | None = None, timeout: float = TRANSACTION_TIMEOUT_SECONDS
+    ) -> Iterator[Step]:
         """A transaction to the shard, followed into a block."""
         through = SourceTransaction(bytes.fromhex(to[2:]), value, data)
-        wanted = TransactionRequest(key, to, value, self.shard, self.shard, b"", "included", through=through, gas=gas)
-        yield from TransactionTracker(self.client, wanted, seconds_max).steps()
+        request = TransactionRequest(key, to, value, self.shard, self.shard, b"", "included", through=through, gas=gas)
+        yield from TransactionTracker(self.client, request, timeout).steps()
 
     def call(
-        self, key: str, method: str, *arguments: object, value: int = 0, gas: int | None = None, seconds_max: float = SECONDS_MAX
+        self,
+        key: str,
+        method: str,
+        *arguments: object,
+        value: int = 0,
+        gas: int | None = None,
+        timeout: float = TRANSACTION_TIMEOUT_SECONDS,
     ) -> Iterator[Step]:
         """A call of the contract."""
-        yield from self.send(key, self.address, value, artefact(NAME).call(method, arguments), gas, seconds_max)
+        yield from self.send(key, self.address, value, artefact(NAME).call(method, arguments), gas, timeout)
 
     def call_urgently(self, key: str, method: str, *arguments: object, gas: int, cost_max: int, is_due: Callable[[], bool]) -> bool:
         """A call for which a higher and higher tip is paid. Whether it succeeded. See `send_urgently`."""

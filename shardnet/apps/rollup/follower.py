@@ -17,13 +17,13 @@ COST_PART = 4
 """A challenge may cost this part of the bond, of which the challenger gets half."""
 PAYMENTS_MAX = 32
 """Withdrawals in one transaction, as in rollup.vy."""
-SETTLE_SECONDS = 20.0
+SETTLE_TIMEOUT_SECONDS = 20.0
 """For one payment. Meanwhile nobody looks for lies."""
 BATCHES_MAX = 64
 """Executed in one look."""
 
 
-class Displaced(Exception):
+class BlockReplaced(Exception):
     """Somebody else has posted another block than the one that is here."""
 
     def __init__(self, number: int) -> None:
@@ -59,7 +59,7 @@ class Follower:
         self.is_paying = False
         """Whether the last look paid something, so that more may be due."""
 
-    def look(self, *, challenges: bool = True) -> Iterator[str]:
+    def poll(self, *, challenges: bool = True) -> Iterator[str]:
         """Checks up to `BATCHES_MAX` batches, pays some withdrawals that are due, and yields what was done.
 
         Raises:
@@ -86,7 +86,7 @@ class Follower:
                     yield from self._challenge(batch, place)
                 break
             self._checked[index] = Checked(posted[index], batch.last.number, batch.as_argument())
-        self._conclude(state)
+        self._advance(state)
         yield from self._settle(state)
 
     def _first_unknown(self, settled: int) -> int:
@@ -101,7 +101,7 @@ class Follower:
                 high = middle
         return low
 
-    def _conclude(self, state: State) -> None:
+    def _advance(self, state: State) -> None:
         """Moves on behind the batches that are checked and settled."""
         assert self._next is not None, "a look has begun"
         while self._next < state.settled and self._next in self._checked:
@@ -118,7 +118,7 @@ class Follower:
             if number <= self._ledger.head:
                 entry = self._ledger.entry(number)
                 if entry.data != data:
-                    raise Displaced(number)
+                    raise BlockReplaced(number)
             else:
                 added = self._ledger.add_posted(data)
                 if added is None:
@@ -158,7 +158,7 @@ class Follower:
         paid = [(r.kind, r.sender, r.to, r.amount, r.gas_limit, r.fee, r.refund_to, r.data) for r in now]
         following = [receipt.identity(form) for receipt in later]
         try:
-            run_steps(self._settlement.call(self._key, "settle", batch.argument, paid, following, seconds_max=SETTLE_SECONDS))
+            run_steps(self._settlement.call(self._key, "settle", batch.argument, paid, following, timeout=SETTLE_TIMEOUT_SECONDS))
         except NotCompleted:
             if self._settlement.state()[1:] == state[1:]:
                 raise
@@ -166,15 +166,15 @@ class Follower:
         self.is_paying = True
         if now:
             yield f"paid {counted(len(now), 'withdrawals')} of batch {state.settled}"
-        self._conclude(self._settlement.state())
+        self._advance(self._settlement.state())
 
 
-def follow(follower: Follower, ledger: Ledger, tell: Callable[[str], None], *, challenges: bool = True) -> None:
+def follow(follower: Follower, ledger: Ledger, report: Callable[[str], None], *, challenges: bool = True) -> None:
     """Looks once. Blocks here that others have replaced are forgotten."""
     while True:
         try:
-            for sentence in follower.look(challenges=challenges):
-                tell(sentence)
+            for text in follower.poll(challenges=challenges):
+                report(text)
             return
-        except Displaced as displaced:
-            ledger.truncate(displaced.number - 1)
+        except BlockReplaced as replaced:
+            ledger.truncate(replaced.number - 1)

@@ -17,10 +17,10 @@ from primitives.errors import Busy, InvalidTransaction, UserError
 from shard.database import LevelDatabase
 from shard.engine.engines import ROLLUP_ENGINE
 from shard.rollup.rules import ROLLUP, Output, PostedBlock
-from shardnet.apps.rollup.backend import Quiet, RollupBackend, RollupFeed
+from shardnet.apps.rollup.backend import NullObserver, RollupBackend, RollupFeed
 from shardnet.apps.rollup.chain import Chain
 from shardnet.apps.rollup.contract import Settlement
-from shardnet.apps.rollup.follower import Displaced, Follower, follow
+from shardnet.apps.rollup.follower import BlockReplaced, Follower, follow
 from shardnet.apps.rollup.ledger import Ledger
 
 BLOCK_SECONDS = 0.5
@@ -37,24 +37,24 @@ DEPOSITS_MIN = 16
 """Of old deposits, a batch takes in all or so many, as in rollup.vy."""
 DEPOSIT_SECONDS = 600
 """After which a deposit is old, as in rollup.vy."""
-SILENCE_SECONDS_MAX = 3000.0
+HEARTBEAT_SECONDS = 3000.0
 """After which an empty block is posted. After an hour anybody else could post."""
 
 
-class Replaced(UserError):
+class PostingAborted(UserError):
     """The promised blocks cannot be posted any more."""
 
 
-class Unchecked(UserError):
+class UnverifiedBatch(UserError):
     """The newest batch is somebody else's, and its last output is not that of the ledger."""
 
 
 class Poster:
     """Deals with the shard, in a thread of its own."""
 
-    def __init__(self, settlement: Settlement, ledger: Ledger, key: str, lie_at: int | None, tell: Callable[[str], None]) -> None:
+    def __init__(self, settlement: Settlement, ledger: Ledger, key: str, lie_at: int | None, report: Callable[[str], None]) -> None:
         """`lie_at` is the number of a block whose first output is false."""
-        self._settlement, self._ledger, self._key, self._lie_at, self._tell = settlement, ledger, key, lie_at, tell
+        self._settlement, self._ledger, self._key, self._lie_at, self._report = settlement, ledger, key, lie_at, report
         self.follower = Follower(settlement, ledger, key)
         self.posted = 0
         self.is_silent = False
@@ -63,10 +63,10 @@ class Poster:
     def catch_up(self) -> list[bytes]:
         """Takes in what was posted while this did not run. Returns transactions of promised blocks that have to be made again."""
         while self.follower.is_behind:
-            follow(self.follower, self._ledger, self._tell, challenges=False)
+            follow(self.follower, self._ledger, self._report, challenges=False)
         try:
             previous = self._previous()
-        except Unchecked:
+        except UnverifiedBatch:
             self.posted = self.follower.safe
             return []  # `step` reports it
         self.posted = previous.number
@@ -77,7 +77,7 @@ class Poster:
         promised = range(previous.number + 1, self._ledger.head + 1)
         transactions = [raw for number in promised for raw in PostedBlock.decode(self._ledger.entry(number).data).transactions]
         self._ledger.truncate(previous.number)
-        self._tell(f"making {len(promised)} promised blocks again, because they leave out a deposit")
+        self._report(f"making {len(promised)} promised blocks again, because they leave out a deposit")
         return transactions
 
     def _previous(self) -> Output:
@@ -93,7 +93,7 @@ class Poster:
         is_true = batch.last.number <= self._ledger.head and self._ledger.entry(batch.last.number).id == batch.last.id
         if not is_true and batch.poster.lower() != "0x" + self._settlement.terms.sequencer.hex():
             found = f"{batch.poster} has posted an output for block {batch.last.number} that this sequencer cannot confirm"
-            raise Unchecked(f"{found}: run rollup watch, which challenges it if it is false")
+            raise UnverifiedBatch(f"{found}: run rollup watch, which challenges it if it is false")
         return batch.last
 
     def _leaves_out(self, previous: Output, last: Output, seconds: float) -> bool:
@@ -110,18 +110,18 @@ class Poster:
         """
         try:
             for _ in range(PAYMENTS_MAX):
-                for sentence in self.follower.look(challenges=False):
-                    self._tell(sentence)
+                for text in self.follower.poll(challenges=False):
+                    self._report(text)
                 if not self.follower.is_paying:
                     break
-        except Displaced as displaced:
-            sentence = f"somebody else has posted block {displaced.number}: start again to go on from there; blocks promised since are void"
-            raise Replaced(sentence) from displaced
+        except BlockReplaced as replaced:
+            text = f"somebody else has posted block {replaced.number}: start again to go on from there; blocks promised since are void"
+            raise PostingAborted(text) from replaced
         previous = self._previous()
         self.posted = previous.number
         if self._ledger.head > previous.number:
             self._post(previous)
-        self.is_silent = self._settlement.silence() >= SILENCE_SECONDS_MAX
+        self.is_silent = self._settlement.silence() >= HEARTBEAT_SECONDS
 
     def _post(self, previous: Output) -> None:
         blocks: list[bytes] = []
@@ -136,22 +136,22 @@ class Poster:
             outputs.append(entry.output)
         if self._leaves_out(previous, outputs[-1], DEPOSIT_SECONDS):
             if is_full:
-                raise Replaced("the promised blocks leave out a deposit for too long: start again, and they are made again with it")
+                raise PostingAborted("the promised blocks leave out a deposit for too long: start again, and they are made again with it")
             return
         for place, output in enumerate(outputs):
             if output.number == self._lie_at:
                 outputs[place] = output._replace(hash=secrets.token_bytes(32))
                 self._lie_at = None
-                self._tell(f"posting a false output for block {output.number}")
+                self._report(f"posting a false output for block {output.number}")
         ids, bond = [output.id for output in outputs], self._settlement.terms.bond
         for _ in self._settlement.call(self._key, "post", tuple(previous), blocks, ids, tuple(outputs[-1]), value=bond, gas=POST_GAS):
             pass
         self.posted = outputs[-1].number
-        self._tell(f"posted blocks {previous.number + 1} to {self.posted}")
+        self._report(f"posted blocks {previous.number + 1} to {self.posted}")
 
 
 async def run(
-    settlement: Settlement, folder: Path, key: str, coinbase: bytes, host: str, port: int, lie_at: int | None, tell: Callable[[str], None],
+    settlement: Settlement, folder: Path, key: str, coinbase: bytes, host: str, port: int, lie_at: int | None, report: Callable[[str], None],
     started: Callable[[int, int], None],
 ) -> None:  # fmt: skip
     """Runs a sequencer until it is cancelled. `started` gets its port and chain id when wallets can connect."""
@@ -159,9 +159,9 @@ async def run(
     terms = settlement.terms
     ledger = await trio.to_thread.run_sync(Ledger, database, terms.chain_id, settlement.gas_limit)
     executor, feed = InlineExecutor(ledger.genesis, ROLLUP, database, engine=ROLLUP_ENGINE), RollupFeed()
-    poster = Poster(settlement, ledger, key, lie_at, tell)
-    again = await trio.to_thread.run_sync(poster.catch_up)
-    chain = Chain(ledger, executor, coinbase, feed.tell)
+    poster = Poster(settlement, ledger, key, lie_at, report)
+    resubmit = await trio.to_thread.run_sync(poster.catch_up)
+    chain = Chain(ledger, executor, coinbase, feed.publish)
     async with trio.open_nursery() as nursery:
         head = await executor.start(nursery)
         try:
@@ -174,21 +174,21 @@ async def run(
             serving = partial(serve, backend, listeners, nonce_base=DEPOSIT_NONCE_BASE, port_option="--port")
             # All of these end before the executor closes the database.
             async with trio.open_nursery() as tasks:
-                ports = await tasks.start(partial(serving, version=name, allowed_hosts=(), observe=Quiet()))
+                ports = await tasks.start(partial(serving, version=name, allowed_hosts=(), observe=NullObserver()))
                 started(ports[0], terms.chain_id)
-                tasks.start_soon(_post_always, settlement, poster, chain, tell)
+                tasks.start_soon(_post_forever, settlement, poster, chain, report)
                 while True:
                     # Some need coins of a deposit that the next block takes in.
-                    again = [raw for raw in again if not await _takes(chain, raw)]
+                    resubmit = [raw for raw in resubmit if not await _try_submit(chain, raw)]
                     if not await chain.make_block():
-                        again = again if chain.is_full else []
+                        resubmit = resubmit if chain.is_full else []
                         await trio.sleep(BLOCK_SECONDS)
         finally:
             with trio.CancelScope(shield=True):
                 await executor.stop()
 
 
-async def _takes(chain: Chain, raw: bytes) -> bool:
+async def _try_submit(chain: Chain, raw: bytes) -> bool:
     try:
         await chain.submit(raw)
     except (InvalidTransaction, Busy):
@@ -196,15 +196,15 @@ async def _takes(chain: Chain, raw: bytes) -> bool:
     return True
 
 
-async def _post_always(settlement: Settlement, poster: Poster, chain: Chain, tell: Callable[[str], None]) -> None:
+async def _post_forever(settlement: Settlement, poster: Poster, chain: Chain, report: Callable[[str], None]) -> None:
     while True:
         try:
             chain.deposits = await trio.to_thread.run_sync(settlement.deposits, chain.taken)
             await trio.to_thread.run_sync(poster.step)
-        except Replaced:
+        except PostingAborted:
             raise
         except UserError as error:
-            tell(f"cannot post now: {error}")
+            report(f"cannot post now: {error}")
         chain.posted, chain.is_due = poster.posted, poster.is_silent
         await chain.settle(poster.follower.safe, poster.follower.finalized)
         await trio.sleep(POST_SECONDS)

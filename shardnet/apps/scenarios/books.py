@@ -41,19 +41,19 @@ class Books:
         """All accounts by kind of money: `coins`, and the symbol of each token."""
         found: dict[str, Accounts] = {"coins": self._close(COINS, self._balances(self.stage.parties))}
         for token in (contract for contract in self.stage.contracts if contract.name == "token"):
-            held = {party.address: self._held(token, party) for party in self.stage.parties}
-            found[token.ask("symbol")] = self._close(token.address, held)
+            balances = {party.address: self._token_balance(token, party) for party in self.stage.parties}
+            found[token.ask("symbol")] = self._close(token.address, balances)
         return found
 
-    def _held(self, token: Contract, party: Party) -> int:
+    def _token_balance(self, token: Contract, party: Party) -> int:
         """Tokens on all shards together."""
         shards = {self.stage.number(shard): shard for shard in range(len(self.stage.chains))}
         return sum(token.ask("balanceOf", party, shard=shard) for shard in shards.values())
 
-    def _close(self, money: str, held: Mapping[str, int]) -> Accounts:
+    def _close(self, money: str, balances: Mapping[str, int]) -> Accounts:
         parties = self.stage.parties
         accounts, outside = {party.address: Account() for party in parties}, Account()
-        for address, amount in held.items():
+        for address, amount in balances.items():
             accounts[address].change = amount - (self.opening.get(address, 0) if money == COINS else 0)
         for actor in self.stage.actors if money == COINS else ():
             accounts[actor.address].costs = actor.costs
@@ -84,8 +84,8 @@ class Books:
                     yield Payment(False, "gift", payer, payee, money, int(log["data"], 16))
 
     def _logs(self, chain: Chain, addresses: list[str], topics: list[bytes]) -> list[dict[str, Any]]:
-        wanted = {"address": addresses, "topics": [["0x" + topic.hex() for topic in topics]], "fromBlock": hex(self.heights[chain.shard])}
-        found: list[dict[str, Any]] = chain.ask("eth_getLogs", wanted)
+        query = {"address": addresses, "topics": [["0x" + topic.hex() for topic in topics]], "fromBlock": hex(self.heights[chain.shard])}
+        found: list[dict[str, Any]] = chain.ask("eth_getLogs", query)
         return found
 
 

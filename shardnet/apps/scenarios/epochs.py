@@ -111,8 +111,8 @@ def _staked(chain: Chain, first: int, last: int) -> int:
     """Wei that accounts delegated in a shard's blocks after `first`, up to `last`, less what they got back."""
     sums = []
     for event in ("Delegated", "Settled"):
-        wanted = {"address": STAKING_ADDRESS, "topics": ["0x" + STAKING_CONTRACT.topics[event].hex()]}
-        logs = chain.ask("eth_getLogs", wanted | {"fromBlock": hex(first + 1), "toBlock": hex(last)}) if last > first else []
+        query = {"address": STAKING_ADDRESS, "topics": ["0x" + STAKING_CONTRACT.topics[event].hex()]}
+        logs = chain.ask("eth_getLogs", query | {"fromBlock": hex(first + 1), "toBlock": hex(last)}) if last > first else []
         # the amount is the last word of both
         sums.append(sum(int(log["data"][-64:], 16) for log in logs))
     return sums[0] - sums[1]

@@ -69,7 +69,7 @@ class Outcome:
         for money, accounts in self.accounts.items():
             found += [*summary(accounts, money).lines(), ""]
         wrong = [
-            _complaint(name, account.error, money)
+            _describe_mismatch(name, account.error, money)
             for money, accounts in self.accounts.items() for name, account in accounts.items() if account.error
         ]  # fmt: skip
         return [*found, *wrong, f"adds up: {'yes' if self.adds_up else 'no'}"]
@@ -84,33 +84,33 @@ class Outcome:
         }  # fmt: skip
 
 
-def perform(client: Callable[[], BatchClient], wanted: PlayOptions, tell: Callable[[str], None]) -> Outcome:
+def perform(client: Callable[[], BatchClient], options: PlayOptions, tell: Callable[[str], None]) -> Outcome:
     """Plays a scenario. `client` opens a connection of its own for each play; `tell` takes the sentences of the first.
 
     Raises:
         NotPlayed: the network cannot play it, or stopped in the middle.
     """
-    if wanted.load and wanted.name in OF_NETWORK:
-        raise WrongNetwork(f"{wanted.name} looks at the whole network, so only one play at a time makes sense: leave out --load")
-    asking, pack = client(), load(wanted.name)
-    network = asking.batch([("shard_getNetwork", ())])[0]
+    if options.load and options.name in OF_NETWORK:
+        raise WrongNetwork(f"{options.name} looks at the whole network, so only one play at a time makes sense: leave out --load")
+    first_client, pack = client(), load(options.name)
+    network = first_client.batch([("shard_getNetwork", ())])[0]
     count = int(network["shardCount"], 16)
-    payer = Keys.from_key(wanted.key)
-    first = Chain(asking, 0, wanted.seconds_max)
+    payer = Keys.from_key(options.key)
+    first = Chain(first_client, 0, options.seconds_max)
     if first.ask("eth_getCode", DEPLOYER, "latest") == "0x":
         raise NotPlayed("this network cannot create contracts at one address of every shard: start a new one with shardnet up")
-    if wanted.name in OF_CONTRACTS and int(first.ask("beacon_getParameters")["gasLimit"], 16) < GAS:
+    if options.name in OF_CONTRACTS and int(first.ask("beacon_getParameters")["gasLimit"], 16) < GAS:
         raise WrongNetwork(f"this scenario creates contracts, for which blocks need {GAS:,} gas: start another network with {START}")
     # What the payer has sent is different each time, so a scenario can be played again, also after it was stopped half-way.
-    take = int(first.ask("eth_getTransactionCount", payer.address, "pending"), 16)
-    salt = keccak256(f"shardnet.scenario {wanted.name} {wanted.seed} {take}".encode())
+    nonce = int(first.ask("eth_getTransactionCount", payer.address, "pending"), 16)
+    salt = keccak256(f"shardnet.scenario {options.name} {options.seed} {nonce}".encode())
     stages: list[Stage] = []
-    for number in range(max(1, wanted.load * count)):
-        connection = asking if number == 0 else client()
-        place = (count, pack.SHARDS, keccak256(salt + b"%d" % number), wanted.seconds_max, number % count)
-        lot = Random(f"{wanted.name} {wanted.seed}")
+    for number in range(max(1, options.load * count)):
+        connection = first_client if number == 0 else client()
+        place = (count, pack.SHARDS, keccak256(salt + b"%d" % number), options.seconds_max, number % count)
+        lot = Random(f"{options.name} {options.seed}")
         stages.append(Stage(connection, *place, lot, tell if number == 0 else lambda sentence: None))
-        stages[-1].validator_key, stages[-1].agrees = wanted.validator_key, wanted.agrees
+        stages[-1].validator_key, stages[-1].agrees = options.validator_key, options.agrees
     casts = [pack.cast(stage) for stage in stages]
     tell(f"{sum(len(stage.actors) for stage in stages)} actors get {ACTOR_COINS // COIN} coins on each shard that they use.")
     fund(stages, payer, ACTOR_COINS)
@@ -123,7 +123,7 @@ def perform(client: Callable[[], BatchClient], wanted: PlayOptions, tell: Callab
     else:
         with ThreadPoolExecutor(THREADS_MAX) as threads:
             plays = list(threads.map(play, range(len(stages))))
-    return _outcome(wanted.name, plays, sum(sum(actor.nonces.values()) for stage in stages for actor in stage.actors))
+    return _outcome(options.name, plays, sum(sum(actor.nonces.values()) for stage in stages for actor in stage.actors))
 
 
 def _play(play: Callable[[Stage, dict[str, Actor]], Story], stage: Stage, cast: dict[str, Actor]) -> tuple[Story, dict[str, Accounts]]:
@@ -149,5 +149,5 @@ def _outcome(name: str, plays: Sequence[tuple[Story, dict[str, Accounts]]], tran
     return Outcome(name, plays[0][0], dict(together), len(plays), transactions, is_right)
 
 
-def _complaint(name: str, error: int, money: str) -> str:
+def _describe_mismatch(name: str, error: int, money: str) -> str:
     return f"{name} has {abs(error):,} wei {'more' if error > 0 else 'less'} of {money} than the payments say"

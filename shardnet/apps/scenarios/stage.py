@@ -34,8 +34,8 @@ class Contract:
     def ask(self, method: str, *arguments: object, shard: int = 0) -> Any:
         """What a view answers on a shard."""
         data = "0x" + self.artefact.call(method, plain(arguments)).hex()
-        answer = self.stage.chain(shard).ask("eth_call", {"to": self.address, "data": data}, "latest")
-        return self.artefact.decode_result(method, len(arguments), bytes.fromhex(answer[2:]))
+        result = self.stage.chain(shard).ask("eth_call", {"to": self.address, "data": data}, "latest")
+        return self.artefact.decode_result(method, len(arguments), bytes.fromhex(result[2:]))
 
 
 @dataclass(slots=True, eq=False)
@@ -261,21 +261,21 @@ class Stage:
         """
         deadline = time.monotonic() + self.seconds_max
         while True:
-            told = self.chains[0].ask("shard_getCrossShardTransaction", name)
-            life: dict[str, Any] | None = told["receipts"][0] if told and told["receipts"] else None
-            is_back = life is not None and (life["callback"] is None or (life["returned"] and life["returned"]["delivery"]))
-            if life is not None and life["delivery"] and is_back:
-                return life
+            status = self.chains[0].ask("shard_getCrossShardTransaction", name)
+            message: dict[str, Any] | None = status["receipts"][0] if status and status["receipts"] else None
+            is_back = message is not None and (message["callback"] is None or (message["returned"] and message["returned"]["delivery"]))
+            if message is not None and message["delivery"] and is_back:
+                return message
             self.chains[0].pause(deadline, "waits for a message")
 
     def _message_cost(self, name: str) -> int:
         """Wei that a message and its result cost on both shards; the rest of what was attached has come back."""
-        life = self.arrival(name)
-        back = life["returned"]
-        if life["delivery"]["status"] != "0x1" or back["delivery"]["status"] != "0x1":
+        message = self.arrival(name)
+        back = message["returned"]
+        if message["delivery"]["status"] != "0x1" or back["delivery"]["status"] != "0x1":
             raise NotPlayed("a message between shards did not succeed: run the scenario again")
         cost = 0
-        for place, delivery in ((life["destination"], life["delivery"]), (life["source"], back["delivery"])):
+        for place, delivery in ((message["destination"], message["delivery"]), (message["source"], back["delivery"])):
             receipt = self._chains[int(place, 16)].ask("eth_getTransactionReceipt", delivery["transactionHash"])
             cost += int(receipt["gasUsed"], 16) * int(receipt["effectiveGasPrice"], 16)
         return cost

@@ -5,8 +5,8 @@ from eth_account.typed_transactions import TypedTransaction
 from hexbytes import HexBytes
 
 from primitives.errors import UserError
-from shardnet.apps.bridge.answers import sensible
 from shardnet.apps.bridge.chain import Chain
+from shardnet.apps.bridge.responses import catch_malformed_responses
 from shardnet.client.rpc import CallRefused
 from shardnet.client.tracker import NotCompleted
 from tests.shardnet.apps.bridge.evm import KEYS
@@ -49,12 +49,15 @@ def test_a_busy_shard_is_not_taken_for_another_chain():
 
 @pytest.mark.parametrize("nonsense", [None, "zz", [], {}, -1])
 def test_answers_that_make_no_sense_are_told_in_a_sentence(nonsense):
-    with pytest.raises(UserError, match=r"answers that make no sense .* see that --to and --rpc are JSON-RPC addresses"), sensible():
+    with (
+        pytest.raises(UserError, match=r"answers that make no sense .* see that --to and --rpc are JSON-RPC addresses"),
+        catch_malformed_responses(),
+    ):
         Chain(Node(eth_chainId=nonsense))
     node = ready(eth_call=nonsense, eth_getBlockByNumber=nonsense)
-    with pytest.raises(UserError, match="no sense"), sensible():
+    with pytest.raises(UserError, match="no sense"), catch_malformed_responses():
         Chain(node).read("kit/gateway", TO, "sent")
-    with pytest.raises(UserError, match="no sense"), sensible():
+    with pytest.raises(UserError, match="no sense"), catch_malformed_responses():
         Chain(node).send(KEYS[0], TO, b"", 0, "receive")
 
 
@@ -67,7 +70,7 @@ def test_a_transaction_that_is_too_slow_is_told_at_once():
 
 def test_one_that_no_leader_takes_makes_way_and_comes_from_another_shard(monkeypatch):
     """The node that is asked makes no blocks of this shard, so it keeps the transaction for ever."""
-    monkeypatch.setattr("shardnet.apps.bridge.chain.SHORT_SECONDS_MAX", 0)
+    monkeypatch.setattr("shardnet.apps.bridge.chain.SHORT_TIMEOUT_SECONDS", 0)
     monkeypatch.setattr(Chain, "_send_from_another_shard", lambda *_: {"status": "0x1"})
     waiting = {"pending": {"0": {"gasPrice": "0x9", "maxFeePerGas": hex(10**10), "maxPriorityFeePerGas": hex(10**9)}}, "queued": {}}
     node = ready(
@@ -77,6 +80,6 @@ def test_one_that_no_leader_takes_makes_way_and_comes_from_another_shard(monkeyp
     assert Chain(node).send(KEYS[0], TO, b"\1", 0, "receive") == {"status": "0x1"}
     empty = TypedTransaction.from_bytes(HexBytes(node.sent[-1])).as_dict()
     assert (empty["nonce"], bytes(empty["data"]), empty["maxFeePerGas"] > 11 * 10**9) == (0, b"", True)
-    monkeypatch.setattr("shardnet.apps.bridge.chain.SECONDS_MAX", 0)
+    monkeypatch.setattr("shardnet.apps.bridge.chain.TRANSACTION_TIMEOUT_SECONDS", 0)
     with pytest.raises(NotCompleted, match=r"approve .* is in no block of shard 0"):
         Chain(node).send(KEYS[0], TO, b"", 0, "approve")

@@ -37,7 +37,7 @@ def test_after_the_other_chain_began_anew_nothing_is_minted_twice(bridge):
     """5 coins went there, and 3 came home. All 5 would arrive again, though only 2 are locked."""
     bridge.send(5, "0x" + address(2).hex())
     relay(bridge.out)
-    bridge.away.chain.act(USER, LOCKBOX, bridge.away.lockbox, "send", bridge.token, FRIEND, 3)
+    bridge.away.chain.transact(USER, LOCKBOX, bridge.away.lockbox, "send", bridge.token, FRIEND, 3)
     relay(bridge.back, OWNER)
     assert bridge.home.chain.world.balance(bytes.fromhex(FRIEND[2:])) == 3
     bridge.away.chain.world = LocalChain(0).world
@@ -60,7 +60,7 @@ def test_coins_that_only_went_out_arrive_on_the_new_chain_again(bridge):
 def test_a_call_that_failed_is_repeated_by_its_number(bridge):
     home, away = bridge.home, bridge.away
     receiver = created_address(bytes(32), CREATION)
-    home.chain.act(USER, GATEWAY, home.gateway, "sendMessage", home.read("addressThere", receiver), b"hello", [])
+    home.chain.transact(USER, GATEWAY, home.gateway, "sendMessage", home.read("addressThere", receiver), b"hello", [])
     assert "the call of message 1 failed on chain 735700: " in (told := bridge.run("up", "--to", "http://x"))
     assert "bridge retry 1 repeats it" in told
     assert "it fails again" in bridge.run("retry", "1", key=KEYS[1])

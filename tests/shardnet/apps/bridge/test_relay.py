@@ -6,11 +6,11 @@ import pytest
 
 from primitives.errors import InvalidConfig, UserError
 from shard.contracts.artefacts import artefact
-from shardnet.apps.bridge import crossing
-from shardnet.apps.bridge.crossing import Transfer, cross
+from shardnet.apps.bridge import transfer
 from shardnet.apps.bridge.light import creation_arguments
 from shardnet.apps.bridge.relay import Route
 from shardnet.apps.bridge.side import GATEWAY, LOCKBOX, MODEL, Settings, Side, accumulator_slot
+from shardnet.apps.bridge.transfer import Transfer, send_transfer
 from shardnet.apps.bridge.witness import create_witness
 from shardnet.client.tracker import NotCompleted
 from tests.shard.contracts.kit.test_beacon_light import Beacon
@@ -32,7 +32,7 @@ class Local:
         for side, other in ((self.home, self.away), (self.away, self.home)):
             side.create(OWNER)
             witness = create_witness(OWNER, other.chain, side.chain, ["0x" + address(i).hex() for i in holders], len(holders))
-            side.chain.act(OWNER, GATEWAY, side.gateway, "connect", side.peer, witness)
+            side.chain.transact(OWNER, GATEWAY, side.gateway, "connect", side.peer, witness)
 
     @property
     def out(self):
@@ -44,7 +44,7 @@ class Local:
         return Route(self.away, self.home)
 
     def send(self, amount, to=FRIEND):
-        self.home.chain.act(USER, LOCKBOX, self.home.lockbox, "send", COINS, to, amount, value=amount)
+        self.home.chain.transact(USER, LOCKBOX, self.home.lockbox, "send", COINS, to, amount, value=amount)
 
     @property
     def token(self):
@@ -65,7 +65,7 @@ def test_coins_go_out_and_home():
         bridge.send(5, "0x" + address(2).hex())
     assert [relay(bridge.out)[0].split()[0] for _ in range(2)] == ["8", "1"]
     assert bridge.minted("0x" + address(2).hex()) == 45
-    bridge.away.chain.act(USER, LOCKBOX, bridge.away.lockbox, "send", bridge.token, FRIEND, 15)
+    bridge.away.chain.transact(USER, LOCKBOX, bridge.away.lockbox, "send", bridge.token, FRIEND, 15)
     assert relay(bridge.back, USER) == [], "only the named account vouches"
     assert len(relay(bridge.back)) == 1
     assert bridge.home.chain.world.balance(bytes.fromhex(FRIEND[2:])) == 15
@@ -77,7 +77,7 @@ def test_between_two_networks_nobody_has_to_be_named():
     bridge = Local(holders=(), other=Beacon(5))
     bridge.send(5, "0x" + address(2).hex())
     assert len(relay(bridge.out)) == 1
-    bridge.away.chain.act(USER, LOCKBOX, bridge.away.lockbox, "send", bridge.token, FRIEND, 3)
+    bridge.away.chain.transact(USER, LOCKBOX, bridge.away.lockbox, "send", bridge.token, FRIEND, 3)
     assert len(relay(bridge.back, USER)) == 1
     assert bridge.home.chain.world.balance(bytes.fromhex(FRIEND[2:])) == 3
     assert all(road.witness.trust().startswith("the validators") for road in (bridge.out, bridge.back))
@@ -89,7 +89,7 @@ def test_two_named_accounts_agree_though_more_is_sent_meanwhile():
     relay(bridge.out)
 
     def send_back(amount):
-        bridge.away.chain.act(USER, LOCKBOX, bridge.away.lockbox, "send", bridge.token, FRIEND, amount)
+        bridge.away.chain.transact(USER, LOCKBOX, bridge.away.lockbox, "send", bridge.token, FRIEND, amount)
 
     send_back(10)
     assert relay(bridge.back) == relay(bridge.back) == []
@@ -160,16 +160,16 @@ def test_after_two_final_blocks_of_one_height_nothing_is_paid():
     bridge.send(5)
     members = chain.beacon.members(4)
     one, other = (finished(chain.beacon.final(9, members, view=view)) for view in (1, 2))
-    bridge.away.chain.act(USER, "kit/beacon_light", light, "freeze", one.committee, one.final, other.final)
+    bridge.away.chain.transact(USER, "kit/beacon_light", light, "freeze", one.committee, one.final, other.final)
     assert "stopped for ever" in bridge.out.witness.warning()
     with pytest.raises(UserError, match=r"stopped for ever: make another bridge with .* --name"):
         relay(bridge.out)
     [message] = bridge.home.messages(1, 1)
     with pytest.raises(NotCompleted, match="frozen"):
-        bridge.away.chain.act(USER, GATEWAY, bridge.away.gateway, "receive", [(message.sender, message.recipient, message.payload)])
+        bridge.away.chain.transact(USER, GATEWAY, bridge.away.gateway, "receive", [(message.sender, message.recipient, message.payload)])
     # whoever comes later keeps everything
     with pytest.raises(UserError, match="stopped for ever"):
-        list(cross(bridge.home, bridge.away, USER, Transfer(COINS, FRIEND, 5, False), 5))
+        list(send_transfer(bridge.home, bridge.away, USER, Transfer(COINS, FRIEND, 5, False), 5))
     assert int(bridge.token, 16) == 0
     assert bridge.home.chain.read(LOCKBOX, bridge.home.lockbox, "locked", COINS) == 5
 
@@ -185,13 +185,13 @@ def test_a_chain_that_began_anew_is_told():
     chain = bridge.home.chain
     bridge.home.create(OWNER)
     holders = chain.create(OWNER, "kit/holders", (["0x" + address(1).hex()], 1))
-    chain.act(OWNER, GATEWAY, bridge.home.gateway, "connect", bridge.home.peer, holders)
+    chain.transact(OWNER, GATEWAY, bridge.home.gateway, "connect", bridge.home.peer, holders)
     bridge.send(7)
     with pytest.raises(UserError, match="does not have the 1 message"):
         relay(bridge.out)
     locked = chain.read(LOCKBOX, bridge.home.lockbox, "locked", COINS)
     with pytest.raises(UserError, match="does not have the 1 message"):
-        list(cross(bridge.home, bridge.away, USER, Transfer(COINS, FRIEND, 5, False), 5))
+        list(send_transfer(bridge.home, bridge.away, USER, Transfer(COINS, FRIEND, 5, False), 5))
     assert (bridge.minted(), chain.read(LOCKBOX, bridge.home.lockbox, "locked", COINS)) == (5, locked)
 
 
@@ -245,10 +245,10 @@ def test_a_named_account_that_vouched_for_undone_messages_goes_on_with_the_next(
     away, home = bridge.away, bridge.home
 
     def send_back():
-        away.chain.act(USER, LOCKBOX, away.lockbox, "send", bridge.token, FRIEND, 10)
+        away.chain.transact(USER, LOCKBOX, away.lockbox, "send", bridge.token, FRIEND, 10)
 
     send_back()
-    home.chain.act(RELAYER, "kit/holders", home.witness, "attest", away.chain.id, away.gateway, accumulator_slot(1), b"\1" * 32)
+    home.chain.transact(RELAYER, "kit/holders", home.witness, "attest", away.chain.id, away.gateway, accumulator_slot(1), b"\1" * 32)
     with pytest.raises(UserError, match="vouched for messages that chain 735700 undid: the bridge goes on with the next message"):
         relay(bridge.back)
     send_back()
@@ -268,12 +268,12 @@ def test_an_owner_whose_own_contract_vouches_is_told(is_forged):
     for i, side in enumerate(sides):
         witness = own[i] if is_forged[i] else true[i]
         side.create(OWNER)
-        side.chain.act(OWNER, GATEWAY, side.gateway, "connect", side.peer, witness)
+        side.chain.transact(OWNER, GATEWAY, side.gateway, "connect", side.peer, witness)
     for source, destination in (sides, sides[::-1]):
         with pytest.raises(UserError, match="the owner of this bridge can forge messages from"):
             _ = Route(source, destination), Route(destination, source)
         with pytest.raises(UserError, match="the owner of this bridge can forge messages from"):
-            list(cross(source, destination, USER, Transfer(COINS, FRIEND, 5, False), 5))
+            list(send_transfer(source, destination, USER, Transfer(COINS, FRIEND, 5, False), 5))
 
 
 def test_an_owner_that_connected_another_chain_is_told():
@@ -283,7 +283,7 @@ def test_an_owner_that_connected_another_chain_is_told():
     home, away = Side(bridge.home.chain, bridge.home.peer, lying), Side(bridge.away.chain, bridge.away.peer, lying)
     for side, witness in ((home, bridge.home.witness), (away, bridge.away.witness)):
         side.create(OWNER)
-        side.chain.act(OWNER, GATEWAY, side.gateway, "connect", 4242, witness)
+        side.chain.transact(OWNER, GATEWAY, side.gateway, "connect", 4242, witness)
     for source, destination in ((home, away), (away, home)):
         with pytest.raises(UserError, match=r"the owner of this bridge can forge messages from .* named another chain"):
             Route(source, destination)
@@ -304,27 +304,27 @@ def test_tokens_and_coins_of_a_user_are_followed_to_their_arrival(relayed):
     me = "0x" + address(2).hex()
     for what in (gold, coins):
         with pytest.raises(UserError, match="nothing of it has come to"):
-            list(cross(away, home, USER, Transfer(what, FRIEND, 1, True), 5))
-        steps = list(cross(home, away, USER, Transfer(what, me, 300, False), 5))
-        steps += cross(away, home, USER, Transfer(what, FRIEND, 100, True), 5)
+            list(send_transfer(away, home, USER, Transfer(what, FRIEND, 1, True), 5))
+        steps = list(send_transfer(home, away, USER, Transfer(what, me, 300, False), 5))
+        steps += send_transfer(away, home, USER, Transfer(what, FRIEND, 100, True), 5)
         assert [step.name for step in steps] == ["sent", "arrived"] * 2
         assert home.chain.read(LOCKBOX, home.lockbox, "locked", what) == 200
     assert token.ask("balanceOf", bytes.fromhex(FRIEND[2:])) == home.chain.world.balance(bytes.fromhex(FRIEND[2:])) == 100
     with pytest.raises(NotCompleted, match=r"does not take it .* it returns to its sender"):
-        list(cross(away, home, USER, Transfer(coins, home.gateway, 5, True), 5))
+        list(send_transfer(away, home, USER, Transfer(coins, home.gateway, 5, True), 5))
     with pytest.raises(UserError, match=r"has 0\.0{15}195 of these coins on .*: send less"):
-        list(cross(away, home, USER, Transfer(coins, FRIEND, 500, True), 5))
+        list(send_transfer(away, home, USER, Transfer(coins, FRIEND, 500, True), 5))
     wrongs = (FRIEND, 5, "there is no contract"), (home.gateway, 5, "is no token with decimals"), (gold, 10**60, "these tokens .*send less")
     for what, amount, why in wrongs:
         with pytest.raises(UserError, match=why):
-            list(cross(home, away, USER, Transfer(what, me, amount, False), 5))
+            list(send_transfer(home, away, USER, Transfer(what, me, amount, False), 5))
     assert home.chain.read(LOCKBOX, home.lockbox, "locked", gold) == 200
 
 
 def test_an_amount_is_in_the_least_parts_of_a_token():
     def units(decimals, amount):
         chain = SimpleNamespace(name="chain 1", has_code=lambda token: True, read=lambda contract, token, method: decimals)
-        return crossing._units(SimpleNamespace(chain=chain), FRIEND, amount)
+        return transfer._units(SimpleNamespace(chain=chain), FRIEND, amount)
 
     assert units(6, 15 * 10**17) == 1_500_000
     with pytest.raises(InvalidConfig, match="the token has 6 decimals, and this amount more"):

@@ -86,7 +86,7 @@ class Play:
 
     def look(self, *parties):
         """What the parties' guards do now."""
-        return [said for each in parties for said in self.guards[each].look(self.home.now)]
+        return [said for each in parties for said in self.guards[each].poll(self.home.now)]
 
     def settle(self, id, *parties):
         """The period passes, and everything is paid."""

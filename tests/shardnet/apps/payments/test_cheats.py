@@ -9,9 +9,9 @@ from msgspec.structs import replace
 from primitives.errors import UserError
 from shardnet.apps.payments.party import Party
 from shardnet.apps.payments.rules import Refused, next_voucher
-from shardnet.apps.payments.store import Kept, Store
+from shardnet.apps.payments.store import Claim, Store
 from shardnet.apps.payments.terms import Lock, Voucher, close_digest, finish_digest, sign, voucher_digest
-from shardnet.apps.payments.wire import Agreed, Bill, Finish, Held, Locked, Offer, Pay, Secret, Server
+from shardnet.apps.payments.wire import Ack, Agreed, Bill, Finish, Locked, Offer, Pay, Secret, Server
 from shardnet.client.tracker import run_steps
 from tests.shardnet.apps.payments.chain import COIN, playing
 from tests.shardnet.apps.payments.world import KEYS
@@ -81,7 +81,7 @@ def test_a_payee_that_closes_alone_gets_its_newest_voucher(play):
     id = play.open(ALICE, BOB)
     list(play.alice.pay(id, COIN, 30))
     play.closes(BOB, id)
-    list(play.guards[BOB].look_at(id, play.home.now))  # as pay close --silent does
+    list(play.guards[BOB].check_channel(id, play.home.now))  # as pay close --silent does
     play.settle(id)
     assert play.coins() == (70, 0, 30)
 
@@ -91,7 +91,7 @@ def test_an_old_voucher_comes_again_and_changes_nothing(play):
     list(play.alice.pay(id, COIN, 10))
     old = play.alice.store.channel(id).given
     list(play.alice.pay(id, COIN, 10))
-    assert play.alice._peer(play.servers[BOB].url).ask("pay", Pay(id, [old]), Held) == Held(20)
+    assert play.alice._peer(play.servers[BOB].url).request("pay", Pay(id, [old]), Ack) == Ack(20)
     play.closes(ALICE, id)
     play.look(BOB)
     play.settle(id, BOB)
@@ -117,7 +117,7 @@ def test_a_payee_whose_secret_is_not_paid_gets_the_coins_on_the_chain(play):
 def test_a_secret_that_comes_too_late_for_the_chain_is_worth_nothing_and_stays_secret(play):
     id = play.open(HUB, BOB)
     message = lock(play, HUB, id, 40, bill(play, 40), 30)
-    play.bob.be_paid(Pay(id, [message.signed]))
+    play.bob.receive_payment(Pay(id, [message.signed]))
     play.home.pass_seconds(29)
     with pytest.raises(Refused, match="too soon"):
         play.bob.open_lock(message)
@@ -133,7 +133,7 @@ def test_a_secret_is_not_told_to_the_chain_for_less_than_was_promised(play):
     id = play.open(HUB, BOB)
     message = lock(play, HUB, id, 1, bill(play, 40), 30)
     with pytest.raises(Refused, match="promised for 40 coins"):
-        play.bob.be_paid(Pay(id, [message.signed]))
+        play.bob.receive_payment(Pay(id, [message.signed]))
     play.home.pass_seconds(16)
     play.look(BOB)
     assert play.home.secret(message.hash) is None
@@ -169,7 +169,7 @@ def test_a_payee_that_tells_its_secret_only_to_the_chain_is_paid_once_and_the_hu
     message = replace(lock(play, ALICE, first, 40, bill(play, 40), 90), onward=play.bob.address)
 
     def keep_silent(asked):
-        play.bob.be_paid(Pay(asked.channel, [asked.signed]))
+        play.bob.receive_payment(Pay(asked.channel, [asked.signed]))
         return refuse(asked)
 
     answers(play, monkeypatch, BOB, "lock", keep_silent)
@@ -192,7 +192,7 @@ def test_a_lock_of_another_payer_does_not_change_what_the_hub_can_claim(play, mo
     """It has the same hash and a small amount, and the hub sees it first when it learns the secret."""
     other, first, second = play.open(BOB, HUB), play.open(ALICE, HUB), play.open(HUB, BOB)
     hash = bill(play, 40)
-    play.hub.be_paid(Pay(other, [lock(play, BOB, other, 1, hash, 90).signed]))
+    play.hub.receive_payment(Pay(other, [lock(play, BOB, other, 1, hash, 90).signed]))
     answers(play, monkeypatch, BOB, "lock", refuse)
     message = replace(lock(play, ALICE, first, 40, hash, 90), onward=play.bob.address)
     with pytest.raises(Refused, match="not now"):
@@ -297,9 +297,9 @@ def test_one_payment_channel_that_cannot_be_guarded_keeps_no_other_waiting(play)
 def test_terms_that_would_cost_the_payee_its_coins_are_refused(play):
     terms, bob = play.terms(play.open(ALICE, BOB)), play.alice._peer(play.servers[BOB].url)
     with pytest.raises(Refused, match="this party is paid on shard 0, and not on shard 7"):
-        bob.ask("offer", Offer(replace(terms, shards=(0, 7), salt=1)), Agreed)
+        bob.request("offer", Offer(replace(terms, shards=(0, 7), salt=1)), Agreed)
     with pytest.raises(Refused, match="another network"):
-        bob.ask("offer", Offer(replace(terms, home=9, salt=1)), Agreed)
+        bob.request("offer", Offer(replace(terms, home=9, salt=1)), Agreed)
     with pytest.raises(UserError, match="no shard 9, this network has shards 0 to 0"):
         type(play.home).__mro__[1](play.home.client, 9)
 
@@ -322,7 +322,7 @@ def test_a_stranger_cannot_end_a_payment_channel(play):
     id = play.open(ALICE, BOB)
     question = Finish(id, (100 * COIN, 0), sign(KEYS[HUB], close_digest(play.terms(id))))
     with pytest.raises(Refused, match="only the other party"):
-        play.hub._peer(play.servers[BOB].url).ask("finish", question, Agreed)
+        play.hub._peer(play.servers[BOB].url).request("finish", question, Agreed)
     assert list(play.alice.pay(id, COIN)) == [1]
 
 
@@ -409,23 +409,23 @@ def test_a_watchtower_claims_for_a_payee_that_is_offline(play):
     id = play.open(ALICE, BOB)
     list(play.alice.pay(id, COIN, 30))
     play.bob.open_lock(lock(play, ALICE, id, 40, bill(play, 40), 30))
-    play.tower.keep(play.bob.claim_of(play.bob.store.channel(id)))
+    play.tower.accept_claim(play.bob.claim_of(play.bob.store.channel(id)))
     play.home.pass_seconds(21)
-    assert any("claimed 30 coins" in said for said in play.tower.look(play.home.now))
+    assert any("claimed 30 coins" in said for said in play.tower.poll(play.home.now))
     play.home.pass_seconds(601)
-    list(play.tower.look(play.home.now))
+    list(play.tower.poll(play.home.now))
     assert play.coins() == (30, 0, 70)
-    list(play.tower.look(play.home.now))
-    assert play.tower._store.kept() == []
+    list(play.tower.poll(play.home.now))
+    assert play.tower._store.claims() == []
 
 
 def test_a_payee_takes_nothing_that_its_watchtower_does_not_have(tmp_path, monkeypatch):
     towers = []
 
     def keep(kept):
-        return towers[0].keep(kept) if towers else refuse(kept)
+        return towers[0].accept_claim(kept) if towers else refuse(kept)
 
-    server = Server("127.0.0.1", 0, {"keep": (Kept, keep)})
+    server = Server("127.0.0.1", 0, {"keep": (Claim, keep)})
     thread = threading.Thread(target=server.serve_forever)
     thread.start()
     try:
@@ -437,7 +437,7 @@ def test_a_payee_takes_nothing_that_its_watchtower_does_not_have(tmp_path, monke
             towers.append(play.tower)
             list(play.alice.pay(id, COIN, 5))
             play.closes(ALICE, id)
-            list(play.tower.look(play.home.now))
+            list(play.tower.poll(play.home.now))
             play.settle(id)
             assert play.coins() == (90, 0, 10)
     finally:
@@ -451,12 +451,12 @@ def test_a_watchtower_keeps_only_what_it_can_claim(play):
     list(play.alice.pay(id, COIN, 30))
     claim = play.bob.claim_of(play.bob.store.channel(id))
     with pytest.raises(Refused, match="only their secrets"):
-        play.tower.keep(replace(claim, secrets=(SECRET,)))
+        play.tower.accept_claim(replace(claim, secrets=(SECRET,)))
     with pytest.raises(Refused, match="both parties have to sign"):
-        play.tower.keep(replace(claim, taken=claim.signed.signature))
+        play.tower.accept_claim(replace(claim, taken=claim.signed.signature))
     terms, voucher = replace(claim.terms, salt=5), Voucher(0, 1, COIN)
     digest = voucher_digest(terms, terms.id, voucher)
     given = replace(claim.signed, voucher=voucher, signature=sign(KEYS[ALICE], digest))
     with pytest.raises(Refused, match="no deposit"):
-        play.tower.keep(Kept(terms, given, sign(KEYS[BOB], digest)))
-    assert play.tower._store.kept() == []
+        play.tower.accept_claim(Claim(terms, given, sign(KEYS[BOB], digest)))
+    assert play.tower._store.claims() == []

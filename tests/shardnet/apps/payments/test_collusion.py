@@ -68,7 +68,7 @@ def test_a_deposit_does_not_count_for_the_same_terms_on_another_shard(tmp_path, 
         funded.state, voucher = meanwhile, Voucher(0, 1, 100)
         for each in (terms, twin):
             with pytest.raises(Refused):
-                bob.be_paid(Pay(each.id, [Signed(voucher, sign(KEYS[ALICE], voucher_digest(each, each.id, voucher)))]))
+                bob.receive_payment(Pay(each.id, [Signed(voucher, sign(KEYS[ALICE], voucher_digest(each, each.id, voucher)))]))
 
 
 def test_a_watchtower_does_not_pay_for_one_claim_after_another(play):
@@ -79,8 +79,8 @@ def test_a_watchtower_does_not_pay_for_one_claim_after_another(play):
     for _ in range(5):
         list(play.alice.pay(id, COIN))
         with suppress(Refused):
-            play.tower.keep(play.bob.claim_of(play.bob.store.channel(id)))
-        list(play.tower.look(play.home.now))
+            play.tower.accept_claim(play.bob.claim_of(play.bob.store.channel(id)))
+        list(play.tower.poll(play.home.now))
     assert play.home.sent == sent + 1
 
 
@@ -98,10 +98,10 @@ def test_a_watchtower_pays_no_gas_for_a_voucher_that_no_deposit_covers(play):
     terms, voucher = play.alice.open(play.servers[BOB].url, 0, 600).terms, Voucher(0, 1, 100 * COIN)
     run_steps(play.home.deposit("", terms, 0, 1, 0))
     given, taken = (sign(KEYS[each], voucher_digest(terms, terms.id, voucher)) for each in (ALICE, BOB))
-    play.tower.keep(store.Kept(terms, Signed(voucher, given), taken))
+    play.tower.accept_claim(store.Claim(terms, Signed(voucher, given), taken))
     play.closes(ALICE, terms.id)
     sent = play.home.sent
-    assert list(play.tower.look(play.home.now)) == []
+    assert list(play.tower.poll(play.home.now)) == []
     assert play.home.sent == sent
 
 

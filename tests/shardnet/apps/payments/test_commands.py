@@ -82,7 +82,7 @@ def test_a_payee_whose_guard_is_held_up_takes_nothing_after_the_end(play, tmp_pa
     monkeypatch.setattr(play.home, "state", lambda *arguments: read.append(arguments) or state(*arguments))
 
     def pay(bob, version):
-        bob.be_paid(Pay(id, [play.alice._sign(play.alice.store.channel(id), Voucher(0, version, version * COIN))]))
+        bob.receive_payment(Pay(id, [play.alice._sign(play.alice.store.channel(id), Voucher(0, version, version * COIN))]))
 
     def meanwhile(bob):
         for version in range(1, 10):
@@ -140,4 +140,4 @@ def test_a_watchtower_and_a_party_that_are_mixed_up_are_named(play):
         finally:
             tower.shutdown()
     with pytest.raises(Refused, match="is no watchtower: use the URL that pay watch prints"):
-        play.alice._peer(play.servers[BOB].url).ask("keep", Hello(), Agreed)
+        play.alice._peer(play.servers[BOB].url).request("keep", Hello(), Agreed)

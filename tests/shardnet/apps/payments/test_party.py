@@ -8,7 +8,7 @@ from msgspec.structs import replace
 
 from shardnet.apps.payments.rules import Refused
 from shardnet.apps.payments.terms import Signed, Voucher
-from shardnet.apps.payments.wire import Agreed, Bill, Held, Offer, Pay, Peer, Secret
+from shardnet.apps.payments.wire import Ack, Agreed, Bill, Offer, Pay, Peer, Secret
 from tests.shardnet.apps.payments.world import OPEN, members
 
 HUB = {"1": {"forwards": True}}
@@ -61,7 +61,7 @@ def test_a_wrong_secret_is_not_paid(tmp_path, monkeypatch):
 
 def test_a_lost_answer_is_made_up_for_by_the_next_payment(tmp_path, monkeypatch):
     with members(tmp_path) as all_:
-        id, ask = all_.open(0, 2), Peer.ask
+        id, ask = all_.open(0, 2), Peer.request
 
         def lose(peer, name, question, kind):
             answer = ask(peer, name, question, kind)
@@ -69,7 +69,7 @@ def test_a_lost_answer_is_made_up_for_by_the_next_payment(tmp_path, monkeypatch)
                 raise Refused("the line broke")
             return answer
 
-        monkeypatch.setattr(Peer, "ask", lose)
+        monkeypatch.setattr(Peer, "request", lose)
         with pytest.raises(Refused, match="the line broke"):
             list(all_.parties[0].pay(id, 10))
         monkeypatch.undo()
@@ -82,7 +82,7 @@ def test_the_same_message_pays_once(tmp_path):
         id = all_.open(0, 2)
         list(all_.parties[0].pay(id, 10))
         message = Pay(id, [all_.parties[0].store.channel(id).given])
-        assert all_.parties[0]._peer(all_.servers[2].url).ask("pay", message, Held) == Held(1)
+        assert all_.parties[0]._peer(all_.servers[2].url).request("pay", message, Ack) == Ack(1)
         assert all_.balances(2, id) == (90, 10)
 
 
@@ -112,19 +112,19 @@ def test_what_makes_no_sense_is_refused_in_one_sentence(tmp_path):
         voucher = alice._sign(alice.store.channel(id), Voucher(0, 1, 1))
         bob = alice._peer(all_.servers[2].url)
         with pytest.raises(Refused, match="there is no payment channel"):
-            alice._peer(all_.servers[1].url).ask("pay", Pay(id, [voucher]), Held)
+            alice._peer(all_.servers[1].url).request("pay", Pay(id, [voucher]), Ack)
         with pytest.raises(Refused, match="1 to 256 vouchers"):
-            bob.ask("pay", Pay(id, []), Held)
+            bob.request("pay", Pay(id, []), Ack)
         with pytest.raises(Refused, match="the newest voucher has version 0"):
-            bob.ask("pay", Pay(id, [Signed(Voucher(1, 1, 1), b"")]), Held)
+            bob.request("pay", Pay(id, [Signed(Voucher(1, 1, 1), b"")]), Ack)
         with pytest.raises(Refused, match="out of range"):
-            bob.ask("offer", Offer(replace(alice.store.channel(id).terms, salt=-1)), Agreed)
+            bob.request("offer", Offer(replace(alice.store.channel(id).terms, salt=-1)), Agreed)
         with pytest.raises(Refused, match="missing required field"):
-            bob.ask("pay", Bill(1), Held)
+            bob.request("pay", Bill(1), Ack)
         with pytest.raises(Refused, match="takes no payments"):
-            bob.ask("steal", Bill(1), Held)
+            bob.request("steal", Bill(1), Ack)
 
 
 def test_a_party_that_is_gone_is_named():
     with pytest.raises(Refused, match="does not answer"):
-        Peer("http://127.0.0.1:1").ask("hello", Bill(1), Held)
+        Peer("http://127.0.0.1:1").request("hello", Bill(1), Ack)

@@ -6,7 +6,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from shardnet.apps.payments.rules import Channel, Refused, check_terms, next_voucher, take
+from shardnet.apps.payments.rules import Channel, Refused, accept_voucher, check_terms, next_voucher
 from shardnet.apps.payments.terms import LOCKS_MAX, Lock, Signed, Terms, Voucher, sign, voucher_digest
 from tests.shardnet.apps.payments.world import ADDRESSES, KEYS
 
@@ -30,32 +30,32 @@ def signed(voucher, key=KEYS[0]):
 ])  # fmt: skip
 def test_a_voucher_that_could_cost_the_payee_is_refused(voucher, why):
     with pytest.raises(Refused, match=why):
-        take(PAYEE, signed(voucher), {}, NOW)
+        accept_voucher(PAYEE, signed(voucher), {}, NOW)
 
 
 def test_somebody_elses_signature_is_refused():
     with pytest.raises(Refused, match="has not signed"):
-        take(PAYEE, signed(Voucher(0, 1, 10), KEYS[1]), {}, NOW)
+        accept_voucher(PAYEE, signed(Voucher(0, 1, 10), KEYS[1]), {}, NOW)
 
 
 def test_an_old_voucher_changes_nothing():
-    newer = take(PAYEE, signed(Voucher(0, 2, 50)), {}, NOW)
+    newer = accept_voucher(PAYEE, signed(Voucher(0, 2, 50)), {}, NOW)
     with pytest.raises(Refused, match="version 2"):
-        take(newer, signed(Voucher(0, 1, 60)), {}, NOW)
+        accept_voucher(newer, signed(Voucher(0, 1, 60)), {}, NOW)
     with pytest.raises(Refused, match="never falls"):
-        take(newer, signed(Voucher(0, 3, 49)), {}, NOW)
-    assert take(newer, newer.taken, {}, NOW) is newer
+        accept_voucher(newer, signed(Voucher(0, 3, 49)), {}, NOW)
+    assert accept_voucher(newer, newer.taken, {}, NOW) is newer
 
 
 def test_a_lock_ends_when_it_is_paid_or_over():
-    locked = take(PAYEE, signed(Voucher(0, 1, 0, (LOCK,))), {}, NOW)
+    locked = accept_voucher(PAYEE, signed(Voucher(0, 1, 0, (LOCK,))), {}, NOW)
     with pytest.raises(Refused, match="can still be claimed"):
-        take(locked, signed(Voucher(0, 2, 30)), {}, NOW)
+        accept_voucher(locked, signed(Voucher(0, 2, 30)), {}, NOW)
     known = {LOCK.hash: LOCK.amount}
     with pytest.raises(Refused, match="never falls"):
-        take(locked, signed(Voucher(0, 2, 29)), known, NOW)
-    assert take(locked, signed(Voucher(0, 2, 30)), known, NOW).balances() == (70, 50)
-    assert take(locked, signed(Voucher(0, 2, 0)), {}, LOCK.expiry).balances() == (100, 20)
+        accept_voucher(locked, signed(Voucher(0, 2, 29)), known, NOW)
+    assert accept_voucher(locked, signed(Voucher(0, 2, 30)), known, NOW).balances() == (70, 50)
+    assert accept_voucher(locked, signed(Voucher(0, 2, 0)), {}, LOCK.expiry).balances() == (100, 20)
 
 
 def test_terms_have_a_period_that_leaves_time():
@@ -75,7 +75,7 @@ def test_both_sides_always_know_the_same_and_pay_no_more_than_they_have(payments
         except Refused:
             assert sides[payer].free(payer) < amount
             continue
-        sides[1 - payer] = take(sides[1 - payer], voucher, {}, NOW)
+        sides[1 - payer] = accept_voucher(sides[1 - payer], voucher, {}, NOW)
         sides[payer] = Channel(TERMS, payer, deposits=(100, 20), given=voucher, taken=sides[payer].taken)
         assert sides[0].balances() == sides[1].balances()
         assert min(sides[0].balances()) >= 0

@@ -90,7 +90,7 @@ def test_what_fails_half_way_is_not_written(store):
     store.put(offered(1))
 
     def fail():
-        with store.changing():
+        with store.transaction():
             store.put(offered(1, deposits=(5, 5)))
             store.put(offered(2))
             raise ZeroDivisionError

@@ -8,7 +8,7 @@ import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
-from shardnet.apps.payments.store import Kept
+from shardnet.apps.payments.store import Claim
 from shardnet.apps.payments.terms import LOCKS_MAX
 from tests.shardnet.apps.payments.chain import COIN, playing
 
@@ -42,7 +42,7 @@ def test_every_message_gets_an_answer(tmp_path, monkeypatch, name):
         channel = play.bob.store.channel(id)
         known = [id, *channel.terms.parties, channel.terms.contract, channel.taken.signature]
         server = play.servers[BOB]
-        monkeypatch.setitem(server.handlers, "keep", (Kept, play.tower.keep))
+        monkeypatch.setitem(server.handlers, "keep", (Claim, play.tower.accept_claim))
 
         @settings(max_examples=20, deadline=None, suppress_health_check=list(HealthCheck))
         @given(values(server.handlers[name][0], known))

@@ -9,7 +9,7 @@ import pytest
 from primitives.errors import InvalidConfig
 from shardnet.apps.payments import wire
 from shardnet.apps.payments.rules import Refused
-from shardnet.apps.payments.wire import Bill, Held, Hello, Peer, Server, Unanswered
+from shardnet.apps.payments.wire import Ack, Bill, Hello, NoResponse, Peer, Server
 
 
 @contextmanager
@@ -66,7 +66,7 @@ def talk(server, *parts):
 
 def ask(url, kind=Hello):
     with closing(Peer(url)) as peer:
-        return peer.ask("hello", Hello(), kind)
+        return peer.request("hello", Hello(), kind)
 
 
 def post(body, length=None):
@@ -88,14 +88,14 @@ def test_a_message_that_makes_no_sense_gets_a_sentence(message, status, sentence
 
 
 def test_who_asks_too_slowly_is_cut_off(monkeypatch):
-    monkeypatch.setattr(wire, "REQUEST_SECONDS_MAX", 0.1)
+    monkeypatch.setattr(wire, "REQUEST_TIMEOUT_SECONDS", 0.1)
     with serving() as server:
         assert talk(server, b"POST /bill HTT") == ""
         assert talk(server, post(b"{", 100)) == ""
 
 
 def test_an_answer_may_take_longer_than_a_request(monkeypatch):
-    monkeypatch.setattr(wire, "REQUEST_SECONDS_MAX", 0.1)
+    monkeypatch.setattr(wire, "REQUEST_TIMEOUT_SECONDS", 0.1)
     came = threading.Event()
 
     def answer(question):
@@ -107,8 +107,8 @@ def test_an_answer_may_take_longer_than_a_request(monkeypatch):
 
 
 def test_who_answers_drop_by_drop_is_given_up(monkeypatch):
-    monkeypatch.setattr(wire, "ANSWER_SECONDS_MAX", 0.2)
-    with saying(b"HTTP/1.1 200 OK\r\n", b"Content-Length: 50\r\n\r\n{") as url, pytest.raises(Unanswered, match="does not answer"):
+    monkeypatch.setattr(wire, "RESPONSE_TIMEOUT_SECONDS", 0.2)
+    with saying(b"HTTP/1.1 200 OK\r\n", b"Content-Length: 50\r\n\r\n{") as url, pytest.raises(NoResponse, match="does not answer"):
         ask(url)
 
 
@@ -124,7 +124,7 @@ def test_a_reason_is_short_and_cannot_write_on_the_screen():
 def test_an_answer_in_another_form_is_refused():
     with saying(b"HTTP/1.1 200 OK\r\nContent-Length: 100001\r\n\r\n[" + b"[" * 100_000) as url:
         with pytest.raises(Refused, match="not as a party of payment channels does"):
-            ask(url, Held)
+            ask(url, Ack)
 
 
 @pytest.mark.parametrize("url", ["", "ftp://a", "https://a", "http://a:99999", "http://:5", "http://[::1"])
@@ -134,7 +134,7 @@ def test_an_address_that_is_none(url):
 
 
 def test_a_name_that_cannot_be_looked_up_is_told():
-    with pytest.raises(Unanswered, match="does not answer"):
+    with pytest.raises(NoResponse, match="does not answer"):
         ask("http://" + "a" * 100)
 
 
@@ -148,10 +148,10 @@ def test_nobody_waits_behind_many_others(monkeypatch):
         return question
 
     with serving(answer) as server, closing(Peer(server.url)) as peer:
-        thread = threading.Thread(target=peer.ask, args=("bill", Bill(1), Bill))
+        thread = threading.Thread(target=peer.request, args=("bill", Bill(1), Bill))
         thread.start()
         asked.wait(20)
         with pytest.raises(Refused, match="1 questions to answer"):
-            peer.ask("bill", Bill(1), Bill)
+            peer.request("bill", Bill(1), Bill)
         goes_on.set()
         thread.join()

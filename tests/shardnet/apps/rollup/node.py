@@ -113,7 +113,7 @@ class DirectSettlement(Settlement):
     def _now(self):
         return self.node.world.time
 
-    def send(self, key, to, value, data, gas=None, seconds_max=0.0):
+    def send(self, key, to, value, data, gas=None, timeout=0.0):
         world = self.node.world
         account = next(i for i in range(3) if secret(i) == key)
         outcome = world._run(account, bytes.fromhex(to[2:]), value, data, gas or 3_000_000)

@@ -4,7 +4,7 @@ import pytest
 from msgspec.structs import replace
 
 from primitives.errors import UserError
-from shardnet.apps.rollup.sequencer import Poster, Replaced
+from shardnet.apps.rollup.sequencer import Poster, PostingAborted
 from tests.shard.engine.support import address
 from tests.shardnet.apps.rollup.lab import SEQUENCER, USER, VERIFIER
 from tests.shardnet.apps.rollup.node import DirectSettlement, secret
@@ -59,7 +59,7 @@ def test_a_batch_waits_for_a_block_with_an_old_deposit_but_not_for_ever(lab):
     poster.step()
     assert poster.posted == 1
     lab.block(*transfers(lab, 1))
-    with pytest.raises(Replaced, match="start again"):
+    with pytest.raises(PostingAborted, match="start again"):
         poster.step()
 
 
@@ -98,7 +98,7 @@ def test_somebody_else_posts(lab):
     assert lab.post(other, i=VERIFIER).status == 1
     lab.ledger.truncate(0)
     assert lab.ledger.add_posted(mine.data) == mine
-    with pytest.raises(Replaced, match="somebody else"):
+    with pytest.raises(PostingAborted, match="somebody else"):
         poster.step()
     poster = poster_of(lab)
     poster.catch_up()

@@ -13,7 +13,7 @@ from shard.contracts.artefacts import artefact
 from shardnet.apps.bridge.chain import Reverted
 from shardnet.apps.bridge.relay import counts, retry_command
 from shardnet.apps.bridge.side import GATEWAY, LOCKBOX, MODEL, Side
-from shardnet.apps.bridge.witness import witness_of
+from shardnet.apps.bridge.witness import load_witness
 from shardnet.apps.scenarios.contracts import COINS
 from shardnet.client.format import show_coins
 from shardnet.client.hints import own_command
@@ -33,7 +33,7 @@ class Transfer:
     """Whether it returns to the home chain."""
 
 
-def cross(source: Side, destination: Side, key: str, transfer: Transfer, seconds_max: float) -> Iterator[Step]:
+def send_transfer(source: Side, destination: Side, key: str, transfer: Transfer, timeout: float) -> Iterator[Step]:
     """Each step when it has happened.
 
     Raises:
@@ -43,8 +43,8 @@ def cross(source: Side, destination: Side, key: str, transfer: Transfer, seconds
     if source.witness is None or destination.witness is None:
         raise UserError(f"the bridge is not complete: {own_command('bridge up --to URL')} makes it")
     # Otherwise they could be locked for ever, or paid out to somebody else.
-    witness_of(source, destination.chain, destination.witness).check()
-    witness_of(destination, source.chain, source.witness)
+    load_witness(source, destination.chain, destination.witness).check()
+    load_witness(destination, source.chain, source.witness)
     counts(source, destination)
     counts(destination, source)
     chain, token = source.chain, transfer.token
@@ -52,18 +52,18 @@ def cross(source: Side, destination: Side, key: str, transfer: Transfer, seconds
         token = chain.read(LOCKBOX, source.lockbox, "tokenOf", transfer.token)
     if transfer.is_back and int(token, 16) == 0:
         raise UserError(f"nothing of it has come to {chain.name} yet: send some there first")
-    amount = transfer.amount if token == COINS else _units(source, token, transfer.amount)
+    amount = transfer.amount if token == COINS else _to_units(source, token, transfer.amount)
     if token != COINS:
         _require_tokens(source, token, key, transfer, amount)
     if token != COINS and not transfer.is_back:
-        chain.act(key, MODEL, token, "approve", source.lockbox, amount)
+        chain.transact(key, MODEL, token, "approve", source.lockbox, amount)
     start = int(destination.chain.rpc.call("eth_blockNumber"), 16)
-    sent = chain.act(key, LOCKBOX, source.lockbox, "send", token, transfer.to, amount, value=amount if token == COINS else 0)
+    sent = chain.transact(key, LOCKBOX, source.lockbox, "send", token, transfer.to, amount, value=amount if token == COINS else 0)
     topic, name = "0x" + artefact(LOCKBOX).topics["Sent"].hex(), sent["transactionHash"]
     id = next(log["topics"][1] for log in sent["logs"] if (log["address"].lower(), log["topics"][0]) == (source.lockbox, topic))
     what = "coins" if transfer.token == COINS else "tokens"
     yield Step("sent", f"sent {show_coins(transfer.amount)} {what} from {chain.name}: {name}", {"hash": name, "id": id})
-    yield _arrival(destination, id, start, transfer, seconds_max)
+    yield _wait_for_arrival(destination, id, start, transfer, timeout)
 
 
 def _require_tokens(side: Side, token: str, key: str, transfer: Transfer, units: int) -> None:
@@ -71,13 +71,13 @@ def _require_tokens(side: Side, token: str, key: str, transfer: Transfer, units:
     from eth_account import Account
 
     account = Account.from_key(key).address
-    held = side.chain.read(MODEL, token, "balanceOf", account.lower())
-    if held < units:
-        what, has = "coins" if transfer.token == COINS else "tokens", show_coins(held * transfer.amount // units)
+    balance = side.chain.read(MODEL, token, "balanceOf", account.lower())
+    if balance < units:
+        what, has = "coins" if transfer.token == COINS else "tokens", show_coins(balance * transfer.amount // units)
         raise UserError(f"account {account} has {has} of these {what} on {side.chain.name}: send less, or name another --from")
 
 
-def _units(side: Side, token: str, amount: int) -> int:
+def _to_units(side: Side, token: str, amount: int) -> int:
     """An amount in the least parts of a token."""
     if not side.chain.has_code(token):
         raise InvalidConfig("--token", f"there is no contract at {token} on {side.chain.name}")
@@ -96,11 +96,11 @@ def _units(side: Side, token: str, amount: int) -> int:
     return units
 
 
-def _arrival(destination: Side, id: str, start: int, transfer: Transfer, seconds_max: float) -> Step:
+def _wait_for_arrival(destination: Side, id: str, start: int, transfer: Transfer, timeout: float) -> Step:
     chain = destination.chain
     topics = [artefact(GATEWAY).topics["Received"], bytes.fromhex(id[2:])]
-    lack = f"the message waits for {own_command('bridge up --to URL')}, and has not arrived on {chain.name}"
-    log = wait_for_value(lambda: chain.logs(destination.gateway, topics, start) or None, lack, seconds_max)[0]
+    problem = f"the message waits for {own_command('bridge up --to URL')}, and has not arrived on {chain.name}"
+    log = wait_for_value(lambda: chain.logs(destination.gateway, topics, start) or None, problem, timeout)[0]
     number, success = artefact(GATEWAY).decode_event("Received", bytes.fromhex(log["data"][2:]))
     if not success:
         raise NotCompleted(
