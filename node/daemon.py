@@ -273,7 +273,7 @@ def _make_snapshot_service(
 
     def on_restore(heads: Mapping[int, HeadInfo]) -> None:
         clock.restore(store.read(CLOCK_KEY))
-        core.begin(heads, wiring.make_pools(heads, config.pool_limits()), clock())
+        core.reset(heads, wiring.make_pools(heads, config.pool_limits()), clock())
         backend().on_revert()
         metrics.pending_receipts = PendingReceipts()
         metrics.observe("went_back", {}, 1)

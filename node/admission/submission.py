@@ -19,8 +19,7 @@ from node.admission.queue import AdmissionQueue, Outcome, SubmittedBatch
 from node.admission.stateless import StatelessValidator, ValidationJob, ValidationResult
 from node.core.chains.shard_chain import ShardChain
 from node.core.core import Core
-from node.core.effects import Admit, Effect, Now
-from node.core.submission import Submission
+from node.core.effects import Admit, Effect, Now, Submission
 from node.executors.executor import Executor
 from primitives.errors import Busy, ExecutorLost, Fault, InvalidTransaction, Reason, TransactionReason, Unavailable
 from primitives.hashing import keccak256

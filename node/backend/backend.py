@@ -10,10 +10,10 @@ from consensus.beacon.state import BeaconState
 from node.backend.beacon_reads import BeaconReads
 from node.backend.channel_reads import ChannelReads
 from node.backend.controls_interface import ControlsBackend
-from node.backend.dev_mode import check_granted
+from node.backend.dev_mode import require_dev_mode
 from node.backend.feed import Feed
 from node.backend.finality import FinalityReads, FinalityView
-from node.backend.health import Vigil
+from node.backend.health import HealthMonitor
 from node.backend.receipt_proofs import ReceiptProofs
 from node.backend.shard_reads import ShardReads, Submit
 from node.backend.values import BeaconHead, BlockRef, CrosslinkView, ReceiptProgress, SupplyTerms
@@ -42,7 +42,7 @@ class NodeBackend:
         """`kept` are the shards that run here as long as the node does; None: those that run now."""
         self._kept, self._submit = frozenset(core.shards) if kept is None else kept, submit
         self._controls, self._joining, self._perform = controls, joining, perform
-        self._now, self._vigil = now, Vigil(core, now())
+        self._now, self._health_monitor = now, HealthMonitor(core, now())
         self._core, self._links, self._store, self._peers, self._feed = core, links, store, peers, feed
         self._beacon, self._channels = BeaconReads(core.beacon, store.read), ChannelReads(core, links)
         self._proofs = ReceiptProofs(core, links, store)
@@ -97,7 +97,7 @@ class NodeBackend:
     @property
     def controls(self) -> ControlsBackend:
         """See `NetworkBackend`."""
-        check_granted(self._core)
+        require_dev_mode(self._core)
         assert self._controls is not None, "a node that may change its network has the means"
         return self._controls
 
@@ -107,7 +107,7 @@ class NodeBackend:
 
     def on_revert(self) -> None:
         """The core was made anew from a snapshot."""
-        self._vigil = Vigil(self._core, self._now())
+        self._health_monitor = HealthMonitor(self._core, self._now())
         self._beacon = BeaconReads(self._core.beacon, self._store.read)
         for shard, reads in self._shards.items():
             reads.follow(self._core.shards[shard])
@@ -115,12 +115,10 @@ class NodeBackend:
     def after_turn(self) -> None:
         """After each turn of the core: what has changed is told to subscribers, and noted for `health`."""
         self._feed.after_turn()
-        self._vigil.look(self._now())
+        self._health_monitor.update(self._now())
 
     def _state(self) -> BeaconState:
-        state = self._core.beacon.tree.head.outcome
-        assert state is not None
-        return state
+        return self._core.beacon.final_state
 
     def beacon_head(self) -> BeaconHead:
         """See `NetworkBackend`."""
@@ -143,15 +141,15 @@ class NodeBackend:
 
     def peers(self) -> int:
         """See `NetworkBackend`; those of another network are none."""
-        return max(0, self._peers() - len(self._core.context.fetcher.strangers))
+        return max(0, self._peers() - len(self._core.context.fetcher.foreign_peers))
 
     def instruct(self, instruction: Instruction) -> None:
         """See `NetworkBackend`."""
-        self._perform(self._core.instruct(instruction, self._now()))
+        self._perform(self._core.submit_instruction(instruction, self._now()))
 
     def accuse(self, evidence: Evidence) -> None:
         """See `NetworkBackend`."""
-        self._perform(self._core.accuse(evidence, self._now()))
+        self._perform(self._core.submit_evidence(evidence, self._now()))
 
     def supply(self) -> SupplyTerms:
         """See `NetworkBackend`."""
@@ -186,11 +184,11 @@ class NodeBackend:
 
     def arrived_at(self, source: int, destination: int, nonce: int) -> int | None:
         """See `NetworkBackend`."""
-        return self._core.context.passages.arrived_ms(source, destination, nonce)
+        return self._core.context.timings.arrived_ms(source, destination, nonce)
 
     def final_at(self, chain: int, height: int) -> int | None:
         """See `NetworkBackend`."""
-        return self._core.context.passages.final_ms(chain, height)
+        return self._core.context.timings.final_ms(chain, height)
 
     def queued_at(self, transaction: bytes) -> int | None:
         """See `NetworkBackend`; of one that waits in a pool, too."""
@@ -198,7 +196,7 @@ class NodeBackend:
         found = (chain.pool.get(transaction) for chain in self._core.shards.values())
         waiting = next((pooled.arrived_ms for pooled in found if pooled is not None), None)
         if waiting is None:
-            return context.passages.queued_ms(transaction)
+            return context.timings.queued_ms(transaction)
         return context.now.wall_ms - (context.now.monotonic_ms - waiting)
 
     async def finality(self, shard: int, epoch: int | None) -> FinalityView | None:
@@ -218,7 +216,7 @@ class NodeBackend:
             and self._kept <= self._shards.keys()
             and all(reads.heads().finalized.number >= 1 for shard, reads in self._shards.items() if shard in self._kept)
             and core.has_caught_up(self._kept)
-            and not self._vigil.is_cut_off(self._now())
+            and not self._health_monitor.is_isolated(self._now())
         )
 
     def health(self) -> list[str]:
@@ -227,7 +225,7 @@ class NodeBackend:
         for shard, link in self._links.items():
             if isinstance(link, ExecutorLink) and link.process_id is None:
                 problems.append(f"the executor of shard {shard} is not running")
-        problems += self._vigil.problems(self._now())
-        if self._core.context.unsound:
-            problems.append(self._core.context.unsound)
+        problems += self._health_monitor.problems(self._now())
+        if self._core.context.imbalance:
+            problems.append(self._core.context.imbalance)
         return problems

@@ -27,9 +27,7 @@ class BeaconReads:
         """By height, in the order first asked for; a final block never changes."""
 
     def _state(self) -> BeaconState:
-        state = self._chain.tree.head.outcome
-        assert state is not None, "the final head is executed"
-        return state
+        return self._chain.final_state
 
     def block(self, selector: BlockSelector) -> BeaconBlockView | None:
         """See `BeaconBackend`."""

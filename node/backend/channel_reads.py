@@ -19,8 +19,7 @@ class ChannelReads:
 
     def _summary(self, shard: int) -> Summary:
         """Totals of a shard: of its final head where it is hosted, of its newest crosslink otherwise."""
-        state = self._core.beacon.tree.head.outcome
-        assert state is not None
+        state = self._core.beacon.final_state
         if shard not in self._core.shards:
             return state.summary_of(shard)
         outcome = self._core.shards[shard].tree.head.outcome
@@ -29,8 +28,7 @@ class ChannelReads:
 
     def view(self, source: int, destination: int) -> ChannelView:
         """See `ChannelBackend`."""
-        state = self._core.beacon.tree.head.outcome
-        assert state is not None
+        state = self._core.beacon.final_state
         recorded, delivered = state.recorded_out(source, destination).count, self._summary(destination).incoming[source].count
         # behind the beacon chain, a node has not got all that is recorded
         sent = max(recorded, self._summary(source).outgoing[destination].count)

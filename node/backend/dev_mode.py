@@ -6,7 +6,7 @@ from node.core.core import Core
 from primitives.errors import ControlReason, InvalidControl
 
 
-def check_granted(core: Core) -> None:
+def require_dev_mode(core: Core) -> None:
     """Whether there are such controls on this network, and here.
 
     Raises:
@@ -19,5 +19,5 @@ def check_granted(core: Core) -> None:
             "this network has no development controls, because several validators must agree on every block: start a network of one "
             "node with shardnet up --nodes 1 --data-dir .shardnet-solo",
         )
-    if not context.decides_alone:
+    if not context.is_dev_node:
         raise InvalidControl(ControlReason.NOT_ALONE, "this node is an observer: ask the node that has the validators")

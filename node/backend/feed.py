@@ -59,8 +59,7 @@ class Feed:
 
     def _newest(self, shard: int) -> BlockRef:
         """The highest of the heads that the beacon chain records, that a peer gossiped, and that the shard has here, if it runs here."""
-        state = self._core.beacon.tree.head.outcome
-        assert state is not None
+        state = self._core.beacon.final_state
         record = state.shards[shard]
         found = BlockRef(record.height, record.hash)
         if (told := self._core.heads.newest(shard)) is not None and (number := _number_of(told.header)) > found.number:

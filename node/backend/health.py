@@ -11,22 +11,22 @@ from node.core.core import Core
 from node.core.effects import Now
 from primitives.parameters import Parameters
 
-STILL_VIEWS = 8
+STALL_VIEWS = 8
 """Views in a row that may end without a block: with less than a third of the leaders away, more of them are one in thousands."""
-PEERLESS_MS_MAX = 10_000
+NO_PEERS_TIMEOUT_MS = 10_000
 """How long a node that needs others may be without a peer: a dial and its handshake take as long at worst."""
 
 CLOCK_BEHIND_MS_MAX = 1_000
 """Times of blocks are in seconds."""
 
 
-def still_ms_max(parameters: Parameters) -> int:
+def stall_timeout_ms(parameters: Parameters) -> int:
     """How long a chain may finalize nothing, in ms: the idle pace, and `STILL_VIEWS` that time out (PROTOCOL 2, Pacing)."""
-    views = (ADVANCE_TIMER_DELTAS * delta_ms(parameters, ended) + parameters.execution_budget_ms for ended in range(STILL_VIEWS))
+    views = (ADVANCE_TIMER_DELTAS * delta_ms(parameters, ended) + parameters.execution_budget_ms for ended in range(STALL_VIEWS))
     return parameters.idle_block_time_ms + sum(views)
 
 
-def _cause(chain: Chain[Any]) -> str:
+def _stall_cause(chain: Chain[Any]) -> str:
     """What the votes that are here say of a chain that stands still; empty while they say nothing."""
     silent, delta = chain.engine.silent, chain.engine.delta_ms
     if silent:
@@ -36,7 +36,7 @@ def _cause(chain: Chain[Any]) -> str:
     return ""
 
 
-class Vigil:
+class HealthMonitor:
     """Remembers since when nothing has happened; looks after each turn."""
 
     def __init__(self, core: Core, now: Now) -> None:
@@ -44,43 +44,43 @@ class Vigil:
         self._core = core
         self._heads: dict[int, tuple[bytes, int]] = {}
         self._peerless_since_ms: int | None = None
-        self.look(now)
+        self.update(now)
 
-    def look(self, now: Now) -> None:
+    def update(self, now: Now) -> None:
         """Notes which heads have moved, and whether somebody is connected."""
         for chain in self._core.chains:
             root = chain.tree.head.info.root
             if chain.number not in self._heads or self._heads[chain.number][0] != root:
                 self._heads[chain.number] = (root, now.monotonic_ms)
-        if self._core.context.fetcher.peers or self._decides_alone():
+        if self._core.context.fetcher.peers or self._core.has_local_quorum:
             self._peerless_since_ms = None
         elif self._peerless_since_ms is None:
             self._peerless_since_ms = now.monotonic_ms
 
-    def is_cut_off(self, now: Now) -> bool:
+    def is_isolated(self, now: Now) -> bool:
         """Whether it needs others and has been without any for `PEERLESS_MS_MAX`."""
-        self.look(now)
-        return self._peerless_since_ms is not None and now.monotonic_ms - self._peerless_since_ms >= PEERLESS_MS_MAX
+        self.update(now)
+        return self._peerless_since_ms is not None and now.monotonic_ms - self._peerless_since_ms >= NO_PEERS_TIMEOUT_MS
 
     def problems(self, now: Now) -> list[str]:
         """A sentence for each thing that is wrong; none while all is well."""
-        found = [self._lack_of_peers()] if self.is_cut_off(now) else []
+        found = [self._lack_of_peers()] if self.is_isolated(now) else []
         found += self._late_clock(now)
-        limit_ms = still_ms_max(self._core.context.parameters)
+        limit_ms = stall_timeout_ms(self._core.context.parameters)
         for chain in self._core.chains:
-            still_ms = now.monotonic_ms - self._heads[chain.number][1]
+            stalled_ms = now.monotonic_ms - self._heads[chain.number][1]
             # one that is behind is busy with what the others have, and makes the node not ready
-            if still_ms < limit_ms or chain.halted or chain.is_behind:
+            if stalled_ms < limit_ms or chain.halted or chain.is_behind:
                 continue
             has_work = isinstance(chain, ShardChain) and chain.pool.counts()[0] > 0
             why = "transactions wait" if has_work else "idle blocks are due"
-            found.append(f"chain {chain.number} has finalized nothing for {still_ms // 1000} s although {why}{_cause(chain)}")
+            found.append(f"chain {chain.number} has finalized nothing for {stalled_ms // 1000} s although {why}{_stall_cause(chain)}")
         return found
 
     def _lack_of_peers(self) -> str:
-        strangers = len(self._core.context.fetcher.strangers)
-        if strangers:
-            return f"no peers of this network: {strangers} connected with another genesis; compare genesis files, correct peers"
+        foreign_peers = len(self._core.context.fetcher.foreign_peers)
+        if foreign_peers:
+            return f"no peers of this network: {foreign_peers} connected with another genesis; compare genesis files, correct peers"
         return "no peers: this node is cut off; its log tells why dials fail"
 
     def _late_clock(self, now: Now) -> list[str]:
@@ -90,17 +90,10 @@ class Vigil:
         """
         if self._core.context.parameters.developer_controls:
             return []
-        state = self._core.beacon.tree.head.outcome
-        assert state is not None, "the final head has been executed"
+        state = self._core.beacon.final_state
         heads = [shard.tree.head.outcome for shard in self._core.shards.values()]
         behind_ms = max([state.timestamp, *(head.result.timestamp for head in heads if head is not None)]) * 1000 - now.wall_ms
         if behind_ms <= max(CLOCK_BEHIND_MS_MAX, self._core.context.parameters.clock_drift_max_ms):
             return []
         late = f"this machine's clock is {behind_ms // 1000} s behind the newest block"
         return [f"{late}: set it, or the time of blocks stands still for as long"]
-
-    def _decides_alone(self) -> bool:
-        """Whether the validators of this node are a quorum by themselves."""
-        committee = self._core.beacon.committee
-        own = [position for index in self._core.context.local if (position := committee.position(index)) is not None]
-        return committee.has_quorum(own)

@@ -51,9 +51,7 @@ class ShardReads:
         return Heads(latest, latest, finalized, small(head.outcome.result.base_fee), small(head.outcome.result.next_base_fee))
 
     def _beacon_state(self) -> BeaconState:
-        state = self._chain.beacon.tree.head.outcome
-        assert state is not None
-        return state
+        return self._chain.beacon.final_state
 
     async def request(self, request: ClientRequest[Result]) -> Result:
         """See `ShardBackend`."""

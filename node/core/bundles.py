@@ -9,47 +9,45 @@ from node.core.chains.beacon_chain import BeaconChain
 from node.core.chains.shard_chain import ShardChain
 from node.core.context import Context
 from node.core.effects import OutgoingRead, Peer
-from node.core.receipts.inbound import Inbound, Missing
-from node.core.receipts.inbox import Inbox
+from node.core.receipts.inbound import BeaconInbound, Inbound, MissingReceipts
 from primitives.receipts import Bundle
 
 
-class Bundles:
+class BundleRouter:
     """Takes receipts in from wherever they come."""
 
     def __init__(self, context: Context, shards: Mapping[int, ShardChain], beacon: BeaconChain) -> None:
         """`shards` has those that the core follows at any time."""
-        state = beacon.tree.head.outcome
-        assert state is not None
+        state = beacon.final_state
         self._shards, self._beacon = shards, beacon
-        self.inbox = Inbox(context, shards, state)
+        self.inbox = BeaconInbound(context, shards, state)
         beacon.pages = self.inbox.pages
 
     @property
     def _channels(self) -> list[Inbound]:
         return [*(shard.inbound for shard in self._shards.values()), self.inbox]
 
-    def take(self, peer: Peer | None, bundle: Bundle) -> bool:
+    def add(self, peer: Peer | None, bundle: Bundle) -> bool:
         """A page from gossip or a peer. Returns whether some of it is proven now."""
         inbound = self._channels_to(bundle.destination)
-        return inbound is not None and self._note(bundle.destination, inbound.offer(peer, bundle))
+        return inbound is not None and self._wake_if_new(bundle.destination, inbound.offer(peer, bundle))
 
     def read(self, event: OutgoingRead) -> None:
         """What an own executor had."""
         inbound = self._channels_to(event.destination)
         if inbound is not None:
-            self._note(event.destination, inbound.read(event.source, event.bundle))
+            self._wake_if_new(event.destination, inbound.read(event.source, event.bundle))
 
     def _channels_to(self, destination: int) -> Inbound | None:
         if destination == self._beacon.number:
             return self.inbox
         return self._shards[destination].inbound if destination in self._shards else None
 
-    def _note(self, destination: int, is_news: bool) -> bool:
-        if is_news:
+    def _wake_if_new(self, destination: int, is_new: bool) -> bool:
+        if is_new:
             chain = self._shards[destination] if destination in self._shards else self._beacon
             chain.post(simplex.ChainChanged())
-        return is_news
+        return is_new
 
     def fetch(self) -> None:
         """Asks again for what is missing."""
@@ -57,10 +55,10 @@ class Bundles:
             inbound.fetch()
 
     @property
-    def waits(self) -> bool:
+    def is_waiting(self) -> bool:
         """Whether a page is missing."""
-        return any([inbound.waits for inbound in self._channels])
+        return any([inbound.is_waiting for inbound in self._channels])
 
-    def missing(self, now_ms: int) -> list[Missing]:
+    def missing(self, now_ms: int) -> list[MissingReceipts]:
         """What lacks, by channel; `now_ms` is monotonic."""
         return [missing for inbound in self._channels for missing in inbound.missing(now_ms)]

@@ -11,10 +11,10 @@ from consensus.beacon.transition import process_block
 from consensus.beacon.verifier import Verifier
 from consensus.signatures import SignatureScheme, VerifiedCache
 from node.core.effects import Effect, Now, Observe, Peer, Penalize, Persist
-from node.core.message_timing import Passages
+from node.core.message_timing import MessageTimings
 from node.core.records import INCARNATION_VIEW_BITS
 from node.core.sync.fetch import Fetcher
-from node.core.sync.vote_recovery import Returning
+from node.core.sync.vote_recovery import VoteRecovery
 from p2p.messages import Request
 from primitives.blocks import BeaconBlock, Evidence
 from primitives.errors import Reason
@@ -42,7 +42,7 @@ class Transition(Protocol):
         ...
 
 
-Said = Proposal | Vote | Certificate | Wake | Evidence
+ConsensusMessage = Proposal | Vote | Certificate | Wake | Evidence
 
 
 @dataclass
@@ -70,19 +70,19 @@ class Context:
     """Longest shard chain that is executed from genesis when it is new here; None: any."""
     verified: VerifiedCache = field(default_factory=VerifiedCache)
     fetcher: Fetcher = field(default_factory=Fetcher)
-    passages: Passages = field(default_factory=Passages)
+    timings: MessageTimings = field(default_factory=MessageTimings)
     effects: list[Effect] = field(default_factory=list)
-    said: dict[int, list[Said]] = field(default_factory=dict)
+    broadcasts: dict[int, list[ConsensusMessage]] = field(default_factory=dict)
     """Consensus messages of this turn, by chain."""
-    found: list[Evidence] = field(default_factory=list)
+    new_evidence: list[Evidence] = field(default_factory=list)
     """Evidence that the engines found in this turn."""
-    unsound: str = ""
+    imbalance: str = ""
     """What does not add up here (node/core/chains/soundness.py), as a sentence; empty while all does. Only a restart empties it."""
-    on_unsound: Callable[[], None] = lambda: None
+    on_imbalance: Callable[[], None] = lambda: None
     """Has every engine abstain."""
 
     def __post_init__(self) -> None:
-        self.returning = Returning(self)
+        self.vote_recovery = VoteRecovery(self.genesis, self.local, self.read, self.persist, self.fetcher.peers)
 
     @property
     def parameters(self) -> Parameters:
@@ -95,7 +95,7 @@ class Context:
         return Verifier(self.scheme, self.genesis.root, self.parameters.fork_version, self.verified)
 
     @property
-    def decides_alone(self) -> bool:
+    def is_dev_node(self) -> bool:
         """Whether a developer has the network alone at this node: nobody has what it lacks then, but perhaps a past that it took back."""
         return self.parameters.developer_controls and len(self.local) == len(self.genesis.validators)
 
@@ -112,21 +112,21 @@ class Context:
         """A record of this turn."""
         self.effects.append(Persist(key, value, durable))
 
-    def say(self, chain: int, message: Said) -> None:
+    def broadcast(self, chain: int, message: ConsensusMessage) -> None:
         """Gossip a consensus message of a chain at the end of this turn."""
-        self.said.setdefault(chain, []).append(message)
+        self.broadcasts.setdefault(chain, []).append(message)
 
-    def doubt(self, complaint: str) -> None:
+    def report_imbalance(self, problem: str) -> None:
         """Takes a complaint of `node.core.chains.soundness`, if it is one: from the first on, this node casts no vote on any chain."""
-        if complaint and not self.unsound:
-            self.unsound = complaint
-            self.observe("unsound", why=complaint)
-            self.on_unsound()
+        if problem and not self.imbalance:
+            self.imbalance = problem
+            self.observe("unsound", why=problem)
+            self.on_imbalance()
 
-    def want(self, need: tuple[object, ...], request: Request, prefer: Peer | None = None, interval_ms: int | None = None) -> None:
+    def request(self, need: tuple[object, ...], request: Request, prefer: Peer | None = None, interval_ms: int | None = None) -> None:
         """Ask a peer for something, again only after two network delays unless told otherwise."""
         interval = 2 * self.parameters.delta_ms if interval_ms is None else interval_ms
-        self.effects.extend(self.fetcher.want(need, request, self.now.monotonic_ms, interval, prefer))
+        self.effects.extend(self.fetcher.request(need, request, self.now.monotonic_ms, interval, prefer))
 
     def penalize(self, peer: Peer | None, reason: Reason) -> None:
         """A peer's doing; None where it was our own."""

@@ -13,7 +13,7 @@ from consensus.beacon.state import BeaconState
 from consensus.beacon.transition import process_block
 from consensus.signatures import SignatureScheme
 from consensus.simplex import events as simplex
-from node.core.bundles import Bundles
+from node.core.bundles import BundleRouter
 from node.core.chains.beacon_chain import BeaconChain
 from node.core.chains.chain import Chain
 from node.core.chains.evidence import CLIENT
@@ -40,15 +40,16 @@ from node.core.effects import (
     SetTimestamp,
     ShardFinalized,
     ShardTruncated,
+    Submission,
     Tick,
 )
-from node.core.gossip import Gathering, consensus_batches
-from node.core.operation_pool.instructions import Instructions
-from node.core.operation_pool.readiness import Readiness
+from node.core.gossip import TransactionBatcher, consensus_batches
+from node.core.operation_pool.instructions import InstructionPool
+from node.core.operation_pool.readiness import ReadinessPool
 from node.core.operation_pool.shard_heads import ShardHeads
-from node.core.records import INCARNATION_KEY, Opening, instance_key, outdated
-from node.core.submission import Submission
+from node.core.records import INCARNATION_KEY, Opening, instance_key, released_keys
 from node.core.sync.ranges import is_far
+from node.core.sync.vote_recovery import ChainProgress
 from p2p.messages import (
     GOSSIP_BYTES_MAX,
     Blocks,
@@ -98,9 +99,9 @@ class Core:
             replay_blocks_max=replay_blocks_max,
         )  # fmt: skip
         self._beacon_genesis, self._mining = (genesis_block, genesis_state), SetMining(False)
-        self.begin(heads, pools, now)
+        self.reset(heads, pools, now)
 
-    def begin(self, heads: Mapping[int, HeadInfo], pools: Mapping[int, Pool], now: Now) -> None:
+    def reset(self, heads: Mapping[int, HeadInfo], pools: Mapping[int, Pool], now: Now) -> None:
         """Makes everything anew from what the store and the executors hold: `start` follows."""
         self.context = self._make_context(now=now)
         self.context.automine, self.context.interval_ms = self._mining.automine, self._mining.interval_ms
@@ -110,26 +111,25 @@ class Core:
         self.shards: dict[int, ShardChain] = {}
         for shard in sorted(heads):
             self.shards[shard] = ShardChain(self.context, shard, self.beacon, heads[shard], pools[shard], self.shards)
-        self._gather()
+        self._index_chains()
         self.beacon.crosslinks = self._crosslinks
         self.heads = ShardHeads(self.context)
-        state = self.beacon.tree.head.outcome
-        assert state is not None
-        self.readiness = Readiness(self.context, state)
+        state = self.beacon.final_state
+        self.readiness = ReadinessPool(self.context, state)
         self.beacon.operations, self.beacon.chain_of = self.readiness.pending, self.chain
-        self.instructions = Instructions(self.context, state, self.beacon)
-        self.bundles = Bundles(self.context, self.shards, self.beacon)
+        self.instructions = InstructionPool(self.context, state, self.beacon)
+        self.bundles = BundleRouter(self.context, self.shards, self.beacon)
         self.beacon.listener = self._beacon_final
-        self.context.on_unsound = self._abstain
-        if self.context.unsound:
+        self.context.on_imbalance = self._abstain
+        if self.context.imbalance:
             self._abstain()
         self._next_status_ms = now.monotonic_ms
-        self._has_heard = False
+        self._has_peer_status = False
         """A peer has told how far it is."""
-        self._ask_again_ms: int | None = None
-        self._gathering = Gathering()
+        self._retry_ms: int | None = None
+        self._batcher = TransactionBatcher()
 
-    def _gather(self) -> None:
+    def _index_chains(self) -> None:
         self.chains: tuple[Chain[Any], ...] = (*(self.shards[shard] for shard in sorted(self.shards)), self.beacon)
         """Followed chains, shards first."""
         self._by_number = {chain.number: chain for chain in self.chains}
@@ -137,23 +137,22 @@ class Core:
     def host(self, shard: int, head: HeadInfo, pool: Pool, now: Now) -> list[Effect]:
         """Takes up a shard: its executor has started, and stands where it stood last, or at genesis."""
         self.context.now = now
-        state = self.beacon.tree.head.outcome
-        assert state is not None
+        state = self.beacon.final_state
         chain = self.shards[shard] = ShardChain(self.context, shard, self.beacon, head, pool, self.shards)
-        self._gather()
+        self._index_chains()
         chain.start()
         chain.follow_beacon(state)
         return self._finish_turn()
 
-    def release(self, shard: int, now: Now, *, begins_anew: bool = False) -> list[Effect]:
+    def release(self, shard: int, now: Now, *, is_resync: bool = False) -> list[Effect]:
         """Gives a shard up. Later answers about it are forgotten.
 
         The instances with this node's votes are closed, so their records go. Not so if the node only `begins_anew` with a later state.
         """
         self.context.now = now
         del self.shards[shard]
-        self._gather()
-        for key in outdated(self.context.scan, shard, begins_anew=begins_anew):
+        self._index_chains()
+        for key in released_keys(self.context.scan, shard, is_resync=is_resync):
             self.context.persist(key, None)
         return self._finish_turn()
 
@@ -166,25 +165,27 @@ class Core:
         """The pool of each shard here."""
         return {number: shard.pool for number, shard in self.shards.items()}
 
+    @property
+    def has_local_quorum(self) -> bool:
+        """True if this node's own validators form a quorum of the beacon committee."""
+        committee = self.beacon.committee
+        return committee.has_quorum([position for index in self.context.local if (position := committee.position(index)) is not None])
+
     def has_caught_up(self, shards: Container[int]) -> bool:
         """Whether none of some shards, nor the beacon chain, is far behind what a peer tells of, or a final beacon block records.
 
         Alone, nobody need tell.
         """
-        state, committee = self.beacon.tree.head.outcome, self.beacon.committee
-        assert state is not None
-        own = [position for index in self.context.local if (position := committee.position(index)) is not None]
-        if not self._has_heard and not committee.has_quorum(own):
+        if not self._has_peer_status and not self.has_local_quorum:
             return False
         followed = [chain for shard, chain in self.shards.items() if shard in shards]
         return not (self.beacon.is_behind or any(chain.is_behind for chain in followed)) and not any(
-            is_far(state.shards[chain.number].height, chain.tree.head.info.height) for chain in followed
+            is_far(self.beacon.final_state.shards[chain.number].height, chain.tree.head.info.height) for chain in followed
         )
 
     def start(self) -> list[Effect]:
         """Starts every chain from what the store holds."""
-        state = self.beacon.tree.head.outcome
-        assert state is not None
+        state = self.beacon.final_state
         for chain in self.chains:
             chain.start()
         self.bundles.inbox.follow_state(state)
@@ -199,7 +200,7 @@ class Core:
     def handle_all(self, events: Iterable[Event], now: Now) -> list[Effect]:
         """What to do about events that came together, in their order: one turn."""
         self.context.now = now
-        self.beacon.begin_turn()
+        self.beacon.start_turn()
         for event in events:
             self._handle(event)
         return self._finish_turn()
@@ -216,8 +217,8 @@ class Core:
             case PeerConnected(peer):
                 self.context.fetcher.connect(peer)
                 self._next_status_ms = min(self._next_status_ms, self.context.now.monotonic_ms)
-                if self.context.returning.asks:
-                    self.context.want(("status", peer), self.status(), prefer=peer)
+                if self.context.vote_recovery.needs_status:
+                    self.context.request(("status", peer), self.status(), prefer=peer)
             case PeerDisconnected(peer):
                 self.context.fetcher.disconnect(peer)
             case ResponseReceived():
@@ -232,7 +233,7 @@ class Core:
                 self.shards[shard].block_built(parent, View(view), built)
             case ShardFinalized(shard, root, blocks):
                 self.shards[shard].finalized(root, blocks)
-                self._tell_head(shard)
+                self._publish_head(shard)
                 self.beacon.post(simplex.ChainChanged())
             case ShardTruncated():
                 self.shards[event.shard].truncated(event)
@@ -241,11 +242,11 @@ class Core:
             case Mine(number, until, interval_s, is_operation):
                 if (shard_chain := self.shards.get(number)) is not None:
                     shard_chain.times.is_operation = is_operation
-                    shard_chain.times.space(max(shard_chain.tree.head.info.height, shard_chain.begun), interval_s)
+                    shard_chain.times.set_spacing(max(shard_chain.tree.head.info.height, shard_chain.pacer.started_height), interval_s)
                 if (chain := self.chain(number)) is not None:
                     chain.mine(until)
             case AwaitWork(shard):
-                self.shards[shard].idle_on = self.shards[shard].tree.head.info.height
+                self.shards[shard].pacer.idle_on = self.shards[shard].tree.head.info.height
                 self.shards[shard].post(simplex.ChainChanged())
             case DropTransaction(shard, transaction_hash):
                 self.shards[shard].builder.drop(transaction_hash)
@@ -287,24 +288,24 @@ class Core:
             has_added = True
             has_work |= added.is_pending
             if is_local:
-                self._gathering.add(shard, transaction.raw, now.monotonic_ms)
+                self._batcher.add(shard, transaction.raw, now.monotonic_ms)
         if not has_added:
             return results, []
         if has_work:
             chain.post(simplex.ChainChanged())
         return results, self._finish_turn()
 
-    def instruct(self, instruction: Instruction, now: Now) -> list[Effect]:
+    def submit_instruction(self, instruction: Instruction, now: Now) -> list[Effect]:
         """Takes an instruction of a client in; raises as `Instructions.submit` does."""
         self.context.now = now
         self.instructions.submit(instruction)
         self.beacon.post(simplex.ChainChanged())
         return self._finish_turn()
 
-    def accuse(self, evidence: Evidence, now: Now) -> list[Effect]:
+    def submit_evidence(self, evidence: Evidence, now: Now) -> list[Effect]:
         """Takes evidence of a client in; raises as `BeaconChain.take_evidence` does."""
         self.context.now = now
-        self.beacon.take_evidence(evidence, CLIENT)
+        self.beacon.add_evidence(evidence, CLIENT)
         return self._finish_turn()
 
     @property
@@ -312,7 +313,7 @@ class Core:
         """When the next `Tick` is due, monotonic."""
         if self.beacon.has_more and not self.beacon.halted:
             return self.context.now.monotonic_ms
-        own = (self._next_status_ms, self._ask_again_ms, self._gathering.due_ms)
+        own = (self._next_status_ms, self._retry_ms, self._batcher.due_ms)
         chains = [chain.engine.deadline_ms for chain in self.chains if not chain.halted]
         return min([due for due in (*own, *chains) if due is not None])
 
@@ -324,12 +325,12 @@ class Core:
         )
         return Status(self.context.genesis.root, rows)
 
-    def hear_status(self, peer: str, genesis_root: bytes, rows: tuple[ChainStatus, ...]) -> None:
+    def on_status(self, peer: str, genesis_root: bytes, rows: tuple[ChainStatus, ...]) -> None:
         """A peer tells which network it is of and which chains it follows, asking or answering."""
         if genesis_root == self.context.genesis.root:
-            self.context.fetcher.tell(peer, {row.chain: row.height for row in rows})
-            self.context.returning.hear(peer, rows)
-        elif self.context.fetcher.estrange(peer):
+            self.context.fetcher.set_heights(peer, {row.chain: row.height for row in rows})
+            self.context.vote_recovery.on_peer_status(peer, rows)
+        elif self.context.fetcher.mark_foreign(peer):
             self.context.observe("peers_of_other_networks", peer=peer, genesis_root=genesis_root.hex())
 
     # -- events
@@ -339,36 +340,35 @@ class Core:
         for chain in self.chains:
             if (due := chain.engine.deadline_ms) is not None and due <= now_ms:
                 chain.post(simplex.Tick())
-        if self._ask_again_ms is not None and self._ask_again_ms <= now_ms:
-            self._ask_again_ms = None
+        if self._retry_ms is not None and self._retry_ms <= now_ms:
+            self._retry_ms = None
             for chain in self.chains:
-                if chain.waits:
-                    chain.poke()
+                if chain.is_waiting:
+                    chain.mark_dirty()
             self.bundles.fetch()
         if now_ms >= self._next_status_ms:
             interval = 2 * self.context.parameters.block_time_ms
             self._next_status_ms = now_ms + interval
-            self.context.want(("status",), self.status(), interval_ms=interval // 2)
+            self.context.request(("status",), self.status(), interval_ms=interval // 2)
 
     def _gossip(self, peer: str, topic: Topic, message: GossipPayload) -> None:
         if isinstance(message, ConsensusBatch):
             self._consensus(peer, topic.chain, message)
             return
         if isinstance(message, ShardHead):
-            state = self.beacon.tree.head.outcome
-            assert state is not None
-            if message.finalization.instance.chain not in self.shards and self.heads.take(message, state, peer):
+            state = self.beacon.final_state
+            if message.finalization.instance.chain not in self.shards and self.heads.add(message, state, peer):
                 self.beacon.post(simplex.ChainChanged())
             return
         if isinstance(message, OperationBatch):
-            if self.readiness.take(message, peer) | self.instructions.take(message, peer):
+            if self.readiness.add_batch(message, peer) | self.instructions.add_batch(message, peer):
                 self.beacon.post(simplex.ChainChanged())
             return
         assert isinstance(message, Bundle), "transactions of peers go to admission"
         if message.destination != topic.chain:
             self.context.penalize(peer, ReceiptsReason.WRONG_CHANNEL)
         else:
-            self.bundles.take(peer, message)
+            self.bundles.add(peer, message)
 
     def _consensus(self, peer: str, number: int, batch: ConsensusBatch) -> None:
         chain = self.chain(number)
@@ -383,48 +383,48 @@ class Core:
         for wake in batch.wakes:
             chain.receive(wake.instance, simplex.WakeReceived(peer, wake))
         if chain is self.beacon:
-            self.beacon.hear_evidence(batch.evidence, peer)
+            self.beacon.on_peer_evidence(batch.evidence, peer)
 
     def _response(self, event: ResponseReceived) -> None:
-        asked = self.context.fetcher.finish(event.request_id)
-        if asked is None:
+        sent = self.context.fetcher.finish(event.request_id)
+        if sent is None:
             return
-        kind, *rest = asked.need
+        kind, *rest = sent.need
         if event.response is None:
             if kind == "range" and (chain := self.chain(int(rest[0]))) is not None:  # type: ignore[call-overload]
                 chain.range_failed()
             return
         match event.response:
             case Status(genesis_root, rows):
-                self.hear_status(asked.peer, genesis_root, rows)
+                self.on_status(sent.peer, genesis_root, rows)
                 if genesis_root == self.context.genesis.root:
-                    self._has_heard = True
-                    for row in () if self.context.decides_alone else rows:
+                    self._has_peer_status = True
+                    for row in () if self.context.is_dev_node else rows:
                         if (chain := self.chain(row.chain)) is not None:
-                            chain.catch_up(asked.peer, row.height)
+                            chain.catch_up(sent.peer, row.height)
             case Blocks() as blocks if (chain := self.chain(int(rest[0]))) is not None:  # type: ignore[call-overload]
                 if kind == "range":
-                    chain.take_range(asked.peer, int(rest[1]), blocks)  # type: ignore[call-overload]
+                    chain.on_range_response(sent.peer, int(rest[1]), blocks)  # type: ignore[call-overload]
                 else:
-                    chain.take_block(asked.peer, bytes(rest[1]), blocks)  # type: ignore[call-overload]
+                    chain.on_block_response(sent.peer, bytes(rest[1]), blocks)  # type: ignore[call-overload]
             case Certificates(certificates) if (chain := self.chain(int(rest[0]))) is not None:  # type: ignore[call-overload]
                 for certificate in certificates:
-                    chain.post(simplex.CertificateReceived(asked.peer, certificate))
+                    chain.post(simplex.CertificateReceived(sent.peer, certificate))
             case Bundle() as bundle:
-                asked_for = asked.request
-                assert isinstance(asked_for, BundleByNonce)
-                if (bundle.source, bundle.destination) != (asked_for.source, asked_for.destination):
-                    self.context.penalize(asked.peer, ReceiptsReason.WRONG_CHANNEL)
-                elif self.bundles.take(asked.peer, bundle):
-                    self.context.fetcher.helped(asked.need)
+                request = sent.request
+                assert isinstance(request, BundleByNonce)
+                if (bundle.source, bundle.destination) != (request.source, request.destination):
+                    self.context.penalize(sent.peer, ReceiptsReason.WRONG_CHANNEL)
+                elif self.bundles.add(sent.peer, bundle):
+                    self.context.fetcher.allow_retry(sent.need)
 
     def _outgoing(self, event: OutgoingRead) -> None:
         self.bundles.read(event)
-        if event.bundle is not None and self._is_ours(event.source) and event.destination != self.beacon.number:
+        if event.bundle is not None and self._proposed_head(event.source) and event.destination != self.beacon.number:
             if len(event.bundle.encode()) <= GOSSIP_BYTES_MAX:
                 self.context.emit(Publish(Topic(TopicKind.RECEIPTS, event.destination), event.bundle))
 
-    def _is_ours(self, source: int) -> bool:
+    def _proposed_head(self, source: int) -> bool:
         """Whether this node proposed the source's newest final block: then it is the one that pushes its bundles."""
         return source in self.shards and self.shards[source].tree.head.info.proposer in self.context.local
 
@@ -434,9 +434,9 @@ class Core:
         links = self.heads.crosslinks(state) | {number: shard.crosslink(state) for number, shard in self.shards.items()}
         return [link for link in links.values() if link is not None]
 
-    def _tell_head(self, shard: int) -> None:
+    def _publish_head(self, shard: int) -> None:
         """Whoever proposed a final block tells those of it that do not run its shard."""
-        if self.context.parameters.committees is not Committees.EVERYONE and self._is_ours(shard):
+        if self.context.parameters.committees is not Committees.EVERYONE and self._proposed_head(shard):
             head = self.shards[shard].newest_final
             if head is not None:
                 self.context.emit(Publish(Topic(TopicKind.HEADS, self.beacon.number), head))
@@ -454,45 +454,50 @@ class Core:
         for shard in self.shards.values():
             shard.follow_beacon(state)
 
-    def _speak(self) -> bool:
+    def _announce_readiness(self) -> bool:
         """Says which shards are ready here. Returns whether that gives the beacon chain something to do."""
-        has_spoken = self.readiness.speak(self.shards)
-        if has_spoken:
+        has_announced = self.readiness.announce(self.shards)
+        if has_announced:
             self.beacon.post(simplex.ChainChanged())
-        return has_spoken and self.beacon.is_busy
+        return has_announced and self.beacon.is_busy
 
     def _abstain(self) -> None:
         for chain in self.chains:
             chain.engine.abstain()
 
-    def _waits(self) -> bool:
+    def _is_waiting(self) -> bool:
         """Whether something is open on some chain, or a page of receipts missing, that may need asking for again."""
-        return any([chain.waits for chain in self.chains]) or self.bundles.waits
+        return any([chain.is_waiting for chain in self.chains]) or self.bundles.is_waiting
+
+    def _recover_votes(self) -> None:
+        """Restart the engine of each chain on which vote recovery now lets the local validators vote."""
+        progress = [ChainProgress(c.instance, c.engine.view, c.tree.head.info.height, c.is_behind) for c in self.chains]
+        for number in self.context.vote_recovery.update(progress, self.beacon.final_state, self.context.now.monotonic_ms):
+            chain = self._by_number[number]
+            chain.start_engine(chain.instances.engine_records())
 
     def _finish_turn(self) -> list[Effect]:
-        state = self.beacon.tree.head.outcome
-        assert state is not None
-        for chain in self.context.returning.decide(self.chains, state):
-            chain.begin_engine(chain.instances.engine_records())
-        while (busy := [chain for chain in self.chains if chain.is_busy]) or self._speak():
+        if self.context.vote_recovery.is_active:
+            self._recover_votes()
+        while (busy := [chain for chain in self.chains if chain.is_busy]) or self._announce_readiness():
             for chain in busy:
                 chain.drain()
-            found, self.context.found = self.context.found, []
+            found, self.context.new_evidence = self.context.new_evidence, []
             for evidence in found:
-                self.beacon.take_evidence(evidence, None)
+                self.beacon.add_evidence(evidence, None)
         for chain in self.shards.values():
             chain.dispatch()
-        if not self._waits():
-            self._ask_again_ms = None
-        elif self._ask_again_ms is None:
-            self._ask_again_ms = self.context.now.monotonic_ms + 2 * self.context.parameters.delta_ms
-        said, self.context.said = self.context.said, {}
-        for number, messages in said.items():
-            if self.context.unsound:
+        if not self._is_waiting():
+            self._retry_ms = None
+        elif self._retry_ms is None:
+            self._retry_ms = self.context.now.monotonic_ms + 2 * self.context.parameters.delta_ms
+        broadcasts, self.context.broadcasts = self.context.broadcasts, {}
+        for number, messages in broadcasts.items():
+            if self.context.imbalance:
                 # what was cast in this very turn is not to be heard either
                 messages = [message for message in messages if not isinstance(message, Vote | Proposal | Wake)]
             for batch in consensus_batches(messages):
                 self.context.emit(Publish(Topic(TopicKind.CONSENSUS, number), batch))
-        self.context.effects += self._gathering.take(self.context.now.monotonic_ms)
+        self.context.effects += self._batcher.take(self.context.now.monotonic_ms)
         effects, self.context.effects = self.context.effects, []
         return effects

@@ -8,13 +8,16 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
+from typing import NamedTuple
 
 from p2p.messages import Finality, GossipPayload, Request, Response
 from p2p.topics import Topic
 from primitives.blocks import ShardReference
 from primitives.errors import InvalidBlock, Reason
 from primitives.receipts import Bundle
+from primitives.types import Address
 from shard.results import BlockResult, BuildContext, BuiltBlock, FillProgress, FinalizedBlock
+from shard.transactions import Transaction
 
 Peer = str
 """A peer's id as text."""
@@ -28,6 +31,22 @@ class Now:
     """For all waiting; never goes back."""
     wall_ms: int
     """Milliseconds since 1970; for timestamps only."""
+
+
+class Submission(NamedTuple):
+    """A user transaction past `check_stateless` and `check_against_account`, with its sender's account at the final head."""
+
+    transaction: Transaction
+    sender: Address
+    """Recovered from the signature."""
+    nonce: int
+    """The sender's next one."""
+    balance: int
+    """The sender's, in wei."""
+    is_local: bool
+    """Whether one of our own users sent it, so that it is to be gossiped."""
+    is_delegated: bool = False
+    """Whether the sender has an EIP-7702 delegation."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -223,7 +242,7 @@ class Publish:
 
 
 @dataclass(frozen=True, slots=True)
-class Tell:
+class Notify:
     """Something for one connected peer, which it does not answer; lost when the peer is gone."""
 
     peer: Peer
@@ -231,7 +250,7 @@ class Tell:
 
 
 @dataclass(frozen=True, slots=True)
-class Ask:
+class SendRequest:
     """A request to one peer; ends in exactly one `ResponseReceived`."""
 
     request_id: int
@@ -341,8 +360,8 @@ class Observe:
 Effect = (
     Persist
     | Publish
-    | Tell
-    | Ask
+    | Notify
+    | SendRequest
     | Execute
     | Withdraw
     | Build

@@ -11,7 +11,7 @@ from primitives.blocks import EVIDENCE_PER_BLOCK_MAX, Evidence
 from primitives.votes import Certificate, Proposal, Vote, Wake
 
 _CERTIFICATES_MAX, _PROPOSALS_MAX, _VOTES_MAX, _WAKES_MAX = 64, 1, 512, 16
-TRANSACTIONS_GATHERED_MS = 20
+TRANSACTION_BATCH_DELAY_MS = 20
 """How long a user's transaction waits for others to be gossiped with."""
 _ROOM_BYTES = GOSSIP_BYTES_MAX - 16 * 1024
 
@@ -76,7 +76,7 @@ def transaction_batches(raws: Iterable[bytes]) -> Iterator[TransactionBatch]:
         yield TransactionBatch(tuple(group))
 
 
-class Gathering:
+class TransactionBatcher:
     """Transactions of this node's users that wait to be gossiped together."""
 
     def __init__(self) -> None:
@@ -88,7 +88,7 @@ class Gathering:
         """One more."""
         self._raws.setdefault(shard, []).append(raw)
         if self.due_ms is None:
-            self.due_ms = now_ms + TRANSACTIONS_GATHERED_MS
+            self.due_ms = now_ms + TRANSACTION_BATCH_DELAY_MS
 
     def take(self, now_ms: int) -> Iterator[Publish]:
         """All of them in as few messages as can be, once they are due."""

@@ -14,7 +14,7 @@ from typing import TypeVar
 from node.core.effects import Now, Observe
 from primitives.receipts import Summary
 
-PRESENT_SECONDS_MAX = 60
+BLOCK_AGE_SECONDS_MAX = 60
 """Between a block's own time and its being final here; of one that came later, this node has no times."""
 HEIGHTS_REMEMBERED_MAX = 4096
 """Final blocks of each chain whose time is known."""
@@ -45,7 +45,7 @@ class _Marks:
         first, self.end = self.end, max(self.end, end)
         return self.add(first, end, at_ms) if end > first and at_ms is not None else []
 
-    def retreat(self, end: int) -> None:
+    def truncate(self, end: int) -> None:
         """What was beyond `end` is void."""
         self.end = min(self.end, end)
         while self.marks and self.marks[-1][0] >= end:
@@ -58,7 +58,7 @@ class _Marks:
             if count > 0:
                 yield count, at
 
-    def forget(self, below: int) -> None:
+    def prune(self, below: int) -> None:
         """Receipts before `below` have gone on."""
         self.marks = deque((mark for mark in self.marks if mark[1] > below), maxlen=MARKS_MAX)
 
@@ -79,7 +79,7 @@ class _Channel:
     """Pages as [first, end), and when they were proven here by the wall clock, delivered or not."""
 
 
-class Passages:
+class MessageTimings:
     """The steps of messages, of all channels of one node."""
 
     def __init__(self) -> None:
@@ -96,18 +96,18 @@ class Passages:
             known = self._channels[source, destination] = _Channel()
         return known
 
-    def begin(self, shard: int, summary: Summary, height: int) -> None:
+    def reset_shard(self, shard: int, summary: Summary, height: int) -> None:
         """A shard is at this block, at the start or because later ones are void: nothing is known of how it got there."""
         for other, (sent, taken) in enumerate(zip(summary.outgoing, summary.incoming, strict=True)):
             outgoing = self.channel(shard, other).final
-            outgoing.retreat(sent.count)
+            outgoing.truncate(sent.count)
             outgoing.reach(sent.count, None)
             self.channel(other, shard).delivered = taken.count
         heights = self._heights.get(shard, {})
         for void in [known for known in heights if known > height]:
             del heights[void]
 
-    def begin_beacon(self, summaries: Mapping[int, Summary]) -> None:
+    def init_beacon(self, summaries: Mapping[int, Summary]) -> None:
         """The beacon chain has recorded this much of the shards when the node starts."""
         for source, summary in summaries.items():
             for destination, sent in enumerate(summary.outgoing):
@@ -115,67 +115,67 @@ class Passages:
 
     # -- events
 
-    def on_queued(self, transaction: bytes, arrived_ms: int, held_ms: int, now: Now) -> Observe:
+    def on_queued(self, transaction: bytes, arrived_ms: int, received_ms: int, now: Now) -> Observe:
         """A transaction that called Outbox, pooled at `arrived_ms`, is in a final block whose body came at `held_ms`."""
-        self._remember(self._queued, transaction, now.wall_ms - (now.monotonic_ms - arrived_ms), QUEUED_REMEMBERED_MAX)
-        return _step("included", 1, held_ms - arrived_ms)
+        self._cache(self._queued, transaction, now.wall_ms - (now.monotonic_ms - arrived_ms), QUEUED_REMEMBERED_MAX)
+        return _step("included", 1, received_ms - arrived_ms)
 
-    def on_shard_block(self, shard: int, height: int, timestamp: int, held_ms: int, summary: Summary, now: Now) -> list[Observe]:
+    def on_shard_block(self, shard: int, height: int, timestamp: int, received_ms: int, summary: Summary, now: Now) -> list[Observe]:
         """A shard's block is final here: what it sent is a step further, and what it took in is delivered."""
-        at = self._note_height(shard, height, timestamp, now)
-        seen = []
+        at = self._record_height(shard, height, timestamp, now)
+        observations = []
         for other, (sent, taken) in enumerate(zip(summary.outgoing, summary.incoming, strict=True)):
             if sent.count > (final := self.channel(shard, other).final).end:
-                if at is not None and held_ms:
-                    seen.append(_step("shard_final", sent.count - final.end, at - held_ms))
-                seen += final.reach(sent.count, at)
+                if at is not None and received_ms:
+                    observations.append(_step("shard_final", sent.count - final.end, at - received_ms))
+                observations += final.reach(sent.count, at)
             channel = self.channel(other, shard)
             if taken.count > channel.delivered:
                 if at is not None:
                     runs = channel.proven.runs(channel.delivered, taken.count)
-                    seen += [_step("delivered", count, at - since) for count, since in runs]
+                    observations += [_step("delivered", count, at - since) for count, since in runs]
                 channel.delivered = taken.count
-                channel.recorded.forget(taken.count)
-                channel.proven.forget(taken.count)
-        return seen
+                channel.recorded.prune(taken.count)
+                channel.proven.prune(taken.count)
+        return observations
 
     def on_beacon_block(
-        self, beacon: int, height: int, timestamp: int, held_ms: int, summaries: Mapping[int, Summary], now: Now
+        self, beacon: int, height: int, timestamp: int, received_ms: int, summaries: Mapping[int, Summary], now: Now
     ) -> list[Observe]:
         """A beacon block is final here: what it records of the shards, whose Summaries are given, may be delivered."""
-        at = self._note_height(beacon, height, timestamp, now)
-        seen = []
+        at = self._record_height(beacon, height, timestamp, now)
+        observations = []
         for source, summary in summaries.items():
             for destination, sent in enumerate(summary.outgoing):
                 channel = self.channel(source, destination)
                 first = channel.recorded.end
                 if sent.count <= first:
                     continue
-                if at is not None and held_ms:
-                    seen += [_step("crosslinked", n, held_ms - since) for n, since in channel.final.runs(first, sent.count)]
-                    seen.append(_step("beacon_final", sent.count - first, at - held_ms))
-                seen += channel.recorded.reach(sent.count, at)
-                channel.final.forget(sent.count)
-        return seen
+                if at is not None and received_ms:
+                    observations += [_step("crosslinked", n, received_ms - since) for n, since in channel.final.runs(first, sent.count)]
+                    observations.append(_step("beacon_final", sent.count - first, at - received_ms))
+                observations += channel.recorded.reach(sent.count, at)
+                channel.final.prune(sent.count)
+        return observations
 
     def on_bundle(self, source: int, destination: int, first: int, end: int, now: Now) -> list[Observe]:
         """The bodies of receipts [first, end) are here and proven; pages may come in any order."""
         channel = self.channel(source, destination)
-        seen = [_step("bundle", n, now.monotonic_ms - since) for n, since in channel.recorded.runs(first, end)]
-        if seen:
+        observations = [_step("bundle", n, now.monotonic_ms - since) for n, since in channel.recorded.runs(first, end)]
+        if observations:
             # otherwise it was recorded before this node was there, and may have come then
             channel.arrivals.append((first, end, now.wall_ms))
-        return seen + channel.proven.add(first, end, now.monotonic_ms)
+        return observations + channel.proven.add(first, end, now.monotonic_ms)
 
-    def _note_height(self, chain: int, height: int, timestamp: int, now: Now) -> int | None:
+    def _record_height(self, chain: int, height: int, timestamp: int, now: Now) -> int | None:
         """The time at which a block became final here; None for one that came long after its own."""
-        if now.wall_ms - timestamp * 1000 > PRESENT_SECONDS_MAX * 1000:
+        if now.wall_ms - timestamp * 1000 > BLOCK_AGE_SECONDS_MAX * 1000:
             return None
-        self._remember(self._heights.setdefault(chain, {}), height, now.wall_ms, HEIGHTS_REMEMBERED_MAX)
+        self._cache(self._heights.setdefault(chain, {}), height, now.wall_ms, HEIGHTS_REMEMBERED_MAX)
         return now.monotonic_ms
 
     @staticmethod
-    def _remember(times: dict[Key, int], key: Key, at_ms: int, limit: int) -> None:
+    def _cache(times: dict[Key, int], key: Key, at_ms: int, limit: int) -> None:
         times[key] = at_ms
         if len(times) > limit:
             del times[next(iter(times))]

@@ -118,7 +118,7 @@ def silent_key(chain: int) -> bytes:
     return _key(b"z", chain)
 
 
-def outdated(scan: Callable[[bytes], Iterable[bytes]], shard: int, *, begins_anew: bool) -> list[bytes]:
+def released_keys(scan: Callable[[bytes], Iterable[bytes]], shard: int, *, is_resync: bool) -> list[bytes]:
     """Returns the keys of what says where this node stands on a shard that it releases, and what it has voted for there.
 
     If it `begins_anew` with a later state, its votes are left out: their instance may go on.
@@ -126,7 +126,7 @@ def outdated(scan: Callable[[bytes], Iterable[bytes]], shard: int, *, begins_ane
     places = head_key(shard), running_key(shard), body_key(shard), surplus_key(shard), branch_key(shard)
     votes = engine_key(shard)
     return [key for place in places for key in scan(place)] + [
-        key for key in scan(votes) if not (begins_anew and journal.binds(key[len(votes) + 8 :]))
+        key for key in scan(votes) if not (is_resync and journal.binds(key[len(votes) + 8 :]))
     ]
 
 

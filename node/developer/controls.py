@@ -14,7 +14,7 @@ from node.backend.controls_interface import Mining, UnsignedTransaction
 from node.backend.feed import Feed
 from node.backend.interface import ShardBackend
 from node.backend.values import FeedEvent
-from node.core.building.times import HELD_MS
+from node.core.building.times import MANUAL_MINING_INTERVAL_MS
 from node.core.chains.chain import Chain
 from node.core.core import Core
 from node.core.effects import AwaitWork, DropTransaction, Effect, Event, Mine, SetMining, SetTimestamp
@@ -90,7 +90,7 @@ class Controls:
     async def set_mining(self, mining: Mining) -> None:
         """See `ControlsBackend`."""
         async with self._command():
-            await self._tell(SetMining(mining is Mining.AT_ONCE, HELD_MS if mining is Mining.HELD else None))
+            await self._tell(SetMining(mining is Mining.AT_ONCE, MANUAL_MINING_INTERVAL_MS if mining is Mining.HELD else None))
 
     async def set_interval(self, interval_ms: int) -> None:
         """See `ControlsBackend`."""
@@ -98,7 +98,7 @@ class Controls:
             if interval_ms:
                 await self._tell(SetMining(automine=False, interval_ms=interval_ms))
             elif self.interval_s is not None:
-                await self._tell(SetMining(automine=False, interval_ms=HELD_MS))
+                await self._tell(SetMining(automine=False, interval_ms=MANUAL_MINING_INTERVAL_MS))
 
     @property
     def mining(self) -> Mining:
@@ -110,7 +110,7 @@ class Controls:
     def interval_s(self) -> int | None:
         """See `ControlsBackend`."""
         interval_ms = self._core.context.interval_ms
-        return None if interval_ms in (None, HELD_MS) else int(interval_ms or 0) // 1000
+        return None if interval_ms in (None, MANUAL_MINING_INTERVAL_MS) else int(interval_ms or 0) // 1000
 
     async def drop_transaction(self, shard: int, transaction_hash: bytes) -> bool:
         """See `ControlsBackend`."""
@@ -147,7 +147,7 @@ class Controls:
 
     def _begun(self, chain: int) -> int:
         """Height of the newest block that knows nothing of an order given now."""
-        return max(self._height(chain), self._chain(chain).begun)
+        return max(self._height(chain), self._chain(chain).pacer.started_height)
 
     def _height(self, chain: int) -> int:
         height: int = self._chain(chain).tree.head.info.height
@@ -183,7 +183,7 @@ class Controls:
         """See `ControlsBackend`."""
         backend = self._backend(shard)
         async with self._command():
-            base_fee, is_awaited = backend.heads().next_base_fee, self._chain(shard).idle_on == self._height(shard)
+            base_fee, is_awaited = backend.heads().next_base_fee, self._chain(shard).pacer.idle_on == self._height(shard)
             account, bank = await self._account(backend, operation.address), await self._account(backend, DEVELOPER)
             is_empty = not account.nonce and not small(account.balance) and account.code_hash == _EMPTY_CODE
             data, fee = operation.encode(), FEE_MULTIPLE * base_fee + TIP_WEI
@@ -302,7 +302,7 @@ class Controls:
         """See `ControlsBackend`."""
         async with self._command():
             self._check_time(timestamp)
-            newest = self._core.beacon.tree.head.outcome.timestamp if shard is None else self._newest_timestamp(shard)  # type: ignore[union-attr]
+            newest = self._core.beacon.final_state.timestamp if shard is None else self._newest_timestamp(shard)
             if timestamp <= newest:
                 raise InvalidControl(ControlReason.BAD_TIME, f"timestamp {timestamp} is not after that of the newest block, {newest}")
             if shard is not None:

@@ -15,12 +15,12 @@ import trio
 from node.core.core import Core
 from node.core.effects import (
     Admit,
-    Ask,
     Effect,
     Event,
     Execute,
     GossipReceived,
     MarkCrosslinked,
+    Notify,
     Now,
     Observe,
     OutgoingRead,
@@ -30,7 +30,7 @@ from node.core.effects import (
     Persist,
     Publish,
     ResponseReceived,
-    Tell,
+    SendRequest,
     Tick,
     Withdraw,
 )
@@ -268,9 +268,9 @@ class CoreLoop:
                     self.penalize(peer, reason)
                 case Admit():
                     self._admit(effect)
-                case Tell():
+                case Notify():
                     self._nursery.start_soon(self._tell, effect)
-                case Ask():
+                case SendRequest():
                     self._nursery.start_soon(self._ask, effect)
                 case Execute():
                     # numbered here, for tasks begin in any order
@@ -334,13 +334,13 @@ class CoreLoop:
         except trio.WouldBlock:
             self._observe("limit_hits", {"limit": "inbox_events_max"}, 1)
 
-    async def _tell(self, tell: Tell) -> None:
+    async def _tell(self, tell: Notify) -> None:
         try:
             await self._network.request(net.PeerId(tell.peer), encode_request(tell.message), REQUEST_TIMEOUT_SECONDS)
         except net.RequestFailed as error:
             self._observe("requests_failed", {"reason": error.reason.value}, 1)
 
-    async def _ask(self, ask: Ask) -> None:
+    async def _ask(self, ask: SendRequest) -> None:
         response: Response | None = None
         try:
             payload = await self._network.request(net.PeerId(ask.peer), encode_request(ask.request), REQUEST_TIMEOUT_SECONDS)

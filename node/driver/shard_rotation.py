@@ -89,7 +89,7 @@ class ShardRotation:
         looked_at = None
         async with trio.open_nursery() as changes:
             while True:
-                state = self._core.beacon.tree.head.outcome
+                state = self._core.beacon.final_state
                 if state is not looked_at and state is not None and self._core.has_caught_up(()):
                     looked_at = state
                     self._reconcile(state, changes, executors)
@@ -116,8 +116,7 @@ class ShardRotation:
                 changes.start_soon(self._change, shard, partial(self._drop, shard))
 
     def _is_long(self, shard: int) -> bool:
-        state = self._core.beacon.tree.head.outcome
-        assert state is not None
+        state = self._core.beacon.final_state
         return self._replay_blocks_max is not None and state.shards[shard].height > self._replay_blocks_max
 
     async def _change(self, shard: int, change: Callable[[], Awaitable[None]]) -> None:
@@ -147,7 +146,7 @@ class ShardRotation:
 
     async def _resync(self, shard: int) -> None:
         """A shard that stands at genesis here, and is long elsewhere, comes from a snapshot."""
-        await self._release(shard, begins_anew=True)
+        await self._release(shard, is_resync=True)
         await self._host(shard, await self._links[shard].request(Head()))
 
     async def _host(self, shard: int, head: HeadInfo) -> None:
@@ -173,10 +172,10 @@ class ShardRotation:
         await self._remove(shard)
         _LOG.info(LogEvent("shard_given_up", shard=shard))
 
-    async def _release(self, shard: int, *, begins_anew: bool = False) -> None:
+    async def _release(self, shard: int, *, is_resync: bool = False) -> None:
         for listener in self._listeners:
             await listener.release(shard)
-        self._loop.perform_soon(self._core.release(shard, self._now(), begins_anew=begins_anew))
+        self._loop.perform_soon(self._core.release(shard, self._now(), is_resync=is_resync))
         # the turn that has begun, and the one that writes that the shard is gone
         await self._next_turn()
         self._loop.perform_soon([])

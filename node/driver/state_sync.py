@@ -94,8 +94,7 @@ class StateSync:
             self.progress.pop(shard, None)
 
     def _newest(self, shard: int) -> tuple[int, bytes]:
-        state = self._core.beacon.tree.head.outcome
-        assert state is not None
+        state = self._core.beacon.final_state
         return state.shards[shard].height, state.shards[shard].hash
 
     async def _begin(self, shard: int, link: Executor) -> tuple[int, Summary]:
@@ -160,8 +159,7 @@ class StateSync:
         """Receipts that the shard has sent and their destination has not taken in: those who have them may soon give the shard up."""
         form = self._core.context.parameters.receipt_form
         for destination, sent in enumerate(summary.outgoing):
-            state = self._core.beacon.tree.head.outcome
-            assert state is not None
+            state = self._core.beacon.final_state
             channel = InboundChannel(shard, destination, form, taken := state.recorded_in(shard, destination), taken)
             channel.advance_target(sent, 0)
             empty = 0

@@ -227,8 +227,7 @@ class NodeMetrics:
 
     def update_pending_receipts(self) -> None:
         """Looks at what the newest final beacon block records of receipts."""
-        state = self._core.beacon.tree.head.outcome
-        assert state is not None
+        state = self._core.beacon.final_state
         self.pending_receipts.note(state)
 
     def request(self, method: str, outcome: str) -> None:
@@ -259,8 +258,7 @@ class _CoreCollector(Collector):
 
     def collect(self) -> Iterator[GaugeMetricFamily]:
         """Heads, pools, receipts in flight, supply, peers."""
-        core, state = self._core, self._core.beacon.tree.head.outcome
-        assert state is not None
+        core, state = self._core, self._core.beacon.final_state
         self._metrics.update_pending_receipts()
         heads = GaugeMetricFamily("shardnet_head_height", "Height of a chain's newest block, by tag.", labels=("chain", "tag"))
         views = GaugeMetricFamily("shardnet_view", "Current view of consensus.", labels=("chain",))

@@ -169,8 +169,7 @@ class Forwarder:
     def _hosts(self, shard: int) -> list[PeerId]:
         """Peers to ask, the best first: none that is still catching up, the one that answered last, those that say they host it."""
         connected, fetcher = set(self._network.peers()), self._core.context.fetcher
-        state = self._core.beacon.tree.head.outcome
-        assert state is not None
+        state = self._core.beacon.final_state
         recorded = state.shards[shard].height
 
         def rank(peer: PeerId) -> tuple[bool, bool, bool]:

@@ -82,7 +82,7 @@ class Server:
                 self._hear(peer, certificate)
                 return b""
             case Status(genesis_root, rows):
-                self._core.hear_status(peer, genesis_root, rows)
+                self._core.on_status(peer, genesis_root, rows)
                 return self._core.status().encode()
             case BlocksByRange(chain, first, count):
                 return await self._range(chain, first, min(count, BLOCKS_PER_RESPONSE_MAX))
@@ -166,8 +166,7 @@ class Server:
         chain = self._core.chain(source)
         if chain is None or destination > self._core.context.parameters.shard_count:
             return 0
-        state = self._core.beacon.tree.head.outcome
-        assert state is not None
+        state = self._core.beacon.final_state
         # what is not crosslinked may become void, and nobody may take it in yet
         return state.recorded_out(source, destination).count
 

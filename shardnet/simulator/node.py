@@ -15,7 +15,7 @@ from consensus.beacon.committees import has_successors, seated_shards
 from consensus.beacon.state import BeaconState
 from node.core import effects as fx
 from node.core.core import Core
-from node.core.submission import Submission
+from node.core.effects import Submission
 from node.driver.block_work import BlockWork, Work
 from node.executors.requests import reads, work
 from node.executors.requests.base import Result
@@ -240,11 +240,11 @@ class SimulatedNode:
 
     def instruct(self, instruction: Instruction) -> None:
         """Something that the validator here wants of the beacon chain."""
-        self._take_turn(lambda: self.core.instruct(instruction, self._clocks()))
+        self._take_turn(lambda: self.core.submit_instruction(instruction, self._clocks()))
 
     def accuse(self, evidence: Evidence) -> None:
         """Evidence of a client here."""
-        self._take_turn(lambda: self.core.accuse(evidence, self._clocks()))
+        self._take_turn(lambda: self.core.submit_evidence(evidence, self._clocks()))
 
     def _submit(self, shard: int, raw: bytes, is_local: bool) -> list[fx.Effect]:
         transaction, sender = self.world.transaction(raw)
@@ -309,7 +309,7 @@ class SimulatedNode:
 
     def _rotate_shards(self) -> None:
         """Takes up the shards that its validator is to serve, and gives up those that others have taken over."""
-        state = self.core.beacon.tree.head.outcome
+        state = self.core.beacon.final_state
         if state is None or state is self._rotated_at:
             return
         self._rotated_at = state
@@ -358,11 +358,11 @@ class SimulatedNode:
                 self._gossip(effect)
             case BuildBoth():
                 self._work_on(effect.honest.shard, effect)
-            case fx.Tell(peer, message):
+            case fx.Notify(peer, message):
                 batch = ConsensusBatch((message.certificate,), (), (), (), ())
                 topic = Topic(TopicKind.CONSENSUS, message.certificate.instance.chain)
                 self.world.gossip(self.index, fx.GossipReceived(self.name, topic, batch), {int(peer.removeprefix("node-"))})
-            case fx.Ask(request_id, peer, request):
+            case fx.SendRequest(request_id, peer, request):
                 self.world.send_request(self.index, int(peer.removeprefix("node-")), request_id, request)
             case fx.Admit(shard, peer, transactions):
                 for raw in transactions:

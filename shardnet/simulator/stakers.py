@@ -26,7 +26,7 @@ RESTART_MS = 500
 
 def send_instruction(world: Environment[SimulatedNode], node: SimulatedNode) -> None:
     """Has the validator of a node want something, if it could have it."""
-    context, state, rng = node.core.context, node.core.beacon.tree.head.outcome, world.rng
+    context, state, rng = node.core.context, node.core.beacon.final_state, world.rng
     if not node.is_alive or not context.local or not isinstance(state, StakedState):
         return
     index, kind = context.local[0], rng.choice(list(InstructionKind))
@@ -63,8 +63,7 @@ def deposit_validator(world: Environment[SimulatedNode], node: SimulatedNode) ->
 
 
 def _restart_when_registered(world: Environment[SimulatedNode], node: SimulatedNode, key: bytes) -> None:
-    state = node.core.beacon.tree.head.outcome
-    assert state is not None
+    state = node.core.beacon.final_state
     registered = len(state.validators)
     if registered <= node.index or not node.is_alive:
         world.at(world.now_ms + POLL_MS, functools.partial(_restart_when_registered, world, node, key))

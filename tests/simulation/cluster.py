@@ -102,9 +102,7 @@ class Cluster:
 
     def state(self, node: int = 0) -> BeaconState:
         """The beacon chain's final state at a node."""
-        state = self.node(node).core.beacon.tree.head.outcome
-        assert state is not None
-        return state
+        return self.node(node).core.beacon.final_state
 
     def node(self, index: int) -> SimulatedNode:
         """One of its nodes."""

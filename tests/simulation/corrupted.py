@@ -84,7 +84,7 @@ def corrupt(world: World, kind: type[Gang]) -> None:
 
 def state_of(node: SimulatedNode) -> Any:
     """The final beacon state at a node."""
-    return node.core.beacon.tree.head.outcome
+    return node.core.beacon.final_state
 
 
 class Forgers(Gang):
@@ -159,7 +159,7 @@ class Withholders(Gang):
     @property
     def withholds(self) -> bool:
         """Whether the instance with the gang is being closed."""
-        state: Any = self._core.beacon.tree.head.outcome
+        state: Any = self._core.beacon.final_state
         return state is not None and state.shards[0].instance_epoch == 0 and state.shards[0].closes_from > 0
 
     def alter(self, effect: Effect) -> Iterator[Action]:
@@ -183,7 +183,7 @@ class FalselyReady(Gang):
     def alter(self, effect: Effect) -> Iterator[Action]:
         """See `Persona`."""
         yield effect
-        state: Any = self._core.beacon.tree.head.outcome
+        state: Any = self._core.beacon.final_state
         if isinstance(effect, Publish) and effect.topic.kind is TopicKind.CONSENSUS and state is not None:
             epoch, topic = state.epoch_sets[-1].epoch, Topic(TopicKind.OPERATIONS, state.beacon)
             own = self._core.context.local[0]

@@ -344,7 +344,7 @@ MUTATIONS: dict[str, Mutation] = {
     ),
     "evidence ignored": Mutation(
         "who contradicts itself is slashed",
-        replaced(evidence.EvidenceBook, "add", lambda self, *_: False),
+        replaced(evidence.EvidencePool, "add", lambda self, *_: False),
         Scenario(faults="light", persona="double-voter"),
     ),
     "RANDAO xored": Mutation(
@@ -387,7 +387,7 @@ MUTATIONS: dict[str, Mutation] = {
     ),
     "forks halt": Mutation(
         "the crosslink decides between two final blocks",
-        replaced(forks.ForkingChain, "_judges", False),
+        replaced(forks.ForkHandler, "is_enabled", False),
         Sampled(corrupted.Gang, liars=2, height=20),
     ),
     "blocks from the future": Mutation(

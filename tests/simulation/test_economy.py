@@ -28,7 +28,7 @@ def test_users_stake_and_validators_enter_leave_and_decide_under_faults() -> Non
     world.checks.value.on_beacon_state = look
     world.plan(60)
     assert play(world, 60, "").violations == []
-    state = world.honest[0].core.beacon.tree.head.outcome
+    state = world.honest[0].core.beacon.final_state
     assert answers[Outcome.DONE] > 3
     assert state.delegated
     assert state.issued
@@ -44,8 +44,7 @@ def test_users_stake_and_validators_enter_leave_and_decide_under_faults() -> Non
 def test_stakes_that_do_not_add_up_are_noticed() -> None:
     world = make_world(1, "none")
     assert world.run_until_finalized(2)
-    node, state = world.nodes[0], world.nodes[0].core.beacon.tree.head.outcome
-    assert state is not None
+    node, state = world.nodes[0], world.nodes[0].core.beacon.final_state
     first = replace(state.validators[0], pool=5)
     world.checks.value.on_beacon_state(node, replace(state, height=10**6, validators=(first, *state.validators[1:])))
     assert len(world.checks.violations) == 2
@@ -56,5 +55,5 @@ def test_certificates_have_the_votes_that_came_after_the_quorum() -> None:
     world = make_world(1, "none", epoch_length=1000)
     world.plan(40)
     assert play(world, 40, "").violations == []
-    state = world.honest[0].core.beacon.tree.head.outcome
+    state = world.honest[0].core.beacon.final_state
     assert min(seen / due for seen, due in zip(state.votes_seen, state.votes_due, strict=True)) > 0.9

@@ -2,7 +2,7 @@
 
 import pytest
 
-from node.core.chains.forks import ForkingChain
+from node.core.chains.forks import ForkHandler
 from p2p.topics import TopicKind
 from shardnet.simulator.checks.agreement import final_root
 from tests.simulation.corrupted import Forgers, Gang, corrupt, forge, make_world, state_of, tell
@@ -15,8 +15,8 @@ def run_to(world, height, limit_ms=600_000):
 
 @pytest.mark.parametrize("seed", [2, 3])
 def test_nodes_on_two_branches_follow_the_one_that_is_crosslinked(seed, monkeypatch):
-    left, leave = [], ForkingChain._leave
-    monkeypatch.setattr(ForkingChain, "_leave", lambda chain, why: (left.append(chain.number), leave(chain, why))[1])
+    left, leave = [], ForkHandler._leave
+    monkeypatch.setattr(ForkHandler, "_leave", lambda forks, why: (left.append(forks._chain.number), leave(forks, why))[1])
     world = make_world(seed, 8, 2, liars=2, epoch_length=12)
     corrupt(world, Gang)
     world.plan(40)
@@ -34,17 +34,18 @@ def test_nodes_on_two_branches_follow_the_one_that_is_crosslinked(seed, monkeypa
 
 @pytest.mark.parametrize("changes", [{"state_root": b"\1" * 32}, {"parent_hash": b"\2" * 32}], ids=["invalid", "does not descend"])
 def test_a_crosslinked_block_that_cannot_be_reached_loses_the_shard_and_no_other(changes, monkeypatch):
-    lost, release = [], ForkingChain._leave
+    lost, release = [], ForkHandler._leave
     world = make_world(1, 12, 3, liars=3, epoch_length=1000)
     corrupt(world, Forgers)
     run_to(world, 6)
 
-    def leave(chain, why):
-        release(chain, why)
+    def leave(forks, why):
+        release(forks, why)
+        chain = forks._chain
         if chain.is_lost:
             lost.append((chain.number, chain.context.local[0]))
 
-    monkeypatch.setattr(ForkingChain, "_leave", leave)
+    monkeypatch.setattr(ForkHandler, "_leave", leave)
     monkeypatch.setattr(Forgers, "is_quiet", True)
     world.run_until(lambda: False, 5_000)
     head = forge(world, **changes)
@@ -55,4 +56,4 @@ def test_a_crosslinked_block_that_cannot_be_reached_loses_the_shard_and_no_other
     heights = [record.height for record in state_of(victim).shards]
     run_to(world, state_of(victim).height + 10)
     assert all(record.height > height + 3 for record, height in list(zip(state_of(victim).shards, heights, strict=True))[1:])
-    assert victim.core.context.unsound == ""
+    assert victim.core.context.imbalance == ""

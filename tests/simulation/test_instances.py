@@ -21,7 +21,7 @@ def make_world(seed, faults="none", **options):
 
 
 def beacon_state(node):
-    return node.core.beacon.tree.head.outcome
+    return node.core.beacon.final_state
 
 
 def run_past_epoch(world, epoch, limit_ms=600_000):
@@ -71,11 +71,11 @@ def test_once_an_instance_should_have_ended_only_its_boundary_is_voted_for():
 
     assert world.run_until(is_due, 120_000)
     chain, context = node.core.shards[0], node.core.context
-    assert chain.refusal(chain.tree.head) is None
+    assert chain.vote_refusal(chain.tree.head) is None
     context.now = replace(context.now, monotonic_ms=context.now.monotonic_ms + 2 * context.parameters.delta_ms)
-    assert chain.refusal(chain.tree.head) is None, "the view began before it was due"
+    assert chain.vote_refusal(chain.tree.head) is None, "the view began before it was due"
     chain.on_view()
-    assert chain.refusal(chain.tree.head) is BlockReason.AFTER_BOUNDARY
+    assert chain.vote_refusal(chain.tree.head) is BlockReason.AFTER_BOUNDARY
 
 
 def test_a_double_vote_costs_stake_and_seat_everywhere():
@@ -103,6 +103,6 @@ def test_a_client_accuses_a_validator_and_every_node_slashes_it():
 
     one, other = b"\1" * 32, b"\2" * 32
     with pytest.raises(InvalidBlock, match="not the signature of validator 3"):
-        node.core.accuse(make_evidence(vote(one), vote(other, signer=2)), context.now)
+        node.core.submit_evidence(make_evidence(vote(one), vote(other, signer=2)), context.now)
     node.accuse(make_evidence(vote(one), vote(other)))
     assert world.run_until(lambda: all(beacon_state(each).validators[accused].slashed_at for each in world.nodes), 240_000)

@@ -49,7 +49,7 @@ def test_who_joins_late_passes_through_every_instance() -> None:
 
 
 def test_a_first_block_on_a_beacon_block_from_before_the_opening_ends_nothing(monkeypatch: pytest.MonkeyPatch) -> None:
-    plain, tried = ShardChain.construct, []
+    plain, tried = ShardChain.build_block, []
 
     def construct(chain: ShardChain, parent, build) -> None:  # type: ignore[no-untyped-def]
         root = chain.beacon.root_at(parent.outcome.reference_height)
@@ -62,7 +62,7 @@ def test_a_first_block_on_a_beacon_block_from_before_the_opening_ends_nothing(mo
             patch.setattr(chain, "_newest_reference", lambda: early.reference)
             plain(chain, parent, build)
 
-    monkeypatch.setattr(ShardChain, "construct", construct)
+    monkeypatch.setattr(ShardChain, "build_block", construct)
     for seed in (6, 7, 8, 9):
         world = make_world(seed, second_epoch=FOUR)
         assert world.run_until(lambda world=world: in_instance(world, 1), 600_000)
@@ -130,10 +130,10 @@ def test_votes_of_an_ended_instance_are_answered_and_certificates_are_not() -> N
     vote = Vote(old, 3, VoteKind.NOTARIZE, b"\1" * 32, 1, EMPTY_SIGNATURE)
     certificate = Certificate(old, 3, VoteKind.NOTARIZE, b"\1" * 32, (True,) * 5, EMPTY_SIGNATURE)
 
-    def told(batch: ConsensusBatch) -> list[fx.Tell]:
+    def told(batch: ConsensusBatch) -> list[fx.Notify]:
         topic = Topic(TopicKind.CONSENSUS, 0)
         effects = node.core.handle(fx.GossipReceived("node-4", topic, batch), node._clocks())
-        return [effect for effect in effects if isinstance(effect, fx.Tell)]
+        return [effect for effect in effects if isinstance(effect, fx.Notify)]
 
     assert told(ConsensusBatch((certificate,), (), (), (), ())) == []
     (answer,) = told(ConsensusBatch((), (), (vote,), (), ()))

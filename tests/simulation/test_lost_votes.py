@@ -41,14 +41,14 @@ def test_it_votes_again_without_contradicting_itself(seed):
     assert world.run_until(lambda: all(chain.tree.head.info.height >= 26 for chain in node.core.chains), 30_000), "it is needed, and votes"
     assert world.checks.violations == []
     for chain in node.core.chains:
-        careful = node.core.context.returning.careful_below(chain.instance)
+        careful = node.core.context.vote_recovery.careful_below(chain.instance)
         assert careful >= before[chain.number] + CAREFUL_VIEWS - 1
 
 
 def test_a_new_network_begins_at_once():
     world = World(1, 4, 2, "none")
     assert world.run_until_finalized(1, 5_000)
-    assert not any(node.core.context.returning.careful_below(chain.instance) for node in world.nodes for chain in node.core.chains)
+    assert not any(node.core.context.vote_recovery.careful_below(chain.instance) for node in world.nodes for chain in node.core.chains)
 
 
 @pytest.mark.parametrize("seed", range(2))

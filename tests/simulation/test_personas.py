@@ -66,8 +66,7 @@ def test_a_double_voter_is_slashed_at_every_honest_node() -> None:
     assert not world.has_slashed_all()
     assert world.run_until(world.has_slashed_all, 20_000)
     for node in world.honest:
-        state = node.core.beacon.tree.head.outcome
-        assert state is not None
+        state = node.core.beacon.final_state
         assert [bool(record.slashed_at) for record in state.validators] == [False, False, False, True]
 
 

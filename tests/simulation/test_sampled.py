@@ -19,7 +19,7 @@ def test_committees_change_under_faults_and_nothing_is_lost(seed):
     world = make_world(seed, epoch_length=8)
     world.plan(60)
     assert play(world, 60, "").violations == []
-    state = world.honest[0].core.beacon.tree.head.outcome
+    state = world.honest[0].core.beacon.final_state
     assert min(record.instance_epoch for record in state.shards) > 1
     assert state.forced_at == (0, 0)
 
@@ -31,7 +31,7 @@ def test_nodes_run_the_shards_they_have_seats_on_and_take_up_others_in_time(seed
         node.follows_seats = True
     world.plan(60)
     assert play(world, 60, "").violations == []
-    state = world.honest[0].core.beacon.tree.head.outcome
+    state = world.honest[0].core.beacon.final_state
     assert state.forced_at == (0,) * shards
     for node in world.nodes:
         assert seated_shards(state, {node.index}) <= set(node.core.shards) == set(node.executors)
@@ -55,7 +55,7 @@ def test_dozens_of_committees_follow_one_another_however_long_it_takes_to_get_a_
         node.follows_seats, node.join_ms = True, join_ms
     world.plan(160)
     assert play(world, 160, "").violations == []
-    state = world.honest[0].core.beacon.tree.head.outcome
+    state = world.honest[0].core.beacon.final_state
     assert min(record.instance_epoch for record in state.shards) > 20
     assert state.forced_at == (0, 0)
 
@@ -82,6 +82,6 @@ def run_own_shards_alone(world):
 
 def test_leaders_crosslink_shards_that_they_do_not_run(monkeypatch):
     told = run_own_shards_alone(make_world(3, "none", epoch_length=1000))
-    monkeypatch.setattr("node.core.core.Core._tell_head", lambda core, shard: None)
+    monkeypatch.setattr("node.core.core.Core._publish_head", lambda core, shard: None)
     untold = run_own_shards_alone(make_world(3, "none", epoch_length=1000))
     assert told <= 3 < untold

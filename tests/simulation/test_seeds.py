@@ -7,8 +7,8 @@ from click.testing import CliRunner
 
 from consensus.beacon.state import BeaconState
 from consensus.simplex.events import Build
-from node.core.chains.beacon_chain import EXAMINED_PER_TURN_MAX, BeaconChain
-from node.core.chains.tree import Held
+from node.core.chains.beacon_chain import VALIDATED_PER_TURN_MAX, BeaconChain
+from node.core.chains.tree import BlockEntry
 from node.faults.personas.names import PERSONA_NAMES
 from shardnet.simulator import drawn, seeds
 from shardnet.simulator.world import run
@@ -36,13 +36,13 @@ def test_drawn_networks_hold(seed: int) -> None:
 
 def test_who_has_caught_up_in_this_turn_may_lead_the_next_view(monkeypatch: pytest.MonkeyPatch) -> None:
     """Seed 4840: a leader had checked as many blocks as a turn may, so that its own was put off, and the node ended."""
-    construct = BeaconChain.construct
+    construct = BeaconChain.build_block
 
-    def after_catching_up(chain: BeaconChain, parent: Held[BeaconState], build: Build) -> None:
-        chain._examined = EXAMINED_PER_TURN_MAX
+    def after_catching_up(chain: BeaconChain, parent: BlockEntry[BeaconState], build: Build) -> None:
+        chain._validated = VALIDATED_PER_TURN_MAX
         construct(chain, parent, build)
 
-    monkeypatch.setattr(BeaconChain, "construct", after_catching_up)
+    monkeypatch.setattr(BeaconChain, "build_block", after_catching_up)
     report = run(1, 4, 1, 8, "none", executors="stand-in")
     assert report.violations == []
     assert report.blocks[1] >= 7

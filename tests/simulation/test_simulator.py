@@ -139,8 +139,7 @@ def test_epochs_pass_under_heavy_faults() -> None:
     world = World(21, nodes=4, faults="heavy", parameters=Parameters(epoch_length=4))
     world.plan(views=20)
     assert world.run_until_finalized(12)
-    state = world.nodes[0].core.beacon.tree.head.outcome
-    assert state is not None
+    state = world.nodes[0].core.beacon.final_state
     assert state.epoch >= 2
 
 

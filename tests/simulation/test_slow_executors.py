@@ -38,7 +38,7 @@ class _Share:
 def slow(monkeypatch: pytest.MonkeyPatch) -> None:
     free, given = [0] * CORES, dict[tuple[int, int], list[_Share]]()
 
-    def work_on(node: simulated.SimulatedNode, shard: int, effect: Any) -> None:
+    def has_work(node: simulated.SimulatedNode, shard: int, effect: Any) -> None:
         now_ms, shares = node.world.now_ms, given.setdefault((node.index, shard), [])
         core = free.index(min(free))
         costs = BLOCK_MS if shard == 0 and isinstance(effect, fx.Build | fx.Execute) else OTHER_MS
@@ -60,7 +60,7 @@ def slow(monkeypatch: pytest.MonkeyPatch) -> None:
                 share.is_withdrawn, share.end_ms = True, node.world.now_ms
                 node.later(OTHER_MS, node.receive, fx.ExecutionWithdrawn(shard, root))
 
-    monkeypatch.setattr(simulated.SimulatedNode, "_work_on", work_on)
+    monkeypatch.setattr(simulated.SimulatedNode, "_work_on", has_work)
     monkeypatch.setattr(simulated.SimulatedNode, "_withdraw", withdraw)
 
 

@@ -35,15 +35,15 @@ def test_a_node_with_a_wrong_balance_casts_no_vote_and_follows_and_votes_again_o
         return msgspec.structs.replace(built, result=wrong(built.result))
 
     executor.build = build_wrong  # type: ignore[method-assign]
-    assert cluster.world.run_until(lambda: bool(node.core.context.unsound), 60_000)
-    assert node.core.context.unsound.startswith("the balances of shard 0 are off by 1 wei at block ")
+    assert cluster.world.run_until(lambda: bool(node.core.context.imbalance), 60_000)
+    assert node.core.context.imbalance.startswith("the balances of shard 0 are off by 1 wei at block ")
     said.clear()
     cluster.run_until_grown(5)
     assert said == []
     assert not any(chain.halted for chain in node.core.chains)
     cluster.crash(1).run_until_grown(3)
     assert node.boot == 2
-    assert node.core.context.unsound == "", "its store is right"
+    assert node.core.context.imbalance == "", "its store is right"
     assert said, "it takes part again"
     cluster.run_until_delivered()
 
@@ -58,15 +58,15 @@ def test_a_node_whose_beacon_state_was_spoiled_casts_no_vote_on_any_chain() -> N
 
     def is_found() -> bool:
         cluster.world.checks.violations.clear()  # that the state is not the others' is the point
-        return bool(node.core.context.unsound)
+        return bool(node.core.context.imbalance)
 
     assert cluster.world.run_until(is_found, 60_000)
-    assert node.core.context.unsound.startswith("the supply invariant is off by 9 wei at beacon block ")
+    assert node.core.context.imbalance.startswith("the supply invariant is off by 9 wei at beacon block ")
     assert all(not chain.engine._state.local for chain in node.core.chains)
 
 
 def test_a_node_that_does_not_add_up_by_itself_is_a_violation() -> None:
     cluster = Cluster(nodes=4, shards=1).run_until_finalized(1)
-    cluster.node(3).core.context.doubt("nothing adds up")
+    cluster.node(3).core.context.report_imbalance("nothing adds up")
     cluster.world.run_until(lambda: False, 2_000)
     assert [violation.split(": ", 1)[1] for violation in cluster.world.checks.violations] == ["node 3: nothing adds up"]

@@ -6,14 +6,14 @@ from collections.abc import Sequence
 
 import msgspec
 
-from node.core.building.budget import Allowance
-from node.core.building.pending_block import Assembly
+from node.core.building.budget import ExecutionBudget
+from node.core.building.pending_block import PendingBlock
 from node.core.context import Context
 from primitives.types import Address
 from shard.pool import DropReason, Pool
 from shard.results import BlockResult, BuildContext, BuiltBlock, FillProgress
 
-STAYS_POOLED = frozenset({"nonce_too_low", "nonce_too_high", "fee_below_base"})
+RETRYABLE_REJECTIONS = frozenset({"nonce_too_low", "nonce_too_high", "fee_below_base"})
 """Why a candidate may be refused on one parent and still be good: it stays in the pool."""
 
 
@@ -22,10 +22,12 @@ class Builder:
 
     def __init__(self, context: Context, shard: int, pool: Pool) -> None:
         self._context, self._shard, self._pool = context, shard, pool
-        self.assembly: Assembly | None = None
-        self.allowance = Allowance(context.parameters.execution_budget_ms // 2)
+        self.pending_block: PendingBlock | None = None
+        self.budget = ExecutionBudget(context.parameters.execution_budget_ms // 2)
 
-    def begin(self, parent: BlockResult, above_head: Sequence[BlockResult], context: BuildContext, only: Address | None = None) -> Assembly:
+    def start(
+        self, parent: BlockResult, above_head: Sequence[BlockResult], context: BuildContext, only: Address | None = None
+    ) -> PendingBlock:
         """Begins a block, in place of the one that was open.
 
         Args:
@@ -36,34 +38,34 @@ class Builder:
         """
         nonces = {Address(sender): nonce for result in above_head for sender, (nonce, _) in result.senders.items()}
         draw = self._pool.draw(int.from_bytes(parent.next_base_fee, "big"), nonces, only)
-        if not self._context.decides_alone:
-            context = msgspec.structs.replace(context, work_ms_max=self.allowance.next([result.hash for result in above_head]))
-        self.assembly = Assembly(self._shard, parent.hash, context, draw)
-        return self.assembly
+        if not self._context.is_dev_node:
+            context = msgspec.structs.replace(context, work_ms_max=self.budget.next([result.hash for result in above_head]))
+        self.pending_block = PendingBlock(self._shard, parent.hash, context, draw)
+        return self.pending_block
 
     def expire(self, epoch: int, view: int) -> None:
         """Ends a block of a view that has passed."""
-        context = None if self.assembly is None else self.assembly.context
+        context = None if self.pending_block is None else self.pending_block.context
         if context is not None and (context.epoch != epoch or context.view < view):
-            self.end()
+            self.close()
 
-    def end(self) -> None:
+    def close(self) -> None:
         """No block is open."""
-        self.assembly = None
+        self.pending_block = None
         self._pool.end_draw()
 
     def drop(self, transaction_hash: bytes) -> None:
         """Takes a transaction out of the pool, and out of the block that is open."""
         if self._pool.discard(transaction_hash, DropReason.DROPPED, self._context.now.monotonic_ms):
-            self.end()
+            self.close()
 
-    def drop_refused(self, told: FillProgress | BuiltBlock) -> None:
+    def drop_rejected(self, result: FillProgress | BuiltBlock) -> None:
         """Drops the transactions that the executor found could not be in this block or any other."""
         now_ms = self._context.now.monotonic_ms
-        for rejected in told.rejected:
-            if rejected.code not in STAYS_POOLED:
+        for rejected in result.rejected:
+            if rejected.code not in RETRYABLE_REJECTIONS:
                 self._pool.discard(rejected.hash, DropReason.INVALID, now_ms)
-        for transaction_hash in told.too_slow:
+        for transaction_hash in result.too_slow:
             pooled = self._pool.get(transaction_hash)
             self._pool.reject_too_slow(transaction_hash, now_ms)
             self._context.observe(

@@ -19,7 +19,7 @@ RESTART_WORKED_MS_MAX = 100
 """A block with less work in it than this is begun anew when it is due and receipts have become deliverable meanwhile."""
 
 
-class Assembly:
+class PendingBlock:
     """One block."""
 
     def __init__(self, shard: int, parent: bytes, context: BuildContext, draw: Draw) -> None:
@@ -30,7 +30,7 @@ class Assembly:
         self._is_full = False
         self._worked_ms = 0.0
 
-    def serves(self, parent: bytes, epoch: int, view: int) -> bool:
+    def matches(self, parent: bytes, epoch: int, view: int) -> bool:
         """Whether it is the block for a view."""
         return (self.parent, self.context.epoch, self.context.view) == (parent, epoch, view)
 

@@ -9,15 +9,15 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable
 
-from node.core.building.pending_block import Assembly
+from node.core.building.pending_block import PendingBlock
 from node.core.effects import Build, Execute
 
 
-class Desk:
+class ExecutorScheduler:
     """The work of one shard that is not given out yet: at most one execution per held block."""
 
     def __init__(self) -> None:
-        self._out: Build | Execute | None = None
+        self._running: Build | Execute | None = None
         self._is_withdrawn = False
         self._executions: dict[bytes, Execute] = {}
 
@@ -25,9 +25,9 @@ class Desk:
         """Takes up an execution."""
         self._executions[execution.root] = execution
 
-    def answered(self) -> None:
+    def on_done(self) -> None:
         """What was given out last is done, was withdrawn, or was lost."""
-        self._out, self._is_withdrawn = None, False
+        self._running, self._is_withdrawn = None, False
 
     def withdraw(self, needed: Callable[[], Iterable[bytes]]) -> bytes | None:
         """The root of the execution that is out and that nobody waits for any more, once; a block that is final is never withdrawn.
@@ -35,14 +35,14 @@ class Desk:
         Args:
             needed: as for `next`.
         """
-        out = self._out
-        if not isinstance(out, Execute) or out.certified or self._is_withdrawn or out.root in needed():
+        running = self._running
+        if not isinstance(running, Execute) or running.certified or self._is_withdrawn or running.root in needed():
             return None
         self._is_withdrawn = True
-        return out.root
+        return running.root
 
     def next(
-        self, assembly: Assembly | None, now_ms: int, needed: Callable[[], Iterable[bytes]], is_held: Callable[[bytes], bool]
+        self, pending_block: PendingBlock | None, now_ms: int, needed: Callable[[], Iterable[bytes]], is_stored: Callable[[bytes], bool]
     ) -> Build | Execute | None:
         """Gives out work: an own block that is due first, then executions by `needed`, then an own block that is not due yet.
 
@@ -55,16 +55,16 @@ class Desk:
         Returns:
             None if there is nothing to do, or the executor is at work.
         """
-        if self._out is not None:
+        if self._running is not None:
             return None
         work: Build | Execute | None = None
-        if assembly is not None and assembly.is_due:
-            work = assembly.next(now_ms)
+        if pending_block is not None and pending_block.is_due:
+            work = pending_block.next(now_ms)
         if work is None and self._executions:
-            self._executions = {root: execution for root, execution in self._executions.items() if is_held(root)}
+            self._executions = {root: execution for root, execution in self._executions.items() if is_stored(root)}
             root = next((root for root in needed() if root in self._executions), None)
             work = None if root is None else self._executions.pop(root)
-        if work is None and assembly is not None:
-            work = assembly.next(now_ms)
-        self._out = work
+        if work is None and pending_block is not None:
+            work = pending_block.next(now_ms)
+        self._running = work
         return work

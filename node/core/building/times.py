@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-HELD_MS = 2**40
+MANUAL_MINING_INTERVAL_MS = 2**40
 """Time between blocks, some 35 years, of a shard whose transactions are held until a block is ordered."""
 
 
@@ -20,11 +20,11 @@ class BlockTimes:
     """Height of the newest block that was begun when blocks were last ordered."""
     _interval_s: int = 1
 
-    def space(self, begun: int, interval_s: int) -> None:
+    def set_spacing(self, started_height: int, interval_s: int) -> None:
         """Blocks are ordered above a height: so far apart."""
-        self._mined_from, self._interval_s = begun, interval_s
+        self._mined_from, self._interval_s = started_height, interval_s
 
-    def of_child(self, height: int, timestamp: int, clock: int, *, is_mined: bool, has_work: bool) -> int:
+    def child_timestamp(self, height: int, timestamp: int, clock: int, *, is_mined: bool, has_work: bool) -> int:
         """The time of a child.
 
         Args:

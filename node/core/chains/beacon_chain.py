@@ -16,11 +16,12 @@ from consensus.beacon.reference import shard_reference
 from consensus.beacon.staked import StakedState
 from consensus.beacon.state import BeaconState
 from consensus.simplex import events as simplex
+from node.core.chains.blocks import is_ahead_of_clock
 from node.core.chains.chain import Chain
-from node.core.chains.evidence import EvidenceBook
+from node.core.chains.evidence import EvidencePool
 from node.core.chains.instances import Instances
-from node.core.chains.soundness import complaint_about_state
-from node.core.chains.tree import Held, Status
+from node.core.chains.supply_checks import state_imbalance
+from node.core.chains.tree import BlockEntry, Status
 from node.core.context import Context
 from node.core.effects import Peer
 from node.core.receipts.outgoing import Outgoing
@@ -53,9 +54,9 @@ CrosslinkSource = Callable[[BeaconState], list[Crosslink]]
 
 BLOCKS_DECODED_MAX = 16
 """Beacon blocks kept decoded: each is looked at several times between its arrival and its end."""
-REFERENCES_REMEMBERED_MAX = 64
+REFERENCES_CACHED_MAX = 64
 """Records of final blocks for shards kept decoded, those read last: each is asked for several times by every block that names it."""
-EXAMINED_PER_TURN_MAX = 8
+VALIDATED_PER_TURN_MAX = 8
 """Others' blocks checked in one turn of the loop, a few milliseconds each: a node that catches up hears its peers in between."""
 
 
@@ -70,7 +71,7 @@ def decode_block(data: bytes) -> tuple[BeaconBlock, Root]:
     return block, block.hash_tree_root()
 
 
-@functools.lru_cache(REFERENCES_REMEMBERED_MAX)
+@functools.lru_cache(REFERENCES_CACHED_MAX)
 def _decode_reference(data: bytes) -> ReferenceRecord:
     return ReferenceRecord.decode(data)
 
@@ -91,7 +92,7 @@ class BeaconChain(Chain[BeaconState]):
         """Likewise: receipts that it can take in."""
         self.instructions: Callable[[BeaconState], tuple[Instruction, ...]] = lambda state: ()
         """Likewise: those of validators."""
-        self.evidence = EvidenceBook(context)
+        self.evidence = EvidencePool(context)
         self.listener: Callable[[BeaconState, list[tuple[int, Opening]]], None] = lambda state, openings: None
         """Told of each newly final state, and of the shard instances opened on the way there."""
         self.first_members = tuple(members_in(genesis_state, chain, 0) for chain in range(number + 1))
@@ -100,13 +101,13 @@ class BeaconChain(Chain[BeaconState]):
         """By shard: c of the open instance as of the head."""
         self.has_more = False
         """Blocks wait for the next turn because this one has checked, or made, enough of them."""
-        self._examined = 0
-        self._spoken: tuple[Held[BeaconState] | None, dict[int, ReferenceRecord]] = None, {}
+        self._validated = 0
+        self._head_references: tuple[BlockEntry[BeaconState] | None, dict[int, ReferenceRecord]] = None, {}
         """The head, and what it says to shards that have asked."""
-        context.doubt(complaint_about_state(state))
+        context.report_imbalance(state_imbalance(state))
         self.outgoing = Outgoing(context, state)
-        context.passages.begin_beacon({shard: record.summary for shard, record in enumerate(state.shards)})
-        head = Held(self._info(block, Root(record.root)), block.encode(), Status.VALID, state)
+        context.timings.init_beacon({shard: record.summary for shard, record in enumerate(state.shards)})
+        head = BlockEntry(self._info(block, Root(record.root)), block.encode(), Status.VALID, state)
         first = Opening(self.first_members[number], 0, genesis_block.hash_tree_root())
         instances = Instances(context, number, first, head.info)
         super().__init__(context, number, instances, head, record.certificate if record.height else None)
@@ -136,12 +137,12 @@ class BeaconChain(Chain[BeaconState]):
             ValidatorIndex(block.proposer), is_boundary=False,
         )  # fmt: skip
 
-    def begin_turn(self) -> None:
+    def start_turn(self) -> None:
         """A turn of the loop begins: what the last one left over is gone on with."""
-        self._examined = 0
+        self._validated = 0
         if self.has_more:
             self.has_more = False
-            self.poke()
+            self.mark_dirty()
             self.post(simplex.ChainChanged())
 
     def mine(self, until: int) -> None:
@@ -151,7 +152,7 @@ class BeaconChain(Chain[BeaconState]):
 
     def wants_now(self, parent: Root) -> bool:
         """See `Chain.wants_now`."""
-        return self._examined == 0 and super().wants_now(parent)
+        return self._validated == 0 and super().wants_now(parent)
 
     # -- see Chain
 
@@ -159,20 +160,20 @@ class BeaconChain(Chain[BeaconState]):
         """See `Chain.decode`; what is in the block is judged in `examine`."""
         return self._info(*decode_block(data))
 
-    def examine(self, held: Held[BeaconState], parent: Held[BeaconState]) -> None:
+    def validate(self, entry: BlockEntry[BeaconState], parent: BlockEntry[BeaconState]) -> None:
         """See `Chain.examine`: the pure transition, of so many blocks a turn."""
-        if self._examined >= EXAMINED_PER_TURN_MAX:
+        if self._validated >= VALIDATED_PER_TURN_MAX:
             self.has_more = True
         else:
-            self._execute(held, parent)
+            self._execute(entry, parent)
 
-    def _execute(self, held: Held[BeaconState], parent: Held[BeaconState]) -> None:
+    def _execute(self, entry: BlockEntry[BeaconState], parent: BlockEntry[BeaconState]) -> None:
         assert parent.outcome is not None
-        self._examined += 1
+        self._validated += 1
         try:
             state = self.context.transition(
                 parent.outcome,
-                decode_block(held.data)[0],
+                decode_block(entry.data)[0],
                 parent_root=parent.info.root,
                 genesis_root=self.context.genesis.root,
                 parameters=self.context.parameters,
@@ -182,18 +183,18 @@ class BeaconChain(Chain[BeaconState]):
         except InvalidBlock as error:
             if error.reason is BlockReason.SUPPLY_MISMATCH:
                 # the block's doing, unless what it stands on does not add up here
-                self.context.doubt(complaint_about_state(parent.outcome))
-            self.settle(held, error)
+                self.context.report_imbalance(state_imbalance(parent.outcome))
+            self.blocks.set_outcome(entry, error)
         else:
-            self.settle(held, state)
+            self.blocks.set_outcome(entry, state)
 
-    def refusal(self, held: Held[BeaconState]) -> BlockReason | None:
+    def vote_refusal(self, entry: BlockEntry[BeaconState]) -> BlockReason | None:
         """See `Chain.refusal`: only a clock far ahead of ours."""
-        parent = self.tree.get(held.info.parent)
+        parent = self.tree.get(entry.info.parent)
         before = None if parent is None or parent.outcome is None else parent.outcome.timestamp
-        return BlockReason.AHEAD_OF_CLOCK if self._is_ahead_of_clock(decode_block(held.data)[0].timestamp, before) else None
+        return BlockReason.AHEAD_OF_CLOCK if is_ahead_of_clock(self.context, decode_block(entry.data)[0].timestamp, before) else None
 
-    def construct(self, parent: Held[BeaconState], build: simplex.Build) -> None:
+    def build_block(self, parent: BlockEntry[BeaconState], build: simplex.Build) -> None:
         """See `Chain.construct`."""
         state = parent.outcome
         assert state is not None
@@ -214,12 +215,12 @@ class BeaconChain(Chain[BeaconState]):
             operations=operations[:OPERATIONS_PER_BLOCK_MAX],
             parameters=parameters,
         )
-        held: Held[BeaconState] = Held(self._info(block, block.hash_tree_root()), block.encode())
+        entry: BlockEntry[BeaconState] = BlockEntry(self._info(block, block.hash_tree_root()), block.encode())
         # never put off: who has just caught up with all that a turn allows may lead the next view
-        self._execute(held, parent)
-        self.has_more = self.has_more or self.context.automine or parent.info.height + 1 < self.mine_until
-        assert held.status is Status.VALID, "a block of our own making is valid"
-        self.built(build.parent_root, build.view, held)
+        self._execute(entry, parent)
+        self.has_more = self.has_more or self.context.automine or parent.info.height + 1 < self.pacer.mine_until
+        assert entry.status is Status.VALID, "a block of our own making is valid"
+        self.built(build.parent_root, build.view, entry)
 
     def _timestamp(self, state: BeaconState) -> int:
         """Of a block made now on a state."""
@@ -237,70 +238,73 @@ class BeaconChain(Chain[BeaconState]):
         chain = self.chain_of(link.shard)
         return link if chain is None else replace(link, finalization=chain.engine.with_all_votes(link.finalization))
 
-    def commit(self, path: list[Held[BeaconState]], certificate: Certificate) -> None:
+    def commit(self, path: list[BlockEntry[BeaconState]], certificate: Certificate) -> None:
         """See `Chain.commit`: records of the node's own store, in this turn's batch."""
-        for held in path:
-            self._persist_final(held)
+        for entry in path:
+            self._persist_final(entry)
         self.committed(path, certificate)
 
-    def on_final(self, path: list[Held[BeaconState]]) -> None:
+    def on_final(self, path: list[BlockEntry[BeaconState]]) -> None:
         """See `Chain.on_final`."""
         openings: list[tuple[int, Opening]] = []
-        for held in path:
-            assert held.outcome is not None
-            self.context.doubt(complaint_about_state(held.outcome))
-            openings += self._openings(held)
-            self.outgoing.follow(held.outcome)
+        for entry in path:
+            assert entry.outcome is not None
+            self.context.report_imbalance(state_imbalance(entry.outcome))
+            openings += self._openings(entry)
+            self.outgoing.follow(entry.outcome)
         state = path[-1].outcome
         assert state is not None
         instance = instance_of(state, self.number)
         if instance != self.instance:
             self.instances.announce(Opening(epoch_set(state, instance.epoch), state.height, path[-1].info.root))
             self.context.persist(set_proof_key(self.number, instance.epoch), prove_set(state, instance.epoch).encode())
-        self.evidence.settle(state)
-        for held in path:
-            self._note_passages(held)
+        self.evidence.prune(state)
+        for entry in path:
+            self._record_timings(entry)
         self.listener(state, openings)
 
-    def _note_passages(self, held: Held[BeaconState]) -> None:
-        state, context = held.outcome, self.context
+    def _record_timings(self, entry: BlockEntry[BeaconState]) -> None:
+        state, context = entry.outcome, self.context
         assert state is not None
-        summaries = {link.shard: state.shards[link.shard].summary for link in decode_block(held.data)[0].crosslinks}
-        context.effects += context.passages.on_beacon_block(
-            self.number, state.height, state.timestamp, held.since_ms, summaries, context.now
+        summaries = {link.shard: state.shards[link.shard].summary for link in decode_block(entry.data)[0].crosslinks}
+        context.effects += context.timings.on_beacon_block(
+            self.number, state.height, state.timestamp, entry.since_ms, summaries, context.now
         )
 
-    def hear_evidence(self, pieces: tuple[Evidence, ...], peer: Peer) -> None:
+    def on_peer_evidence(self, pieces: tuple[Evidence, ...], peer: Peer) -> None:
         """Looks at what one author tells up to the first lie."""
         for evidence in pieces:
             try:
-                self.take_evidence(evidence, peer)
+                self.add_evidence(evidence, peer)
             except InvalidBlock as error:
                 self.context.penalize(peer, error.reason)
                 return
 
-    def take_evidence(self, evidence: Evidence, peer: Peer | None) -> None:
+    def add_evidence(self, evidence: Evidence, peer: Peer | None) -> None:
         """Evidence found here (no peer) or told by a peer.
 
         Raises:
             InvalidBlock: BAD_EVIDENCE, of a peer's.
         """
-        state = self.tree.head.outcome
-        assert state is not None
-        if self.evidence.add(state, evidence, peer):
+        if self.evidence.add(self.final_state, evidence, peer):
             self.post(simplex.ChainChanged())
+
+    @property
+    def final_state(self) -> BeaconState:
+        """State after the newest final beacon block."""
+        state = self.tree.head.outcome
+        assert state is not None, "the final head has been executed"
+        return state
 
     @property
     def newest_state(self) -> BeaconState:
         """After the newest certified block that has been executed here, final or not."""
-        held = self.tree.get(self.engine.newest_notarization.root)
-        state = self.tree.head.outcome if held is None or held.outcome is None else held.outcome
-        assert state is not None, "the final head has been executed"
-        return state
+        entry = self.tree.get(self.engine.newest_notarization.root)
+        return self.final_state if entry is None or entry.outcome is None else entry.outcome
 
-    def _openings(self, held: Held[BeaconState]) -> list[tuple[int, Opening]]:
+    def _openings(self, entry: BlockEntry[BeaconState]) -> list[tuple[int, Opening]]:
         """Shard instances that a final block opened."""
-        state = held.outcome
+        state = entry.outcome
         assert state is not None
         before, self._open = self._open, tuple(shard.instance_epoch for shard in state.shards)
         return [
@@ -309,10 +313,10 @@ class BeaconChain(Chain[BeaconState]):
             if record.instance_epoch != before[shard]
         ]
 
-    def ends_instance(self, held: Held[BeaconState]) -> bool:
+    def ends_instance(self, entry: BlockEntry[BeaconState]) -> bool:
         """See `Chain.ends_instance`: the next epoch has another committee."""
-        assert held.outcome is not None
-        return is_boundary(held.outcome, self.instance)
+        assert entry.outcome is not None
+        return is_boundary(entry.outcome, self.instance)
 
     def is_coming(self, epoch: int) -> bool:
         """See `Chain.is_coming`."""
@@ -320,9 +324,7 @@ class BeaconChain(Chain[BeaconState]):
 
     def has_run(self, chain: int, epoch: int) -> bool:
         """Whether a run of a chain is known to begin in `epoch`: sets are frozen an epoch ahead."""
-        state = self.tree.head.outcome
-        assert state is not None
-        return any(held.runs[chain] == epoch for held in state.epoch_sets)
+        return any(members.runs[chain] == epoch for members in self.final_state.epoch_sets)
 
     def reaches(self, opening: Opening) -> bool:
         """See `Chain.reaches`: the boundary is final, or nobody would have opened what follows."""
@@ -332,7 +334,7 @@ class BeaconChain(Chain[BeaconState]):
     def on_view(self) -> None:
         """See `Chain.on_view`: no vote rule here depends on when a view began."""
 
-    def work_on(self, parent: Held[BeaconState]) -> bool:
+    def has_work(self, parent: BlockEntry[BeaconState]) -> bool:
         """See `Chain.work_on`: a crosslink that changes more than its height, closes an instance, or is a shard's first.
 
         So is news of validators that lets an instance close.
@@ -347,11 +349,11 @@ class BeaconChain(Chain[BeaconState]):
 
     # -- records
 
-    def _persist_final(self, held: Held[BeaconState]) -> None:
-        state, root, height = held.outcome, held.info.root, held.info.height
+    def _persist_final(self, entry: BlockEntry[BeaconState]) -> None:
+        state, root, height = entry.outcome, entry.info.root, entry.info.height
         assert state is not None
         context = self.context
-        context.persist(beacon_block_key(self.number, height), held.data)
+        context.persist(beacon_block_key(self.number, height), entry.data)
         context.persist(beacon_root_key(self.number, root), height.to_bytes(8, "big"))
         context.persist(beacon_state_key(self.number), state.encode())
         if isinstance(state, StakedState):
@@ -361,7 +363,7 @@ class BeaconChain(Chain[BeaconState]):
                 context.persist(accounts_key(state.epoch), state.economy.last_accounts.encode())
         for shard in range(context.parameters.shard_count):
             context.persist(reference_key(shard, root), self._reference_record(state, root, shard).encode())
-        block = decode_block(held.data)[0]
+        block = decode_block(entry.data)[0]
         for link in block.crosslinks:
             stamp = height.to_bytes(8, "big") + block.timestamp.to_bytes(8, "big")
             context.persist(crosslink_key(link.shard, state.shards[link.shard].height), stamp)
@@ -382,12 +384,12 @@ class BeaconChain(Chain[BeaconState]):
         """What a final beacon block says to a shard's blocks; None for a block that is not final here."""
         head = self.tree.head
         if root == head.info.root:
-            if self._spoken[0] is not head:
-                self._spoken = head, {}
-            record = self._spoken[1].get(shard)
+            if self._head_references[0] is not head:
+                self._head_references = head, {}
+            record = self._head_references[1].get(shard)
             if record is None:
                 assert head.outcome is not None
-                record = self._spoken[1][shard] = self._reference_record(head.outcome, head.info.root, shard)
+                record = self._head_references[1][shard] = self._reference_record(head.outcome, head.info.root, shard)
             return record
         stored = self.context.read(reference_key(shard, root))
         return None if stored is None else _decode_reference(stored)

@@ -8,9 +8,11 @@ from dataclasses import replace
 from typing import Generic, TypeVar
 
 from consensus.simplex import events as simplex
-from node.core.chains.tree import BlockTree, Held, OpenCheck, Status
+from node.core.building.times import MANUAL_MINING_INTERVAL_MS
+from node.core.chains.tree import BlockEntry, BlockTree, PendingCheck, Status
 from node.core.context import Context
 from node.core.effects import Peer
+from node.core.records import body_key
 from node.core.sync.ranges import is_far
 from p2p.messages import BlocksByRoot
 from primitives.errors import BlockReason, InvalidBlock, InvalidEncoding
@@ -19,169 +21,255 @@ from primitives.types import Root
 Outcome = TypeVar("Outcome")
 CHECKS_WAITING_MAX = 64
 """Proposals of one chain whose verdict is open."""
-WANTED_MAX = 64
+REQUIRED_BLOCKS_MAX = 64
 """Certified blocks of one chain that wait for a body or for execution."""
 
 
-class HeldBlocks(ABC, Generic[Outcome]):
-    """What a chain does with blocks before they are final; `Outcome` is what executing one gives."""
-
-    def __init__(self, context: Context, number: int, head: Held[Outcome]) -> None:
-        self.context = context
-        self.number = number
-        self.tree: BlockTree[Outcome] = BlockTree(head)
-        self._checks: dict[bytes, OpenCheck] = {}
-        self._wanted: dict[bytes, int] = {}
-        """Roots to execute without a proposal of theirs being open, and the view that certified each."""
-        self._dirty = False
+class BlockHandler(ABC, Generic[Outcome]):
+    """Interface through which `BlockStore` and `Pacer` call their chain. `Outcome` is the result of executing a block."""
 
     @abstractmethod
     def decode(self, data: bytes) -> simplex.BlockInfo:
-        """What agreement needs to know of an encoded block.
+        """Decode a block into the fields that consensus needs. Raise `InvalidEncoding` if it is not a block of this chain."""
 
-        Raises:
-            InvalidEncoding: not a block of this chain.
+    @abstractmethod
+    def validate(self, entry: BlockEntry[Outcome], parent: BlockEntry[Outcome]) -> None:
+        """Validate and execute a block on its executed parent.
+
+        Report the result, now or later, with `BlockStore.set_outcome`. A block left unchecked is retried after `mark_dirty`.
         """
 
     @abstractmethod
-    def examine(self, held: Held[Outcome], parent: Held[Outcome]) -> None:
-        """Checks and executes a held block on its executed parent; ends, now or later, in `settle`, or waits for `poke`."""
+    def vote_refusal(self, entry: BlockEntry[Outcome]) -> BlockReason | None:
+        """Return the reason not to vote for a valid block, or None (docs/reference/protocol/shards.md#shard-blocks)."""
 
     @abstractmethod
-    def refusal(self, held: Held[Outcome]) -> BlockReason | None:
-        """Why a valid block is not voted for, by the vote rules of PROTOCOL 5; None if it is."""
+    def ends_instance(self, entry: BlockEntry[Outcome]) -> bool:
+        """Return whether an executed block is the boundary (last block) of the running consensus instance."""
 
     @abstractmethod
-    def ends_instance(self, held: Held[Outcome]) -> bool:
-        """Whether an executed block is the boundary of the running instance (PROTOCOL 3)."""
-
-    @property
-    @abstractmethod
-    def running_view(self) -> int:
-        """The view the engine is in."""
+    def has_work(self, parent: BlockEntry[Outcome]) -> bool:
+        """Return whether a child of this executed block would have anything to do (docs/reference/protocol/consensus.md#pacing)."""
 
     @abstractmethod
     def post(self, event: simplex.Event) -> None:
-        """One more event for the engine, handled by the next `drain`."""
+        """Queue an event for the consensus engine. The next `Chain.drain` delivers it."""
 
-    def poke(self) -> None:
-        """Something that blocks may wait for has come; the next `drain` goes on with all that is open."""
-        self._dirty = True
+    @abstractmethod
+    def mark_dirty(self) -> None:
+        """Make the next `Chain.drain` retry all waiting blocks, because something they depend on has changed."""
+
+
+def is_ahead_of_clock(context: Context, timestamp: int, parent_timestamp: int | None) -> bool:
+    """Return whether a block's timestamp (seconds) is too far ahead of the local clock to vote for it.
+
+    A block may not be older than its parent. So a timestamp no later than the parent's is accepted: it shows only that clocks were set
+    back, not that the proposer's is wrong (docs/reference/protocol/beacon.md#beacon-blocks).
+    """
+    if parent_timestamp is not None and timestamp <= parent_timestamp:
+        return False
+    return timestamp * 1000 - context.now.wall_ms > context.parameters.clock_drift_max_ms
+
+
+class BlockStore(Generic[Outcome]):
+    """Unfinalized blocks of one chain: fetches missing ones, executes them in order and reports verdicts to the consensus engine."""
+
+    def __init__(self, context: Context, number: int, tree: BlockTree[Outcome], handler: BlockHandler[Outcome]) -> None:
+        self._context, self._number, self._tree, self._handler = context, number, tree, handler
+        self._checks: dict[bytes, PendingCheck] = {}
+        self._required: dict[bytes, int] = {}
+        """Certified blocks that must be executed even without a pending proposal: root to the view that certified it."""
+
+    @property
+    def is_waiting(self) -> bool:
+        """True while a proposal awaits its verdict or a certified block awaits execution."""
+        return bool(self._checks or self._required)
+
+    def load(self) -> None:
+        """Load the blocks that this node voted for before a restart, and delete those at or below the final head."""
+        for key, data in self._context.scan(body_key(self._number)).items():
+            info = self._handler.decode(data)
+            if not self._tree.insert(BlockEntry(info, data)) and info.height <= self._tree.head.info.height:
+                self._context.persist(key, None, durable=False)
+
+    def persist(self, root: bytes) -> None:
+        """Write an unfinalized block to disk, so that it survives a restart together with the vote for it."""
+        entry = self._tree.get(root)
+        if entry is not None and entry is not self._tree.head:
+            self._context.persist(body_key(self._number, root), entry.data)
+
+    def reset(self) -> None:
+        """Discard all unfinalized blocks and pending checks, and make the final head the base of a new consensus instance."""
+        for entry in self._tree:
+            self._context.persist(body_key(self._number, entry.info.root), None, durable=False)
+        head = self._tree.head
+        head.info = replace(head.info, is_boundary=False)
+        self._tree.restart(head)
+        self._checks.clear()
+        self._required.clear()
+
+    def finalize(self, head: BlockEntry[Outcome], view: int) -> None:
+        """Make `head`, finalized in `view`, the final head, and drop the blocks and checks that it makes obsolete."""
+        for entry in self._tree.advance(head):
+            self._context.persist(body_key(self._number, entry.info.root), None, durable=False)
+            self._checks.pop(entry.info.root, None)
+        self._required = {root: certified_in for root, certified_in in self._required.items() if certified_in > view}
+        # the block of an obsolete view would otherwise be requested forever
+        self._checks = {root: check for root, check in self._checks.items() if check.view > view}
+
+    def require_executed(self, root: bytes, view: int) -> None:
+        """Schedule a block certified in `view` for execution, even if this node did not vote for it: others may build on it."""
+        entry = self._tree.get(root)
+        if entry is not None and entry.status in (Status.VALID, Status.INVALID):
+            return
+        if root not in self._required:
+            if len(self._required) >= REQUIRED_BLOCKS_MAX:
+                del self._required[next(iter(self._required))]
+            self._required[root] = view
+            self._handler.mark_dirty()
 
     def insert(self, root: bytes, data: bytes, peer: Peer | None = None) -> bool:
         """Holds a block's body that `peer` delivered; False if it is not the block `root`, or a bound is reached."""
-        if self.tree.get(root) is not None:
+        if self._tree.get(root) is not None:
             return True
         try:
-            info = self.decode(data)
+            info = self._handler.decode(data)
         except InvalidEncoding:
             return False
         if info.root != root:
             return False
-        if not self.tree.insert(Held(info, data, since_ms=self.context.now.monotonic_ms, peer=peer)):
-            self.context.observe("limit_hits", limit="blocks_held_max")
+        if not self._tree.insert(BlockEntry(info, data, since_ms=self._context.now.monotonic_ms, peer=peer)):
+            self._context.observe("limit_hits", limit="blocks_held_max")
             return False
         return True
 
-    def _is_body(self, root: bytes, data: bytes) -> bool:
+    def is_body(self, root: bytes, data: bytes) -> bool:
         """Whether data is the block `root`, held or not."""
         try:
-            return self.decode(data).root == root
+            return self._handler.decode(data).root == root
         except InvalidEncoding:
             return False
 
-    def _is_ahead_of_clock(self, timestamp: int, parent_timestamp: int | None) -> bool:
-        """Whether a block's time, in seconds, is too far ahead of the own clock to vote for it (PROTOCOL 4).
-
-        A block may not be older than its parent. So a time that is no later says nothing of the proposer's clock: clocks were set back.
-        """
-        if parent_timestamp is not None and timestamp <= parent_timestamp:
-            return False
-        return timestamp * 1000 - self.context.now.wall_ms > self.context.parameters.clock_drift_max_ms
-
-    def want_block(self, root: bytes, prefer: Peer | None = None) -> None:
+    def fetch_block(self, root: bytes, prefer: Peer | None = None) -> None:
         """Ask for a block that is not here."""
-        self.context.want(("block", self.number, root), BlocksByRoot(self.number, (root,)), prefer)
+        self._context.request(("block", self._number, root), BlocksByRoot(self._number, (root,)), prefer)
 
-    def _start_check(self, check: simplex.Check) -> None:
+    def start_check(self, check: simplex.Check) -> None:
         if len(self._checks) >= CHECKS_WAITING_MAX:
             oldest = min(self._checks, key=lambda root: self._checks[root].view)
             del self._checks[oldest]
-        self._checks[check.root] = OpenCheck(check.view, check.parent, check.is_reproposal)
-        if check.block and not self.insert(check.root, check.block, check.peer) and not self._is_body(check.root, check.block):
+        self._checks[check.root] = PendingCheck(check.view, check.parent, check.is_reproposal)
+        if check.block and not self.insert(check.root, check.block, check.peer) and not self.is_body(check.root, check.block):
             # not what the leader's vote names: whoever passed it on is to blame, and the body is pulled
-            self.context.penalize(check.peer, BlockReason.BAD_BODY)
+            self._context.penalize(check.peer, BlockReason.BAD_BODY)
         self.advance(check.root)
+
+    def advance_all(self) -> None:
+        """Continue fetching and executing every block that consensus is waiting for."""
+        for root in (*self._checks, *self._required):
+            self.advance(root)
 
     def advance(self, root: bytes) -> None:
         """Goes on with the lowest block below `root` that is not executed yet."""
-        path, missing = self.tree.path(root)
+        path, missing = self._tree.path(root)
         if missing is not None:
-            if path and path[0].info.height <= self.tree.head.info.height + 1:
-                self._condemn(path, InvalidBlock(BlockReason.WRONG_PARENT, "does not lead to the final head"))
+            if path and path[0].info.height <= self._tree.head.info.height + 1:
+                self._invalidate(path, InvalidBlock(BlockReason.WRONG_PARENT, "does not lead to the final head"))
             else:
-                self._pull(path, missing)
+                self.fetch_parent(path, missing)
             return
-        parent = self.tree.head
-        for place, held in enumerate(path):
-            if held.status is Status.UNCHECKED:
-                if held.info.height == parent.info.height + 1:
-                    self.examine(held, parent)
+        parent = self._tree.head
+        for place, entry in enumerate(path):
+            if entry.status is Status.UNCHECKED:
+                if entry.info.height == parent.info.height + 1:
+                    self._handler.validate(entry, parent)
                 else:
-                    self.settle(held, InvalidBlock(BlockReason.WRONG_HEIGHT, f"{held.info.height} on {parent.info.height}"))
-            if held.status is Status.INVALID:
-                self._condemn(path[place + 1 :], InvalidBlock(BlockReason.WRONG_PARENT, "built on an invalid block"))
-            if held.status is not Status.VALID:
+                    self.set_outcome(entry, InvalidBlock(BlockReason.WRONG_HEIGHT, f"{entry.info.height} on {parent.info.height}"))
+            if entry.status is Status.INVALID:
+                self._invalidate(path[place + 1 :], InvalidBlock(BlockReason.WRONG_PARENT, "built on an invalid block"))
+            if entry.status is not Status.VALID:
                 break
-            parent = held
-        for held in path:
-            self._conclude(held)
-        if root == self.tree.head.info.root:
-            self._conclude(self.tree.head)
+            parent = entry
+        for entry in path:
+            self._report_verdict(entry)
+        if root == self._tree.head.info.root:
+            self._report_verdict(self._tree.head)
 
-    def _pull(self, path: list[Held[Outcome]], missing: bytes) -> None:
+    def fetch_parent(self, path: list[BlockEntry[Outcome]], missing: bytes) -> None:
         """Asks for the block below a path, unless it is so far ahead that it comes by range."""
-        if not path or not is_far(path[0].info.height - 1, self.tree.head.info.height):
-            self.want_block(missing)
+        if not path or not is_far(path[0].info.height - 1, self._tree.head.info.height):
+            self.fetch_block(missing)
 
-    def _condemn(self, path: list[Held[Outcome]], why: InvalidBlock) -> None:
-        for held in path:
-            if held.status is not Status.INVALID:
-                self.settle(held, why)
-            self._conclude(held)
+    def _invalidate(self, path: list[BlockEntry[Outcome]], why: InvalidBlock) -> None:
+        for entry in path:
+            if entry.status is not Status.INVALID:
+                self.set_outcome(entry, why)
+            self._report_verdict(entry)
 
-    def settle(self, held: Held[Outcome], outcome: Outcome | InvalidBlock) -> None:
+    def set_outcome(self, entry: BlockEntry[Outcome], outcome: Outcome | InvalidBlock) -> None:
         """The end of `examine`."""
-        self._dirty = True
+        self._handler.mark_dirty()
         if isinstance(outcome, InvalidBlock):
-            held.status = Status.INVALID
-            self.context.observe("blocks_rejected", chain=str(self.number), reason=outcome.reason.code, message=outcome.message)
+            entry.status = Status.INVALID
+            self._context.observe("blocks_rejected", chain=str(self._number), reason=outcome.reason.code, message=outcome.message)
         else:
-            held.status, held.outcome = Status.VALID, outcome
-            held.info = replace(held.info, is_boundary=self.ends_instance(held))
+            entry.status, entry.outcome = Status.VALID, outcome
+            entry.info = replace(entry.info, is_boundary=self._handler.ends_instance(entry))
 
-    def _needed(self) -> Iterator[bytes]:
+    def needed(self, view: int) -> Iterator[bytes]:
         """Blocks that somebody waits for: final ones; then certified ones and the running view's proposals, each after what it rests on."""
-        yield from (held.info.root for held in self.tree if held.certified)
-        asked = [root for root, check in self._checks.items() if check.view >= self.running_view]
-        for root in (*self._wanted, *asked):
-            yield from (held.info.root for held in self.tree.path(root)[0])
+        yield from (entry.info.root for entry in self._tree if entry.certified)
+        proposed = [root for root, check in self._checks.items() if check.view >= view]
+        for root in (*self._required, *proposed):
+            yield from (entry.info.root for entry in self._tree.path(root)[0])
 
-    def _conclude(self, held: Held[Outcome]) -> None:
+    def _report_verdict(self, entry: BlockEntry[Outcome]) -> None:
         """Tells the engine the verdict on a block it waits for, once there is one."""
-        root = held.info.root
-        if held.status in (Status.VALID, Status.INVALID):
-            self._wanted.pop(root, None)
+        root = entry.info.root
+        if entry.status in (Status.VALID, Status.INVALID):
+            self._required.pop(root, None)
             check = self._checks.get(root)
             if check is None:
                 return
-            valid = held.status is Status.VALID and check.fits(held.info)
+            valid = entry.status is Status.VALID and check.fits(entry.info)
             verdict = simplex.Verdict.VALID if valid else simplex.Verdict.INVALID
-            if valid and not check.is_reproposal and (reason := self.refusal(held)) is not None:
-                self.context.observe("blocks_refused", chain=str(self.number), reason=reason.code)
+            if valid and not check.is_reproposal and (reason := self._handler.vote_refusal(entry)) is not None:
+                self._context.observe("blocks_refused", chain=str(self._number), reason=reason.code)
                 verdict = simplex.Verdict.REFUSED
-            self._verdict(root, verdict)
+            self._post_verdict(root, verdict)
 
-    def _verdict(self, root: bytes, verdict: simplex.Verdict) -> None:
+    def _post_verdict(self, root: bytes, verdict: simplex.Verdict) -> None:
         check = self._checks.pop(root)
-        self.post(simplex.BlockChecked(Root(root), check.view, verdict))
+        self._handler.post(simplex.BlockChecked(Root(root), check.view, verdict))
+
+
+class Pacer(Generic[Outcome]):
+    """Decides when a chain needs its next block: when there is work, or when the development controls request one."""
+
+    def __init__(self, context: Context, number: int, tree: BlockTree[Outcome], handler: BlockHandler[Outcome]) -> None:
+        self._context, self._number, self._tree, self._handler = context, number, tree, handler
+        self.started_height = 0
+        """Height of the highest block that this node has started to build. Blocks mined on request go on top of it."""
+        self.mine_until = 0
+        """Height up to which blocks are mined back to back, even without work, at a developer's request."""
+        self.idle_on: int | None = None
+        """Height of a block that gets no empty child, so that a developer's settings apply to the next transaction's block."""
+
+    def sees_work(self, parent: Root) -> bool:
+        """Return whether `parent` is executed and a child of it would have anything to do."""
+        entry = self._tree.get(parent)
+        return entry is not None and entry.status is Status.VALID and self._handler.has_work(entry)
+
+    def wants_now(self, parent: Root) -> bool:
+        """Return whether a mining request or automine calls for a child of `parent` without delay."""
+        entry = self._tree.get(parent)
+        return entry is not None and (entry.info.height < self.mine_until or (self._context.automine and self.sees_work(parent)))
+
+    def interval_ms(self, parent: Root) -> int | None:
+        """Return the delay from `parent` to its child that a developer has set (shards only), or None for the network's block time."""
+        if self._number == self._context.parameters.beacon:
+            return None
+        entry = self._tree.get(parent)
+        if entry is not None and entry.info.height == self.idle_on and not self.sees_work(parent):
+            return MANUAL_MINING_INTERVAL_MS
+        return self._context.interval_ms

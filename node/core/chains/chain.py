@@ -16,14 +16,13 @@ from consensus.committee import Committee
 from consensus.signatures import verify_certificate
 from consensus.simplex import Simplex
 from consensus.simplex import events as simplex
-from node.core.chains.blocks import WANTED_MAX
+from node.core.chains.blocks import BlockHandler, BlockStore, Pacer
 from node.core.chains.instances import Instances, Message
-from node.core.chains.pace import PacedBlocks
-from node.core.chains.tree import Held, Status
+from node.core.chains.tree import BlockEntry, BlockTree, Status
 from node.core.context import Context
-from node.core.effects import Observe, Peer, Tell
-from node.core.records import HeadRecord, Opening, body_key, certificate_key, engine_key, head_key
-from node.core.sync.ranges import Ranges, check_range, is_far
+from node.core.effects import Notify, Observe, Peer
+from node.core.records import HeadRecord, Opening, certificate_key, engine_key, head_key
+from node.core.sync.ranges import RangeSync, check_range, is_far
 from p2p.messages import Blocks, BlocksByRange, CertificatesByView, Finality
 from primitives.errors import BlockReason, Fault, InvalidBlock, InvalidConsensusMessage, InvalidEncoding
 from primitives.types import Root, View
@@ -34,20 +33,27 @@ EXECUTIONS_LOST_MAX = 3
 """Times an executor may be lost over a block that is not final before the block is given up."""
 
 
-class Chain(PacedBlocks[Outcome]):
+class Chain(BlockHandler[Outcome]):
     """A followed chain; `Outcome` is what executing a block gives."""
 
-    def __init__(self, context: Context, number: int, instances: Instances, head: Held[Outcome], certificate: Certificate | None) -> None:
-        super().__init__(context, number, head)
+    def __init__(
+        self, context: Context, number: int, instances: Instances, head: BlockEntry[Outcome], certificate: Certificate | None
+    ) -> None:
+        self.context, self.number = context, number
+        self.tree: BlockTree[Outcome] = BlockTree(head)
+        self.blocks: BlockStore[Outcome] = BlockStore(context, number, self.tree, self)
+        self.pacer: Pacer[Outcome] = Pacer(context, number, self.tree, self)
+        self._dirty = False
         self.instances = instances
         self.certificate = certificate
         """Finalization of the head; None for genesis."""
         self.halted: str = ""
         """Why this chain cannot go on here; empty while it can."""
-        self._pending: Certificate | None = None
+        self.pending_finalization: Certificate | None = None
         """Newest finalization whose blocks are not all here and executed."""
-        self._committing: simplex.BlockInfo | None = None
-        self._ranges = Ranges(context.replay_blocks_max if number != context.parameters.beacon else None)
+        self.committing: simplex.BlockInfo | None = None
+        """Last block of the commit in progress, or the head during a rollback. Nothing else is finalized meanwhile."""
+        self._ranges = RangeSync(context.replay_blocks_max if number != context.parameters.beacon else None)
         self._build: simplex.Prepare | simplex.Build | None = None
         self._inbox: deque[simplex.Event] = deque()
         self._entered: tuple[int, View] | None = None
@@ -57,15 +63,15 @@ class Chain(PacedBlocks[Outcome]):
     def _make_engine(self, records: Mapping[bytes, bytes]) -> Simplex:
         instances, context = self.instances, self.context
         committee, instance = instances.committee, instances.instance
-        is_silent = context.unsound or instances.is_silent or context.returning.is_silent(instance)
+        is_silent = context.imbalance or instances.is_silent or context.vote_recovery.is_silent(instance)
         return Simplex(
             instance=instance, committee=committee, seed=instances.seed, base=instances.base,
             local=() if is_silent else tuple(index for index in context.local if committee.position(index) is not None),
             scheme=context.scheme, genesis_root=context.genesis.root, parameters=context.parameters, chain=self, records=records,
-            verified=context.verified, first_view=context.first_view, careful_below=context.returning.careful_below(instance),
+            verified=context.verified, first_view=context.first_view, careful_below=context.vote_recovery.careful_below(instance),
         )  # fmt: skip
 
-    def begin_engine(self, records: Mapping[bytes, bytes]) -> None:
+    def start_engine(self, records: Mapping[bytes, bytes]) -> None:
         """Starts the engine of the running instance, with what it has on disk."""
         self.engine = self._make_engine(records)
         self._apply(self.engine.start(self.context.now.monotonic_ms))
@@ -87,19 +93,19 @@ class Chain(PacedBlocks[Outcome]):
 
     # -- what differs between beacon and shards
 
-    def prepare(self, parent: Held[Outcome], announced: simplex.Prepare) -> None:
+    def prepare(self, parent: BlockEntry[Outcome], announced: simplex.Prepare) -> None:
         """Begins to put a block together that `construct` will be asked for."""
 
     @abstractmethod
-    def construct(self, parent: Held[Outcome], build: simplex.Build) -> None:
+    def build_block(self, parent: BlockEntry[Outcome], build: simplex.Build) -> None:
         """Builds a block; ends, now or later, in `built`."""
 
     @abstractmethod
-    def commit(self, path: list[Held[Outcome]], certificate: Certificate) -> None:
+    def commit(self, path: list[BlockEntry[Outcome]], certificate: Certificate) -> None:
         """Makes an executed path final where its state lives; ends, now or later, in `committed`."""
 
     @abstractmethod
-    def on_final(self, path: list[Held[Outcome]]) -> None:
+    def on_final(self, path: list[BlockEntry[Outcome]]) -> None:
         """After blocks became final."""
 
     @abstractmethod
@@ -118,17 +124,23 @@ class Chain(PacedBlocks[Outcome]):
 
     def block(self, root: Root) -> simplex.BlockInfo | None:
         """The held block, or the final head."""
-        held = self.tree.get(root)
-        return None if held is None else held.info
+        entry = self.tree.get(root)
+        return None if entry is None else entry.info
+
+    def sees_work(self, parent: Root) -> bool:
+        return self.pacer.sees_work(parent)
+
+    def wants_now(self, parent: Root) -> bool:
+        return self.pacer.wants_now(parent)
+
+    def interval_ms(self, parent: Root) -> int | None:
+        return self.pacer.interval_ms(parent)
 
     # -- the engine
 
     def start(self) -> None:
         """Loads the blocks voted for before a restart, then starts the engine."""
-        for key, data in self.context.scan(body_key(self.number)).items():
-            info = self.decode(data)
-            if not self.tree.insert(Held(info, data)) and info.height <= self.tree.head.info.height:
-                self.context.persist(key, None, durable=False)
+        self.blocks.load()
         head = self.tree.head
         if head.info.root != self.instances.running.base_root:
             head.info = replace(head.info, is_boundary=self.ends_instance(head))
@@ -145,23 +157,26 @@ class Chain(PacedBlocks[Outcome]):
         elif instance.epoch < self.instance.epoch:
             # a certificate may be such an answer itself, and would go to and fro
             if not isinstance(event, simplex.CertificateReceived):
-                self.instances.answer(event.peer)
+                self.instances.notify_ended(event.peer)
         elif self.is_coming(instance.epoch):
-            self.instances.hold(instance, event)
+            self.instances.buffer(instance, event)
 
     def post(self, event: simplex.Event) -> None:
         """One more event for the engine, handled by the next `drain`."""
         self._inbox.append(event)
 
-    @property
-    def running_view(self) -> int:
-        """See `HeldBlocks.running_view`."""
-        return self.engine.view
+    def mark_dirty(self) -> None:
+        self._dirty = True
+
+    def mine(self, until: int) -> None:
+        """Mine blocks back to back up to height `until`, at a developer's request."""
+        self.pacer.mine_until = max(self.pacer.mine_until, until)
+        self.post(simplex.ChainChanged())
 
     @property
-    def waits(self) -> bool:
+    def is_waiting(self) -> bool:
         """Whether something is open that may need asking for again."""
-        return bool(self._checks or self._wanted) or self._pending is not None or self._build is not None
+        return self.blocks.is_waiting or self.pending_finalization is not None or self._build is not None
 
     @property
     def is_busy(self) -> bool:
@@ -173,38 +188,32 @@ class Chain(PacedBlocks[Outcome]):
         while self.is_busy:
             if self._dirty:
                 self._dirty = False
-                self._go_on()
+                self._resume()
             else:
                 self._apply(self.engine.handle_all(self._inbox, self.context.now.monotonic_ms))
 
-    def _go_on(self) -> None:
-        while self.instances.next and self._committing is None and self.reaches(self.instances.next[0]):
+    def _resume(self) -> None:
+        while self.instances.next and self.committing is None and self.reaches(self.instances.next[0]):
             self._enter_next()
-        for root in (*self._checks, *self._wanted):
-            self.advance(root)
+        self.blocks.advance_all()
         self.try_final()
         self._retry_build()
 
     def _enter_next(self) -> None:
         """Starts the next instance from the head, which is its base."""
         self.instances.enter()
-        self.begin_instance(self.instances.engine_records())
-        for event in self.instances.take_early():
+        self.start_instance(self.instances.engine_records())
+        for event in self.instances.pop_early():
             self.post(event)
         self._fetch_range()
 
-    def begin_instance(self, records: Mapping[bytes, bytes]) -> None:
+    def start_instance(self, records: Mapping[bytes, bytes]) -> None:
         """Starts the engine of the running instance with its records; whatever was open is void."""
-        for held in self.tree:
-            self.context.persist(body_key(self.number, held.info.root), None, durable=False)
-        head = self.tree.head
-        head.info = replace(head.info, is_boundary=False)
-        self.tree.restart(head)
-        for open_here in (self._checks, self._wanted, self._inbox):
-            open_here.clear()
-        self._pending = self._build = None
-        self._ranges.forget()
-        self.begin_engine(records)
+        self.blocks.reset()
+        self._inbox.clear()
+        self.pending_finalization = self._build = None
+        self._ranges.clear()
+        self.start_engine(records)
 
     def _apply(self, effects: list[simplex.Effect]) -> None:
         entered = (self.instance.epoch, self.engine.view)
@@ -218,24 +227,24 @@ class Chain(PacedBlocks[Outcome]):
                 case simplex.Observe(name, value, labels):
                     self.context.emit(Observe(name, {**labels, "chain": str(self.number)}, value))
                 case simplex.PersistBlock(root):
-                    self._persist_body(root)
+                    self.blocks.persist(root)
                 case simplex.Broadcast(message):
-                    self.context.say(self.number, message)
+                    self.context.broadcast(self.number, message)
                 case simplex.SendTo(peer, message):
                     if peer in self.context.fetcher.peers:
                         # else its own neighbours tell it: gossip would make anybody's stale word heard by all
-                        self.context.emit(Tell(peer, Finality(message)))
+                        self.context.emit(Notify(peer, Finality(message)))
                 case simplex.Prepare() | simplex.Build():
                     self._start_build(effect)
                 case simplex.Check():
-                    self._start_check(effect)
+                    self.blocks.start_check(effect)
                 case simplex.CertificateAdded(certificate):
-                    self._certificate_held(certificate)
+                    self._on_certificate(certificate)
                 case simplex.FetchBlock(root):
-                    self.want_block(root)
+                    self.blocks.fetch_block(root)
                 case simplex.FetchCertificates(first, last):
                     need = ("certificates", self.number)
-                    self.context.want(need, CertificatesByView(self.instance, first, last))
+                    self.context.request(need, CertificatesByView(self.instance, first, last))
                 case simplex.Penalize(peer, reason):
                     self.context.penalize(peer, reason)
                     if reason.fault is Fault.PEER:
@@ -243,12 +252,7 @@ class Chain(PacedBlocks[Outcome]):
                         self._inbox = deque(event for event in self._inbox if getattr(event, "peer", None) != peer)
                 case simplex.EvidenceFound(evidence):
                     self.context.observe("equivocations", chain=str(self.number), validator=str(evidence.first.validator))
-                    self.context.found.append(evidence)
-
-    def _persist_body(self, root: bytes) -> None:
-        held = self.tree.get(root)
-        if held is not None and held is not self.tree.head:
-            self.context.persist(body_key(self.number, root), held.data)
+                    self.context.new_evidence.append(evidence)
 
     # -- building
 
@@ -262,14 +266,14 @@ class Chain(PacedBlocks[Outcome]):
             return
         parent = self.tree.get(build.parent_root)
         if parent is None:
-            self.want_block(build.parent_root)
+            self.blocks.fetch_block(build.parent_root)
         elif parent.status is Status.VALID:
             self._build = None
-            self._begin_build(parent, build)
+            self._build_on(parent, build)
         elif isinstance(build, simplex.Build):
-            self._want_executed(build.parent_root, build.parent.view)
+            self.blocks.require_executed(build.parent_root, build.parent.view)
 
-    def _begin_build(self, parent: Held[Outcome], build: simplex.Prepare | simplex.Build) -> None:
+    def _build_on(self, parent: BlockEntry[Outcome], build: simplex.Prepare | simplex.Build) -> None:
         is_ended = parent.info.is_boundary and parent.info.epoch == self.instance.epoch
         if isinstance(build, simplex.Prepare):
             if not is_ended and self.context.interval_ms is None:
@@ -277,51 +281,42 @@ class Chain(PacedBlocks[Outcome]):
         elif is_ended:
             self.built(build.parent_root, build.view, None)
         else:
-            self.begun = max(self.begun, parent.info.height + 1)
-            self.construct(parent, build)
+            self.pacer.started_height = max(self.pacer.started_height, parent.info.height + 1)
+            self.build_block(parent, build)
 
-    def built(self, parent_root: bytes, view: View, held: Held[Outcome] | None) -> None:
+    def built(self, parent_root: bytes, view: View, entry: BlockEntry[Outcome] | None) -> None:
         """The end of `construct`; None where it failed."""
-        if held is not None:
-            held.since_ms = self.context.now.monotonic_ms
-            held.info = replace(held.info, is_boundary=self.ends_instance(held))
-            if not self.tree.insert(held):
-                held = None
-        self.post(simplex.BlockBuilt(view, Root(parent_root), None if held is None else held.data, None if held is None else held.info))
+        if entry is not None:
+            entry.since_ms = self.context.now.monotonic_ms
+            entry.info = replace(entry.info, is_boundary=self.ends_instance(entry))
+            if not self.tree.insert(entry):
+                entry = None
+        self.post(simplex.BlockBuilt(view, Root(parent_root), None if entry is None else entry.data, None if entry is None else entry.info))
 
     # -- finality
 
-    def _certificate_held(self, certificate: Certificate) -> None:
-        self._want_executed(certificate.root, certificate.view)
-        if certificate.kind == VoteKind.FINALIZE and (self._pending is None or certificate.view > self._pending.view):
-            self._pending = certificate
+    def _on_certificate(self, certificate: Certificate) -> None:
+        self.blocks.require_executed(certificate.root, certificate.view)
+        if certificate.kind == VoteKind.FINALIZE and (
+            self.pending_finalization is None or certificate.view > self.pending_finalization.view
+        ):
+            self.pending_finalization = certificate
             self.try_final()
-
-    def _want_executed(self, root: bytes, view: int) -> None:
-        """A block that others build on, or may be asked to, is executed here whether we voted for it or not."""
-        held = self.tree.get(root)
-        if held is not None and held.status in (Status.VALID, Status.INVALID):
-            return
-        if root not in self._wanted:
-            if len(self._wanted) >= WANTED_MAX:
-                del self._wanted[next(iter(self._wanted))]
-            self._wanted[root] = view
-            self._dirty = True
 
     def try_final(self) -> None:
         """Makes the lowest proven range final, or else the pending finalization's blocks, once all are here and executed."""
-        if self._committing is not None or self.halted:
+        if self.committing is not None or self.halted:
             return
         certificate = self._ranges.front(self.tree.head.info.height)
         if certificate is not None:
             self._finalize(certificate, is_range=True)
-        elif (certificate := self._pending) is not None and certificate.root == self.tree.head.info.root:
-            self._pending = None
+        elif (certificate := self.pending_finalization) is not None and certificate.root == self.tree.head.info.root:
+            self.pending_finalization = None
             if self.certificate is None or self.certificate.root != certificate.root:
                 # the executor had made it final, and the node ended before it could note that
-                self._note_final(self.tree.head, certificate)
+                self._record_final(self.tree.head, certificate)
         elif certificate is not None and self._finalize(certificate, is_range=False):
-            self._pending = None
+            self.pending_finalization = None
 
     def _finalize(self, certificate: Certificate, *, is_range: bool) -> bool:
         """Goes on towards the final block of a certificate; True once it is being made final."""
@@ -330,29 +325,28 @@ class Chain(PacedBlocks[Outcome]):
             if path and path[0].info.height <= self.tree.head.info.height + 1:
                 self._halt(certificate, f"a finalization conflicts with the final block at height {self.tree.head.info.height}")
             elif is_range:
-                self.want_block(missing)
+                self.blocks.fetch_block(missing)
             else:
-                self._pull(path, missing)
+                self.blocks.fetch_parent(path, missing)
             return False
-        if self._is_void([held.info for held in path]):
+        if self._is_void([entry.info for entry in path]):
             if is_range:
-                self._ranges.fail()
-                self._ranges.forget()
+                self.abandon_ranges()
             return True
-        for held in path:
-            if held.status is Status.INVALID and held.executions_lost >= EXECUTIONS_LOST_MAX:
+        for entry in path:
+            if entry.status is Status.INVALID and entry.executions_lost >= EXECUTIONS_LOST_MAX:
                 # given up on, not found invalid; it is final, so there is no way around it
-                held.status, held.executions_lost = Status.UNCHECKED, 0
-        if any(held.status is Status.INVALID for held in path):
+                entry.status, entry.executions_lost = Status.UNCHECKED, 0
+        if any(entry.status is Status.INVALID for entry in path):
             self._halt(certificate, f"a block at height {path[-1].info.height} is final although it is invalid here")
             return False
-        if any(held.status is not Status.VALID for held in path):
-            for held in path:
-                held.certified = True
-            self.advance(certificate.root)
-            if any(held.status is not Status.VALID for held in path):
+        if any(entry.status is not Status.VALID for entry in path):
+            for entry in path:
+                entry.certified = True
+            self.blocks.advance(certificate.root)
+            if any(entry.status is not Status.VALID for entry in path):
                 return False
-        self._committing = path[-1].info
+        self.committing = path[-1].info
         self.commit(path, certificate)
         return True
 
@@ -360,41 +354,36 @@ class Chain(PacedBlocks[Outcome]):
         """Whether the beacon chain has closed the running instance below the last of these."""
         return bool(self.instances.next) and blocks[-1].height > self.instances.next[0].base_height
 
-    def committed(self, path: list[Held[Outcome]], certificate: Certificate) -> None:
+    def committed(self, path: list[BlockEntry[Outcome]], certificate: Certificate) -> None:
         """The end of `commit`: the path's last block is the head."""
-        self._committing = None
+        self.committing = None
         head = path[-1]
-        for held in path:
-            if held.since_ms:
-                seconds = (self.context.now.monotonic_ms - held.since_ms) / 1000
+        for entry in path:
+            if entry.since_ms:
+                seconds = (self.context.now.monotonic_ms - entry.since_ms) / 1000
                 self.context.emit(Observe("finality_seconds", {"chain": str(self.number)}, seconds))
-        for held in self.tree.advance(head):
-            self.context.persist(body_key(self.number, held.info.root), None, durable=False)
-            self._checks.pop(held.info.root, None)
-        self._wanted = {root: view for root, view in self._wanted.items() if view > certificate.view}
-        # what is open for a view that can decide nothing any more would be asked for without end
-        self._checks = {root: check for root, check in self._checks.items() if check.view > certificate.view}
+        self.blocks.finalize(head, certificate.view)
         if self._build is not None and self._build.view <= certificate.view:
             self._build = None
-        if self._pending is not None and self._pending.view <= certificate.view:
-            self._pending = None
-        self._note_final(head, certificate)
+        if self.pending_finalization is not None and self.pending_finalization.view <= certificate.view:
+            self.pending_finalization = None
+        self._record_final(head, certificate)
         self.on_final(path)
         self._fetch_range()
         self._dirty = True
 
-    def _note_final(self, head: Held[Outcome], certificate: Certificate) -> None:
+    def _record_final(self, head: BlockEntry[Outcome], certificate: Certificate) -> None:
         self.certificate = certificate
         record = HeadRecord(head.info.root, head.info.height, certificate)
         self.context.persist(head_key(self.number), record.encode())
         self.context.persist(certificate_key(self.number, head.info.height), certificate.encode())
         self.post(simplex.BlockFinalized(certificate))
 
-    def uncommitted(self, certificate: Certificate) -> None:
+    def commit_failed(self, certificate: Certificate) -> None:
         """The end of a `commit` that failed because the executor was lost: try again."""
-        self._committing = None
-        if self._pending is None:
-            self._pending = certificate
+        self.committing = None
+        if self.pending_finalization is None:
+            self.pending_finalization = certificate
         self._dirty = True
 
     def _halt(self, certificate: Certificate, why: str) -> None:
@@ -406,17 +395,17 @@ class Chain(PacedBlocks[Outcome]):
 
     def catch_up(self, peer: Peer, height: int) -> None:
         """A peer says its final head is at `height`: ask for what lies between."""
-        self._ranges.hear(peer, height)
+        self._ranges.on_peer_status(peer, height)
         self._fetch_range()
 
     def _fetch_range(self) -> None:
         """Asks for the next range, unless so little is missing that agreement brings it anyway."""
-        final = self.tree.head.info.height if self._committing is None else self._committing.height
-        wanted = self._ranges.wanted(final)
-        if wanted is None or (wanted[1] <= 2 and (self._pending is not None or self._committing is not None)):
+        final = self.tree.head.info.height if self.committing is None else self.committing.height
+        next_range = self._ranges.next_range(final)
+        if next_range is None or (next_range[1] <= 2 and (self.pending_finalization is not None or self.committing is not None)):
             return
-        first, count = wanted
-        self.context.want(("range", self.number, first), BlocksByRange(self.number, first, count), prefer=self._ranges.peer)
+        first, count = next_range
+        self.context.request(("range", self.number, first), BlocksByRange(self.number, first, count), prefer=self._ranges.peer)
 
     @property
     def is_behind(self) -> bool:
@@ -427,7 +416,12 @@ class Chain(PacedBlocks[Outcome]):
         """Nobody gave the range that was asked for."""
         self._ranges.fail()
 
-    def take_range(self, peer: Peer, first: int, blocks: Blocks) -> None:
+    def abandon_ranges(self) -> None:
+        """Discard the verified ranges and the peer's claimed height, because they lead to void blocks."""
+        self._ranges.fail()
+        self._ranges.clear()
+
+    def on_range_response(self, peer: Peer, first: int, blocks: Blocks) -> None:
         """A range of final blocks: nothing of it is held before its certificate proves all of it."""
         try:
             if not blocks.blocks or len(blocks.finalization) != 1:
@@ -436,7 +430,7 @@ class Chain(PacedBlocks[Outcome]):
             infos = [self.decode(data) for data in blocks.blocks]
             if certificate.instance.epoch > self.instance.epoch and self.instances.next:
                 # what is held leads to the next instance, in which it is asked for again
-                self.context.fetcher.helped(("range", self.number, first))
+                self.context.fetcher.allow_retry(("range", self.number, first))
                 return
             if certificate.instance.epoch != self.instance.epoch:
                 self._ranges.fail()  # asked for before this instance was entered, or answered from beyond it
@@ -458,17 +452,17 @@ class Chain(PacedBlocks[Outcome]):
             self._ranges.fail()
             return
         for info, data in zip(infos, blocks.blocks, strict=True):
-            if info.height > self.tree.head.info.height and not self.tree.insert(Held(info, data, certified=True, peer=peer)):
+            if info.height > self.tree.head.info.height and not self.tree.insert(BlockEntry(info, data, certified=True, peer=peer)):
                 self.context.observe("limit_hits", limit="blocks_held_max")
                 return
         self._ranges.push(infos[-1].height, certificate)
         self._fetch_range()
         self._dirty = True
 
-    def take_block(self, peer: Peer, root: bytes, blocks: Blocks) -> None:
+    def on_block_response(self, peer: Peer, root: bytes, blocks: Blocks) -> None:
         """Blocks asked for by root."""
-        if len(blocks.blocks) != 1 or not self._is_body(root, blocks.blocks[0]):
+        if len(blocks.blocks) != 1 or not self.blocks.is_body(root, blocks.blocks[0]):
             self.context.penalize(peer, BlockReason.BAD_BODY)
-        elif self.insert(root, blocks.blocks[0], peer):
+        elif self.blocks.insert(root, blocks.blocks[0], peer):
             self._dirty = True
             self.post(simplex.ChainChanged())

@@ -20,13 +20,13 @@ CLIENT = "client"
 """In place of a peer: evidence that somebody sent by JSON-RPC, which is checked as a peer's."""
 
 
-class EvidenceBook:
+class EvidencePool:
     """At most one piece a validator: a second would change nothing."""
 
     def __init__(self, context: Context) -> None:
         self._context = context
-        held = (Evidence.decode(record) for record in context.scan(evidence_key()).values())
-        self._held = {evidence.first.validator: evidence for evidence in held}
+        stored = (Evidence.decode(record) for record in context.scan(evidence_key()).values())
+        self._by_validator = {evidence.first.validator: evidence for evidence in stored}
         self._checked = {is_client: deque[int](maxlen=EVIDENCE_CHECKED_PER_SECOND_MAX) for is_client in (False, True)}
         """When the last pieces of peers and of clients were checked, monotonic ms."""
 
@@ -43,7 +43,7 @@ class EvidenceBook:
             Busy: clients have sent too much evidence in this second.
         """
         validator = evidence.first.validator
-        if validator in self._held or not can_slash(state, validator):
+        if validator in self._by_validator or not can_slash(state, validator):
             return False
         if peer is not None:
             check_form(evidence)
@@ -54,9 +54,9 @@ class EvidenceBook:
             parameters, genesis_root = self._context.parameters, self._context.genesis.root
             key = state.validators[validator].public_key
             verify_evidence(evidence, key, self._context.scheme, parameters.fork_version, genesis_root)
-        self._held[validator] = evidence
+        self._by_validator[validator] = evidence
         self._context.persist(evidence_key(validator), evidence.encode())
-        self._context.say(self._context.parameters.beacon, evidence)
+        self._context.broadcast(self._context.parameters.beacon, evidence)
         return True
 
     def _may_check(self, checked: deque[int]) -> bool:
@@ -69,11 +69,11 @@ class EvidenceBook:
 
     def pending(self, state: BeaconState) -> tuple[Evidence, ...]:
         """What a block on top of `state` should carry, by rising validator."""
-        news = [evidence for validator, evidence in sorted(self._held.items()) if can_slash(state, validator)]
-        return tuple(news[:EVIDENCE_PER_BLOCK_MAX])
+        slashable = [evidence for validator, evidence in sorted(self._by_validator.items()) if can_slash(state, validator)]
+        return tuple(slashable[:EVIDENCE_PER_BLOCK_MAX])
 
-    def settle(self, state: BeaconState) -> None:
+    def prune(self, state: BeaconState) -> None:
         """Forgets what the final state has taken in."""
-        for validator in [validator for validator in self._held if not can_slash(state, validator)]:
-            del self._held[validator]
+        for validator in [validator for validator in self._by_validator if not can_slash(state, validator)]:
+            del self._by_validator[validator]
             self._context.persist(evidence_key(validator), None)

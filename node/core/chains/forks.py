@@ -1,144 +1,129 @@
-"""A shard chain of which two branches may have been final: the one that the beacon chain records counts (PROTOCOL 3, Forks).
+"""Fork resolution for shards: of two finalized branches, the one that the beacon chain crosslinks wins.
 
-A committee with a third or more of liars can make two blocks of one height final, or an invalid one.
+A committee in which a third or more are dishonest can finalize two blocks at one height, or an invalid block. See
+docs/reference/protocol/beacon.md#epochs-and-committees.
 """
 
 from __future__ import annotations
 
-from abc import abstractmethod
 from collections.abc import Sequence
-from typing import TypeVar
 
 from consensus.simplex.events import BlockFinalized, BlockInfo
-from node.core.chains.branch import Branch, Place
+from node.core.chains.beacon_chain import BeaconChain
+from node.core.chains.branch import BlockId, Branch
 from node.core.chains.chain import Chain
-from node.core.chains.instances import Instances
-from node.core.chains.tree import Held
-from node.core.context import Context
+from node.core.chains.shard_outcome import ShardOutcome
+from node.core.chains.tree import BlockEntry
+from node.core.effects import MarkCrosslinked, Truncate
 from node.core.records import Opening, certificate_key
 from primitives.votes import Certificate
 
-Outcome = TypeVar("Outcome")
 
+class ForkHandler:
+    """Compares a shard's final blocks with the beacon chain's crosslinks, and rolls back a branch that lost."""
 
-class ForkingChain(Chain[Outcome]):
-    """Compares its final blocks with the crosslinks, and leaves a branch that lost. `Outcome` is what executing a block gives."""
-
-    def __init__(self, context: Context, number: int, instances: Instances, head: Held[Outcome], certificate: Certificate | None) -> None:
-        super().__init__(context, number, instances, head, certificate)
-        self.branch = Branch(context, number, Place(head.info.height, head.info.root))
-        self.recorded = self.branch.base
-        """The newest crosslinked block of the running instance, here or not."""
+    def __init__(self, chain: Chain[ShardOutcome], beacon: BeaconChain, marked_height: int) -> None:
+        self._context, self._chain, self._beacon = chain.context, chain, beacon
+        self.branch = Branch(chain.context, chain.number, BlockId(chain.tree.head.info.height, chain.tree.head.info.root))
         self.is_lost = False
-        """The crosslinked block cannot be reached from what this node holds: it needs the state of others."""
-        self._followed: Place | None = None
-        """The crosslinked block above the head that was asked for last."""
-        self._leaves = False
+        """True if the local state cannot lead to the crosslinked block, so the node must sync the shard's state from peers."""
+        self._recorded = self.branch.base
+        """Newest crosslinked block of the running instance, which this node may not have yet."""
+        self._marked_height = marked_height
+        """Height of the shard's `finalized` block tag."""
+        self._followed: BlockId | None = None
+        """Crosslinked block above the head that this node last tried to finalize."""
+        self._is_leaving = False
 
-    @abstractmethod
-    def mark(self, height: int) -> None:
-        """The block at a height is crosslinked, and final here."""
+    @property
+    def is_enabled(self) -> bool:
+        """True if the network's rules resolve forks. In version 1 a fork halts the chain on this node instead."""
+        return self._context.parameters.rules.resolves_forks
 
-    @abstractmethod
-    def take_back(self, root: bytes) -> None:
-        """Makes a final block the head again, whose descendants are void. Ends in `has_returned`."""
+    def follow_crosslink(self, crosslinked: BlockId) -> None:
+        """Record the newest crosslink. While a later instance is pending, use its base: local blocks above that may be void."""
+        following = self._chain.instances.next
+        self._recorded = BlockId(following[0].base_height, following[0].base_root) if following else crosslinked
 
-    def follow_crosslink(self, crosslinked: Place) -> None:
-        """The beacon chain has recorded a block. What is beyond the base of an instance not entered yet may be void here."""
-        following = self.instances.next
-        self.recorded = Place(following[0].base_height, following[0].base_root) if following else crosslinked
-
-    def try_final(self) -> None:
-        """See `Chain.try_final`; the crosslink comes first."""
-        if self.is_lost:
-            return
-        if self._committing is None:
-            self._compare()
-        super().try_final()
-
-    def _compare(self) -> None:
-        recorded, height = self.recorded, self.tree.head.info.height
+    def check_crosslink(self) -> None:
+        """Compare the final head with the newest crosslink: catch up to it, leave a losing branch, or advance the `finalized` tag."""
+        recorded, height = self._recorded, self._chain.tree.head.info.height
         if recorded.height > height:
-            if self._judges and self._pending is None and recorded != self._followed:
+            if self.is_enabled and self._chain.pending_finalization is None and recorded != self._followed:
                 self._follow(recorded)
-        elif self._judges and self.branch.contradicts(recorded):
+        elif self.is_enabled and self.branch.contradicts(recorded):
             self._leave("the beacon chain has recorded another block")
         else:
             if recorded != self.branch.base:
-                self.branch.agree(recorded)
-            self.mark(recorded.height)
+                self.branch.set_base(recorded)
+            self._mark_crosslinked(recorded.height)
 
-    def _follow(self, recorded: Place) -> None:
-        """Members of a corrupted committee may have kept the finalization to themselves; the crosslink has it."""
-        stored = self.context.read(certificate_key(self.number, recorded.height))
+    def _follow(self, recorded: BlockId) -> None:
+        """Finalize a crosslinked block using the crosslink's certificate, which a corrupted committee may have withheld from gossip."""
+        stored = self._context.read(certificate_key(self._chain.number, recorded.height))
         certificate = None if stored is None else Certificate.decode(stored)
         if certificate is not None and certificate.root == recorded.root:
-            self._pending, self._followed = certificate, recorded
+            self._chain.pending_finalization, self._followed = certificate, recorded
 
-    @property
-    def _judges(self) -> bool:
-        """In version 1 of the rules a fork halts the chain at this node."""
-        return self.context.parameters.rules.resolves_forks
+    def _mark_crosslinked(self, height: int) -> None:
+        if height > self._marked_height:
+            self._marked_height = height
+            state, shard = self._beacon.final_state, self._chain.number
+            taken = {d: state.recorded_in(shard, d).count for d in range(state.beacon + 1) if d != shard}
+            self._context.emit(MarkCrosslinked(shard, height, taken))
 
     def reaches(self, opening: Opening) -> bool:
-        """See `Chain.reaches`: a forced close leaves the blocks above the crosslink void."""
-        head, base = self.tree.head.info, Place(opening.base_height, opening.base_root)
+        """Return whether the final head is the new instance's base. Start a rollback if a forced close or a fork has voided the head."""
+        head, base = self._chain.tree.head.info, BlockId(opening.base_height, opening.base_root)
         if head.root == base.root:
             return True
         if head.height >= base.height and not self.is_lost:
-            if self._judges and self.branch.contradicts(base):
+            if self.is_enabled and self.branch.contradicts(base):
                 self._leave("another block is the base of the next instance")
             elif head.height > base.height:
-                self._committing = head
-                self.take_back(base.root)
+                self._roll_back(base.root)
         return False
 
-    def _is_void(self, blocks: Sequence[BlockInfo]) -> bool:
-        """See `Chain._is_void`: blocks of a branch that lost are void too."""
-        lost = self._judges and any(info.height == self.recorded.height and info.root != self.recorded.root for info in blocks)
-        return lost or super()._is_void(blocks)
+    def is_losing_branch(self, blocks: Sequence[BlockInfo]) -> bool:
+        """Return whether one of `blocks` conflicts with the newest crosslink."""
+        return self.is_enabled and any(info.height == self._recorded.height and info.root != self._recorded.root for info in blocks)
 
-    def _halt(self, certificate: Certificate, why: str) -> None:
-        """See `Chain._halt`: waits for the crosslink, or does what it says."""
-        if not self._judges:
-            super()._halt(certificate, why)
-            return
-        self.context.observe("forks_seen", chain=str(self.number), why=why)
-        self._pending = self._followed = None
-        self._ranges.fail()
-        self._ranges.forget()
-        if certificate.root == self.recorded.root:
+    def on_conflict(self, certificate: Certificate, why: str) -> None:
+        """Drop a finalization that this node cannot follow. If it is the crosslinked one, leave the local branch too."""
+        self._context.observe("forks_seen", chain=str(self._chain.number), why=why)
+        self._chain.pending_finalization = self._followed = None
+        self._chain.abandon_ranges()
+        if certificate.root == self._recorded.root:
             self._leave(why)
 
     def _leave(self, why: str) -> None:
-        """Returns to the newest crosslink on this branch. If that is the head, nothing here leads to the recorded block."""
-        head, base = self.tree.head.info, self.branch.base
-        if head.root == base.root:
-            self.lose(why)
-            return
-        self._committing, self._leaves = head, True
-        self.take_back(base.root)
+        """Roll back to the local branch's newest crosslink. If that is already the head, mark the shard as lost."""
+        if self._chain.tree.head.info.root == self.branch.base.root:
+            self.mark_lost(why)
+        else:
+            self._is_leaving = True
+            self._roll_back(self.branch.base.root)
 
-    def lose(self, why: str) -> None:
-        """Ends votes and finality on this state. The node fetches another one."""
+    def _roll_back(self, root: bytes) -> None:
+        self._chain.committing = self._chain.tree.head.info
+        self._context.emit(Truncate(self._chain.number, root))
+
+    def mark_lost(self, why: str) -> None:
+        """Stop voting and finalizing on the shard's local state. The node then syncs a new state from peers."""
         self.is_lost = True
-        self.instances.fall_silent()
-        self.engine.abstain()
-        self.context.observe("shards_lost", chain=str(self.number), why=why)
+        self._chain.instances.stop_voting()
+        self._chain.engine.abstain()
+        self._context.observe("shards_lost", chain=str(self._chain.number), why=why)
 
-    def has_returned(self, head: Held[Outcome]) -> None:
-        """The end of `take_back`."""
-        self.tree.restart(head)
-        self.branch.undo(head.info.height)
-        if self._leaves:
-            # votes were cast for the branch that lost, and no validator may contradict itself
-            self._leaves, self._followed = False, None
-            self.instances.fall_silent()
-            self.begin_instance({})
-            if self.certificate is not None and self.certificate.instance == self.instance:
-                self.post(BlockFinalized(self.certificate))
-
-    @property
-    def is_behind(self) -> bool:
-        """See `Chain.is_behind`."""
-        return self.is_lost or super().is_behind
+    def on_rolled_back(self, head: BlockEntry[ShardOutcome]) -> None:
+        """Continue from `head` after the executor has truncated the chain to it."""
+        chain = self._chain
+        chain.tree.restart(head)
+        self.branch.truncate(head.info.height)
+        if self._is_leaving:
+            # local validators voted for the losing branch, and must not contradict those votes
+            self._is_leaving, self._followed = False, None
+            chain.instances.stop_voting()
+            chain.start_instance({})
+            if chain.certificate is not None and chain.certificate.instance == chain.instance:
+                chain.post(BlockFinalized(chain.certificate))

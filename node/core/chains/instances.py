@@ -8,7 +8,7 @@ from consensus.committee import Committee
 from consensus.simplex import events as simplex
 from consensus.simplex.limits import RESPONDED_PEERS_MAX
 from node.core.context import Context
-from node.core.effects import Peer, Tell
+from node.core.effects import Notify, Peer
 from node.core.records import Opening, certificate_key, engine_key, instance_key, running_key, silent_key
 from p2p.messages import Finality
 from primitives.types import ZERO_ROOT, Height, Root, ValidatorIndex, View
@@ -35,7 +35,7 @@ class Instances:
         self.next: deque[Opening] = deque()
         """Opened by the beacon chain and not entered here yet, in order."""
         self._early: deque[tuple[Instance, Message]] = deque()
-        self._answered_ms: OrderedDict[Peer, int] = OrderedDict()
+        self._notified_ms: OrderedDict[Peer, int] = OrderedDict()
         silent = context.read(silent_key(chain))
         self._silent = None if silent is None else int.from_bytes(silent, "big")
         """C of the instance in which this node votes no more."""
@@ -99,7 +99,7 @@ class Instances:
         """Whether no validator of this node votes in the running instance."""
         return bool(self.next) or self._silent == self.running.members.epoch
 
-    def fall_silent(self) -> None:
+    def stop_voting(self) -> None:
         """Ends this node's votes in the running instance, whatever happens to the records of those that were cast."""
         epoch = self.running.members.epoch
         self._silent = max(epoch, self._silent or 0)
@@ -115,48 +115,48 @@ class Instances:
     def enter(self) -> None:
         """The next instance becomes the running one."""
         self.running = self.next.popleft()
-        self._answered_ms.clear()
+        self._notified_ms.clear()
         self._context.persist(running_key(self._chain), self.running.members.epoch.to_bytes(8, "big"))
         self._context.observe("instances_entered", chain=str(self._chain))
 
     # -- messages of other instances (PROTOCOL 2, rule 7)
 
-    def hold(self, instance: Instance, event: Message) -> None:
+    def buffer(self, instance: Instance, event: Message) -> None:
         """Keeps a message of an instance that is not open here yet."""
-        limit = self._limit_met(event)
+        limit = self._exceeded_limit(event)
         if limit is None:
             self._early.append((instance, event))
         else:
             self._context.observe("limit_hits", limit=limit)
 
-    def _limit_met(self, event: Message) -> str | None:
+    def _exceeded_limit(self, event: Message) -> str | None:
         if len(self._early) >= EARLY_MESSAGES_MAX:
             return "early_messages_max"
-        if sum(held.peer == event.peer for _, held in self._early) >= EARLY_MESSAGES_PER_PEER_MAX:
+        if sum(early.peer == event.peer for _, early in self._early) >= EARLY_MESSAGES_PER_PEER_MAX:
             return "early_messages_per_peer_max"
-        if sum(_block_bytes(held) for _, held in self._early) + _block_bytes(event) > EARLY_BYTES_MAX:
+        if sum(_block_bytes(early) for _, early in self._early) + _block_bytes(event) > EARLY_BYTES_MAX:
             return "early_bytes_max"
         return None
 
-    def take_early(self) -> list[Message]:
+    def pop_early(self) -> list[Message]:
         """Messages held for the running instance; those of earlier ones are forgotten."""
         ready = [event for instance, event in self._early if instance == self.instance]
-        self._early = deque(held for held in self._early if held[0].epoch > self.instance.epoch)
+        self._early = deque(early for early in self._early if early[0].epoch > self.instance.epoch)
         return ready
 
-    def answer(self, peer: Peer) -> None:
+    def notify_ended(self, peer: Peer) -> None:
         """Tells a peer that is still in an ended instance how it ended, at most once a delta."""
         now_ms, delta_ms = self._context.now.monotonic_ms, self._context.parameters.delta_ms
-        last_ms = self._answered_ms.get(peer)
+        last_ms = self._notified_ms.get(peer)
         if last_ms is not None and now_ms - last_ms < delta_ms:
             return
         stored = self._context.read(certificate_key(self._chain, self.running.base_height))
         if stored is not None:
-            self._answered_ms[peer] = now_ms
-            self._answered_ms.move_to_end(peer)
-            if len(self._answered_ms) > RESPONDED_PEERS_MAX:
-                self._answered_ms.popitem(last=False)
-            self._context.emit(Tell(peer, Finality(Certificate.decode(stored))))
+            self._notified_ms[peer] = now_ms
+            self._notified_ms.move_to_end(peer)
+            if len(self._notified_ms) > RESPONDED_PEERS_MAX:
+                self._notified_ms.popitem(last=False)
+            self._context.emit(Notify(peer, Finality(Certificate.decode(stored))))
 
 
 def _block_bytes(event: Message) -> int:

@@ -5,9 +5,12 @@ from __future__ import annotations
 import functools
 from dataclasses import dataclass
 
+from consensus.simplex import events as simplex
 from primitives.blocks import ShardBlock
 from primitives.errors import BlockReason
+from primitives.headers import ShardHeader
 from primitives.receipts import Summary
+from primitives.types import Height, Root, ValidatorIndex, View
 from shard.results import BlockResult
 
 BLOCKS_DECODED_MAX = 4
@@ -26,6 +29,17 @@ class ShardOutcome:
     summary: Summary
     reference_height: int
     """Height of the beacon block it references; 0 for genesis."""
+
+
+def block_info(header: ShardHeader) -> simplex.BlockInfo:
+    """What agreement needs to know of a header; genesis has no view and no proposer."""
+    root, parent = header.hash(), Root(header.parent_hash)
+    if header.number == 0:
+        return simplex.BlockInfo(root, parent, Height(0), View(0), 0, ValidatorIndex(0), is_boundary=False)
+    extra = header.extra()
+    return simplex.BlockInfo(
+        root, parent, Height(header.number), View(extra.view), extra.epoch, ValidatorIndex(extra.proposer), is_boundary=False
+    )
 
 
 @functools.lru_cache(BLOCKS_DECODED_MAX)

@@ -2,13 +2,40 @@
 
 from __future__ import annotations
 
+from consensus.beacon.economy import term_mismatches
 from consensus.beacon.state import BeaconState
-from node.core.chains.soundness import complaint_about_block, complaint_about_record
+from consensus.beacon.supply import imbalance
 from node.core.context import Context
 from node.core.records import surplus_key
 from primitives.receipts import Summary
 from shard.results import BlockResult
 from shard.views import small
+
+ABSTENTION_NOTICE = "this node casts no vote until it is started again and adds up"
+
+
+def state_imbalance(state: BeaconState) -> str:
+    """What is wrong with the supply of a final beacon state; empty while all adds up."""
+    wei, wrong = imbalance(state), term_mismatches(state)
+    if wei:
+        return f"the supply invariant is off by {wei} wei at beacon block {state.height}: {ABSTENTION_NOTICE}"
+    return f"the accounts of the epoch do not give {', '.join(wrong)} at beacon block {state.height}: {ABSTENTION_NOTICE}" if wrong else ""
+
+
+def record_imbalance(shard: int, state: BeaconState, genesis_supply: int) -> str:
+    """What is wrong with the supply that a final beacon state records of a shard; empty while it adds up."""
+    record = state.shards[shard]
+    wei = record.supply - genesis_supply - record.summary.net
+    return f"the recorded supply of shard {shard} is off by {wei} wei at beacon block {state.height}: {ABSTENTION_NOTICE}" if wei else ""
+
+
+def block_imbalance(shard: int, number: int, supply: int, genesis_supply: int, summary: Summary) -> str:
+    """What is wrong with the balances of a shard after a block executed here; empty while they add up.
+
+    `supply` is wei of all accounts as the executor has added them up since genesis, change by change.
+    """
+    wei = supply - genesis_supply - summary.net
+    return f"the balances of shard {shard} are off by {wei} wei at block {number}: {ABSTENTION_NOTICE}" if wei else ""
 
 
 class ShardSupply:
@@ -40,9 +67,9 @@ class ShardSupply:
 
     def check_block(self, result: BlockResult, summary: Summary) -> None:
         """Has this node abstain if the balances after a block are wrong."""
-        due = self._genesis_supply + self.surplus
-        self._context.doubt(complaint_about_block(self._shard, result.number, small(result.supply), due, summary))
+        expected = self._genesis_supply + self.surplus
+        self._context.report_imbalance(block_imbalance(self._shard, result.number, small(result.supply), expected, summary))
 
     def check_record(self, state: BeaconState) -> None:
         """Has this node abstain if a final beacon state records a wrong supply."""
-        self._context.doubt(complaint_about_record(self._shard, state, self._genesis_supply))
+        self._context.report_imbalance(record_imbalance(self._shard, state, self._genesis_supply))

@@ -31,7 +31,7 @@ class Status(Enum):
 
 
 @dataclass(slots=True)
-class Held(Generic[Outcome]):
+class BlockEntry(Generic[Outcome]):
     """A block whose body is here; `outcome` is what its execution gave, once VALID."""
 
     info: BlockInfo
@@ -46,12 +46,12 @@ class Held(Generic[Outcome]):
     """Who delivered the body; None where it is our own."""
     executions_lost: int = 0
     """Times an executor was lost over it."""
-    is_bound: bool = False
+    is_body_checked: bool = False
     """The body is known to be the one that the root commits to; a body that is not says nothing about the block."""
 
 
 @dataclass(frozen=True, slots=True)
-class OpenCheck:
+class PendingCheck:
     """A proposal the engine waits for a verdict on."""
 
     view: View
@@ -66,35 +66,35 @@ class OpenCheck:
 class BlockTree(Generic[Outcome]):
     """The held blocks by root, on top of a final head."""
 
-    def __init__(self, head: Held[Outcome]) -> None:
+    def __init__(self, head: BlockEntry[Outcome]) -> None:
         self.head = head
-        self._blocks: dict[bytes, Held[Outcome]] = {}
+        self._blocks: dict[bytes, BlockEntry[Outcome]] = {}
         self._bytes = 0
 
-    def get(self, root: bytes) -> Held[Outcome] | None:
+    def get(self, root: bytes) -> BlockEntry[Outcome] | None:
         """The block, or the final head."""
         return self.head if root == self.head.info.root else self._blocks.get(root)
 
-    def insert(self, held: Held[Outcome]) -> bool:
+    def insert(self, entry: BlockEntry[Outcome]) -> bool:
         """Adds a block above the head; False when a bound is reached and all held is good, or it is not above the head."""
-        root = held.info.root
+        root = entry.info.root
         if root in self._blocks:
             return True
-        if held.info.height <= self.head.info.height:
+        if entry.info.height <= self.head.info.height:
             return False
-        if not self._make_room(len(held.data)):
+        if not self._make_room(len(entry.data)):
             return False
-        self._blocks[root] = held
-        self._bytes += len(held.data)
+        self._blocks[root] = entry
+        self._bytes += len(entry.data)
         return True
 
     def _make_room(self, size: int) -> bool:
         """Drops what nobody has shown to be good, the invalid and then the oldest: a height that is a lie never becomes final."""
         for status in (Status.INVALID, Status.UNCHECKED, Status.QUEUED):
-            for root, held in list(self._blocks.items()):
+            for root, entry in list(self._blocks.items()):
                 if self._has_room(size):
                     return True
-                if held.status is status and not held.certified:
+                if entry.status is status and not entry.certified:
                     self.drop(root)
         return self._has_room(size)
 
@@ -103,43 +103,39 @@ class BlockTree(Generic[Outcome]):
 
     def drop(self, root: bytes) -> None:
         """Forgets a body that is not what its header commits to."""
-        held = self._blocks.pop(root, None)
-        if held is not None:
-            self._bytes -= len(held.data)
+        entry = self._blocks.pop(root, None)
+        if entry is not None:
+            self._bytes -= len(entry.data)
 
-    def path(self, root: bytes) -> tuple[list[Held[Outcome]], bytes | None]:
+    def path(self, root: bytes) -> tuple[list[BlockEntry[Outcome]], bytes | None]:
         """Blocks from just above the head up to `root`, and the root of the highest one missing on the way.
 
         With something missing the list holds what is above it. A path that leads past the head gives its root as missing.
         """
-        found: list[Held[Outcome]] = []
+        found: list[BlockEntry[Outcome]] = []
         while root != self.head.info.root:
-            held = self._blocks.get(root)
-            if held is None:
+            entry = self._blocks.get(root)
+            if entry is None:
                 return found[::-1], root
-            found.append(held)
-            root = held.info.parent
+            found.append(entry)
+            root = entry.info.parent
         return found[::-1], None
 
-    def children(self, root: bytes) -> list[Held[Outcome]]:
-        """Held blocks whose parent is `root`, in order of arrival."""
-        return [held for held in self._blocks.values() if held.info.parent == root]
-
-    def advance(self, head: Held[Outcome]) -> list[Held[Outcome]]:
+    def advance(self, head: BlockEntry[Outcome]) -> list[BlockEntry[Outcome]]:
         """Makes a held block the head; returns what is dropped because it can never become final, and what became final."""
         self.head = head
-        gone = [held for held in self._blocks.values() if held.info.height <= head.info.height]
-        for held in gone:
-            del self._blocks[held.info.root]
-            self._bytes -= len(held.data)
-        return gone
+        removed = [entry for entry in self._blocks.values() if entry.info.height <= head.info.height]
+        for entry in removed:
+            del self._blocks[entry.info.root]
+            self._bytes -= len(entry.data)
+        return removed
 
-    def restart(self, head: Held[Outcome]) -> None:
+    def restart(self, head: BlockEntry[Outcome]) -> None:
         """Forgets all blocks above the head, which is a new one."""
         self.head, self._bytes = head, 0
         self._blocks.clear()
 
-    def __iter__(self) -> Iterator[Held[Outcome]]:
+    def __iter__(self) -> Iterator[BlockEntry[Outcome]]:
         return iter(list(self._blocks.values()))
 
     def __len__(self) -> int:

@@ -16,20 +16,22 @@ from primitives.instructions import Instruction
 from primitives.operations import decode_operation, encode_operation
 
 
-class Instructions:
+class InstructionPool:
     """At most one of each validator, so nobody can fill the pool. A newer one replaces it."""
 
     def __init__(self, context: Context, state: BeaconState, beacon: BeaconChain) -> None:
         """`state` is that of the final beacon head; `beacon` is told what to put into its blocks."""
         beacon.instructions = self.pending
         self._context, self._state = context, state
-        self._held: dict[int, Instruction] = {}
+        self._by_validator: dict[int, Instruction] = {}
         """By validator."""
 
     def follow(self, state: BeaconState) -> None:
         """The final beacon head has moved. What is in a block, or can no longer be carried out, is forgotten."""
         self._state = state
-        self._held = {index: held for index, held in self._held.items() if not instruction_error(state, held, self._context.parameters)}
+        self._by_validator = {
+            index: pooled for index, pooled in self._by_validator.items() if not instruction_error(state, pooled, self._context.parameters)
+        }
 
     def submit(self, instruction: Instruction) -> None:
         """Takes an instruction of a client in and gossips it.
@@ -42,33 +44,35 @@ class Instructions:
             why = f"validator {instruction.validator} did not sign it for this network"
         if why:
             raise InvalidBlock(BlockReason.BAD_OPERATION, why)
-        self._held[instruction.validator] = instruction
+        self._by_validator[instruction.validator] = instruction
         self._context.emit(Publish(Topic(TopicKind.OPERATIONS, self._state.beacon), OperationBatch((encode_operation(instruction),))))
 
-    def take(self, batch: OperationBatch, peer: Peer) -> bool:
+    def add_batch(self, batch: OperationBatch, peer: Peer) -> bool:
         """Takes in those of a peer's operations that are instructions. Returns whether there was news."""
-        is_news = False
+        is_new = False
         for encoded in batch.operations:
             try:
                 instruction = decode_operation(encoded)
             except InvalidEncoding:
                 break  # the peer pays for it elsewhere
-            if not isinstance(instruction, Instruction) or self._held.get(instruction.validator) == instruction:
+            if not isinstance(instruction, Instruction) or self._by_validator.get(instruction.validator) == instruction:
                 continue
             if instruction_error(self._state, instruction, self._context.parameters):
                 continue  # the peer may be at another beacon block
             if not self._is_signed(instruction):
                 self._context.penalize(peer, BlockReason.BAD_OPERATION)
                 break
-            self._held[instruction.validator] = instruction
-            is_news = True
-        return is_news
+            self._by_validator[instruction.validator] = instruction
+            is_new = True
+        return is_new
 
     def pending(self, state: BeaconState) -> tuple[Instruction, ...]:
         """What a block on top of `state` should carry."""
-        if not self._held or not isinstance(state, StakedState):
+        if not self._by_validator or not isinstance(state, StakedState):
             return ()
-        due = [held for index, held in sorted(self._held.items()) if not sequence_error(state.validators[index].operations, held)]
+        due = [
+            pooled for index, pooled in sorted(self._by_validator.items()) if not sequence_error(state.validators[index].operations, pooled)
+        ]
         return tuple(due[:OPERATIONS_PER_BLOCK_MAX])
 
     def _is_signed(self, instruction: Instruction) -> bool:

@@ -18,7 +18,7 @@ from primitives.operations import Ready, decode_operation, encode_operation, rea
 from primitives.votes import EMPTY_SIGNATURE
 
 
-class Readiness:
+class ReadinessPool:
     """What validators here and elsewhere have said, until a final beacon block records it.
 
     At most one `Ready` is held for each seat, because others are no news to the beacon chain.
@@ -27,7 +27,7 @@ class Readiness:
     def __init__(self, context: Context, state: BeaconState) -> None:
         """`state` is that of the final beacon head."""
         self._context, self._state = context, state
-        self._held: dict[tuple[int, int], Ready] = {}
+        self._by_seat: dict[tuple[int, int], Ready] = {}
         """By shard and validator."""
         self._own: list[Ready] = []
         """What validators of this node will say once it is true, unsigned."""
@@ -36,12 +36,12 @@ class Readiness:
     def follow(self, state: BeaconState) -> None:
         """The final beacon head has moved. What it has not recorded is said again."""
         self._state = state
-        self._held = {seat: ready for seat, ready in self._held.items() if not ready_error(state, ready)}
+        self._by_seat = {seat: ready for seat, ready in self._by_seat.items() if not ready_error(state, ready)}
         self._own = self._missing(state) if isinstance(state, SeatedState) else []
 
     def _missing(self, state: SeatedState) -> list[Ready]:
         found: dict[tuple[int, int], Ready] = {}
-        for epoch in (held.epoch for held in state.epoch_sets[-2:]):
+        for epoch in (members.epoch for members in state.epoch_sets[-2:]):
             for shard in range(state.beacon):
                 for validator in self._context.local:
                     ready = Ready(validator, shard, epoch, EMPTY_SIGNATURE)
@@ -49,17 +49,17 @@ class Readiness:
                         found[shard, validator] = ready
         return list(found.values())
 
-    def speak(self, shards: Mapping[int, ShardChain]) -> bool:
+    def announce(self, shards: Mapping[int, ShardChain]) -> bool:
         """Gossips what has become true of the shards here. Returns whether there was anything."""
-        if not self._own or self._context.unsound:
+        if not self._own or self._context.imbalance:
             return False
-        told = [ready for ready in self._own if ready.shard in shards and self._has_state(shards[ready.shard])]
-        if not told:
+        due = [ready for ready in self._own if ready.shard in shards and self._has_state(shards[ready.shard])]
+        if not due:
             return False
-        self._own = [ready for ready in self._own if ready not in told]
-        signed = [self._held.get((ready.shard, ready.validator)) or self._sign(ready) for ready in told]
+        self._own = [ready for ready in self._own if ready not in due]
+        signed = [self._by_seat.get((ready.shard, ready.validator)) or self._sign(ready) for ready in due]
         for ready in signed:
-            self._held[ready.shard, ready.validator] = ready
+            self._by_seat[ready.shard, ready.validator] = ready
             self._context.observe("ready_sent", shard=str(ready.shard))
         for first in range(0, len(signed), OPERATIONS_PER_BLOCK_MAX):
             batch = OperationBatch(tuple(map(encode_operation, signed[first : first + OPERATIONS_PER_BLOCK_MAX])))
@@ -74,9 +74,9 @@ class Readiness:
         message = ready_signing_root(parameters.fork_version, genesis_root, ready.shard, ready.epoch)
         return Ready(ready.validator, ready.shard, ready.epoch, self._context.scheme.sign(ready.validator, message))
 
-    def take(self, batch: OperationBatch, peer: Peer) -> bool:
+    def add_batch(self, batch: OperationBatch, peer: Peer) -> bool:
         """Takes in what a peer wrote, up to the first lie. Returns whether there was news."""
-        is_news = False
+        is_new = False
         for encoded in batch.operations:
             try:
                 ready = decode_operation(encoded)
@@ -88,16 +88,16 @@ class Readiness:
             if not isinstance(ready, Ready):
                 self._context.penalize(peer, BlockReason.BAD_OPERATION)
                 break
-            if (ready.shard, ready.validator) in self._held or ready_error(self._state, ready):
+            if (ready.shard, ready.validator) in self._by_seat or ready_error(self._state, ready):
                 continue  # known, or the peer is at another beacon block
             if not self._context.verifier.ready(ready, self._state.validators[ready.validator].public_key):
                 self._context.penalize(peer, BlockReason.BAD_OPERATION)
                 break
-            self._held[ready.shard, ready.validator] = ready
-            is_news = True
-        return is_news
+            self._by_seat[ready.shard, ready.validator] = ready
+            is_new = True
+        return is_new
 
     def pending(self, state: BeaconState) -> tuple[Ready, ...]:
         """What a block on top of `state` should carry."""
-        news = [ready for _, ready in sorted(self._held.items()) if not ready_error(state, ready)]
-        return tuple(news[:OPERATIONS_PER_BLOCK_MAX])
+        valid = [ready for _, ready in sorted(self._by_seat.items()) if not ready_error(state, ready)]
+        return tuple(valid[:OPERATIONS_PER_BLOCK_MAX])

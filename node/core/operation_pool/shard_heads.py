@@ -22,9 +22,9 @@ class ShardHeads:
     def __init__(self, context: Context) -> None:
         self._context = context
         self._heads: dict[int, ShardHead] = {}
-        self._made: tuple[BeaconState, dict[int, Crosslink]] | None = None
+        self._cached: tuple[BeaconState, dict[int, Crosslink]] | None = None
 
-    def take(self, head: ShardHead, state: BeaconState, peer: Peer) -> bool:
+    def add(self, head: ShardHead, state: BeaconState, peer: Peer) -> bool:
         """Whether a head that a peer wrote is news; `state` is that of the final beacon head."""
         shard = head.finalization.instance.chain
         if not 0 <= shard < state.beacon:
@@ -35,21 +35,21 @@ class ShardHeads:
             if head.finalization.instance == instance_of(state, shard):
                 # whoever forges finalizations must not have them checked again and again
                 self._context.verifier.certificate(head.finalization, committee_of(state, shard))
-            is_news = not self._has_newer(state, head) and self._crosslink(state, head) is not None
+            is_new = not self._has_newer(state, head) and self._crosslink(state, head) is not None
         except (InvalidEncoding, InvalidConsensusMessage) as error:
             self._context.penalize(peer, error.reason)
             return False
-        if is_news:
+        if is_new:
             self._heads[shard] = head
-            self._made = None
-        return is_news
+            self._cached = None
+        return is_new
 
     def _has_newer(self, state: BeaconState, head: ShardHead) -> bool:
         """Whether a head at least as high is held and still makes a crosslink."""
-        held = self._heads.get(head.finalization.instance.chain)
-        if held is None or ShardHeader.decode(held.header).number < ShardHeader.decode(head.header).number:
+        known = self._heads.get(head.finalization.instance.chain)
+        if known is None or ShardHeader.decode(known.header).number < ShardHeader.decode(head.header).number:
             return False
-        return self._crosslink(state, held) is not None
+        return self._crosslink(state, known) is not None
 
     def newest(self, shard: int) -> ShardHead | None:
         """The newest head of a shard that was gossiped; None where the beacon chain may know more."""
@@ -57,10 +57,10 @@ class ShardHeads:
 
     def crosslinks(self, state: BeaconState) -> dict[int, Crosslink]:
         """By shard: the crosslinks that a block on this state can carry."""
-        if self._made is None or self._made[0] is not state:
+        if self._cached is None or self._cached[0] is not state:
             links = {shard: self._crosslink(state, head) for shard, head in self._heads.items()}
-            self._made = state, {shard: link for shard, link in links.items() if link is not None}
-        return self._made[1]
+            self._cached = state, {shard: link for shard, link in links.items() if link is not None}
+        return self._cached[1]
 
     def _crosslink(self, state: BeaconState, head: ShardHead) -> Crosslink | None:
         return make_crosslink(self._context, head.finalization.instance.chain, state, head)

@@ -48,7 +48,7 @@ class InboundChannel:
     """Since when something recorded as sent has been lacking here, without a break."""
     forged: int = 0
     """Pushed bundles that did not fold once the beacon had recorded their end."""
-    news: list[tuple[int, int]] = field(default_factory=list)
+    newly_proven: list[tuple[int, int]] = field(default_factory=list)
     """Pages proven since whoever fills the channel looked last, as [first, end)."""
     # by rising nonces, without overlap
     _pages: list[_Page] = field(default_factory=list)
@@ -73,7 +73,7 @@ class InboundChannel:
                 except InvalidReceipts:
                     # it was kept before anybody could tell; the gap that it leaves is asked for
                     self.forged += 1
-        self._note_complete()
+        self._clear_if_complete()
 
     def advance_base(self, base: ChannelTotals) -> None:
         """The destination's final cursor has moved on; what lies before it is dropped."""
@@ -84,7 +84,7 @@ class InboundChannel:
         if self._horizon is not None and 2 * (self._horizon[0] - base.count) < HELD_RECEIPTS_MAX:
             self._horizon = None  # early, because blocks of nodes that hold more must be checked here
         # blocks that others made final bring their receipts with them
-        self._note_complete()
+        self._clear_if_complete()
 
     def offer(self, bundle: Bundle, now_ms: int) -> bool:
         """Takes a page in; True if it is proven, False if it was kept for later or is of no use.
@@ -99,15 +99,15 @@ class InboundChannel:
             return False
         known = self._known(end)
         if known is None:
-            self._keep(bundle)
+            self._defer(bundle)
             return False
         if bundle.accumulator_after(self.form) != known:
             raise InvalidReceipts(ReceiptsReason.DOES_NOT_FOLD, f"channel {self.source}:{self.destination} up to {end}")
         for part in lacking:
             bisect.insort(self._pages, self._part(bundle, *part, now_ms), key=lambda page: page.first)
         self._make_room()
-        self.news += lacking
-        self._note_complete()
+        self.newly_proven += lacking
+        self._clear_if_complete()
         return True
 
     def _make_room(self) -> None:
@@ -149,7 +149,7 @@ class InboundChannel:
         before = ChannelTotals(bundle.first_nonce, 0, bundle.accumulator_before).add(bundle.receipts[:skipped], self.form)
         return _Page(first, before.accumulator, bundle.receipts[skipped : end - bundle.first_nonce], now_ms)
 
-    def _keep(self, bundle: Bundle) -> None:
+    def _defer(self, bundle: Bundle) -> None:
         """Keeps a page whose end the beacon has yet to record; of too many the farthest goes, for anybody can name a far nonce."""
         if all(held.first_nonce != bundle.first_nonce for held in self._pending):
             self._pending.append(bundle)
@@ -173,7 +173,7 @@ class InboundChannel:
         page = self._page(cursor)
         return None if page is None else page.receipts[cursor - page.first]
 
-    def held_since_ms(self, nonce: int) -> int | None:
+    def proven_at_ms(self, nonce: int) -> int | None:
         """When the receipt of a nonce was proven here; None if it is not."""
         page = self._page(nonce)
         return None if page is None else page.since_ms
@@ -188,7 +188,7 @@ class InboundChannel:
             return self._horizon[1]
         return next((page.accumulator_before for page in self._pages if page.first == end), None)
 
-    def _note_complete(self) -> None:
+    def _clear_if_complete(self) -> None:
         if self.gap() is None:
             self.missing_since_ms = None
 

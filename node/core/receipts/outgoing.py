@@ -14,11 +14,11 @@ class Outgoing:
 
     def __init__(self, context: Context, state: BeaconState) -> None:
         self._context = context
-        self._held: list[dict[int, OutgoingReceipt]] = []
+        self._undelivered: list[dict[int, OutgoingReceipt]] = []
         """By shard and nonce."""
         for shard in range(state.beacon):
             stored = (OutgoingReceipt.decode(data) for data in context.scan(sent_key(shard)).values())
-            self._held.append({sent.receipt.nonce: sent for sent in stored})
+            self._undelivered.append({sent.receipt.nonce: sent for sent in stored})
 
     def follow(self, state: BeaconState) -> None:
         """The next final beacon block."""
@@ -26,17 +26,17 @@ class Outgoing:
             return
         for sent in state.economy.sent:
             receipt = sent.receipt
-            self._held[receipt.destination][receipt.nonce] = sent
+            self._undelivered[receipt.destination][receipt.nonce] = sent
             self._context.persist(sent_key(receipt.destination, receipt.nonce), sent.encode())
-        for shard, held in enumerate(self._held):
+        for shard, undelivered in enumerate(self._undelivered):
             taken = state.recorded_in(state.beacon, shard).count
-            for nonce in [nonce for nonce in held if nonce < taken]:
-                del held[nonce]
+            for nonce in [nonce for nonce in undelivered if nonce < taken]:
+                del undelivered[nonce]
                 self._context.persist(sent_key(shard, nonce), None)
 
     def page(self, shard: int, first: int, end: int) -> Bundle | None:
         """Receipts [first, end) to a shard; None if they are not all here."""
-        found = [self._held[shard][nonce] for nonce in range(first, end) if nonce in self._held[shard]]
+        found = [self._undelivered[shard][nonce] for nonce in range(first, end) if nonce in self._undelivered[shard]]
         if not found or len(found) != end - first:
             return None
         receipts = tuple(sent.receipt for sent in found)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass
 
-from node.core.effects import Ask, Effect, Observe, Peer
+from node.core.effects import Effect, Observe, Peer, SendRequest
 from p2p.messages import BlocksByRange, BlocksByRoot, BundleByNonce, CertificatesByView, Request
 
 IN_FLIGHT_MAX = 64
@@ -15,7 +15,7 @@ PEERS_MAX = 256
 
 
 @dataclass(frozen=True, slots=True)
-class Asked:
+class PendingRequest:
     """A request in flight: what it is for, whom it went to."""
 
     need: tuple[object, ...]
@@ -40,11 +40,11 @@ class Fetcher:
 
     def __init__(self) -> None:
         self.peers: list[Peer] = []
-        self.strangers: set[Peer] = set()
+        self.foreign_peers: set[Peer] = set()
         """Connected peers of another network: nothing is asked of them."""
         self._follows: dict[Peer, Mapping[int, int]] = {}
         """Chains of each peer that has told them, with the height of its final head on each."""
-        self._in_flight: dict[int, Asked] = {}
+        self._in_flight: dict[int, PendingRequest] = {}
         self._needs: set[tuple[object, ...]] = set()
         self._last_ms: dict[tuple[object, ...], int] = {}
         self._serial = 0
@@ -56,20 +56,20 @@ class Fetcher:
 
     def disconnect(self, peer: Peer) -> None:
         """A peer is not asked any more."""
-        self.strangers.discard(peer)
+        self.foreign_peers.discard(peer)
         if peer in self.peers:
             self.peers.remove(peer)
             self._follows.pop(peer, None)
 
-    def estrange(self, peer: Peer) -> bool:
+    def mark_foreign(self, peer: Peer) -> bool:
         """A peer has another genesis: it is not asked any more; False for one that is known for it, or gone."""
         if peer not in self.peers:
             return False
         self.disconnect(peer)
-        self.strangers.add(peer)
+        self.foreign_peers.add(peer)
         return True
 
-    def tell(self, peer: Peer, heights: Mapping[int, int]) -> None:
+    def set_heights(self, peer: Peer, heights: Mapping[int, int]) -> None:
         """A peer says which chains it follows, and how far it is on each."""
         if peer in self.peers:
             self._follows[peer] = heights
@@ -84,7 +84,9 @@ class Fetcher:
         """How far a peer has told to be on a chain; None where it has told nothing of it."""
         return self._follows.get(peer, {}).get(chain)
 
-    def want(self, need: tuple[object, ...], request: Request, now_ms: int, interval_ms: int, prefer: Peer | None = None) -> list[Effect]:
+    def request(
+        self, need: tuple[object, ...], request: Request, now_ms: int, interval_ms: int, prefer: Peer | None = None
+    ) -> list[Effect]:
         """Ask for `need`, unless it is asked for already or was within `interval_ms`."""
         if need in self._needs or not self.peers:
             return []
@@ -102,16 +104,16 @@ class Fetcher:
         peer = prefer if prefer in peers and last is None else peers[self._serial % len(peers)]
         self._last_ms[need] = now_ms
         self._needs.add(need)
-        self._in_flight[self._serial] = Asked(need, peer, request)
-        return [Ask(self._serial, peer, request)]
+        self._in_flight[self._serial] = PendingRequest(need, peer, request)
+        return [SendRequest(self._serial, peer, request)]
 
-    def finish(self, request_id: int) -> Asked | None:
+    def finish(self, request_id: int) -> PendingRequest | None:
         """The request that `request_id` answers; None for one that is not in flight."""
-        asked = self._in_flight.pop(request_id, None)
-        if asked is not None:
-            self._needs.discard(asked.need)
-        return asked
+        pending = self._in_flight.pop(request_id, None)
+        if pending is not None:
+            self._needs.discard(pending.need)
+        return pending
 
-    def helped(self, need: tuple[object, ...]) -> None:
+    def allow_retry(self, need: tuple[object, ...]) -> None:
         """What came was of use: the same need may be asked for again at once."""
         self._last_ms.pop(need, None)

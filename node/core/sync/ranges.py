@@ -25,7 +25,7 @@ class _Range:
     certificate: Certificate
 
 
-class Ranges:
+class RangeSync:
     """How far peers say one chain is, and the proven ranges on the way there, lowest first."""
 
     def __init__(self, replay_blocks_max: int | None = None) -> None:
@@ -38,9 +38,9 @@ class Ranges:
         """Who told of it."""
         self.has_failed = False
         """What was asked for last did not come, and nobody has told of a height since."""
-        self._held: deque[_Range] = deque()
+        self._verified: deque[_Range] = deque()
 
-    def hear(self, peer: Peer, height: int) -> None:
+    def on_peer_status(self, peer: Peer, height: int) -> None:
         """A peer says its final head is at `height`."""
         self.has_failed = False
         if height >= self.height or self._awaits_snapshot:
@@ -50,30 +50,30 @@ class Ranges:
         """What was asked for did not come: whoever tells its height next is believed."""
         self.height, self.peer, self.has_failed = 0, None, True
 
-    def wanted(self, final: int) -> tuple[int, int] | None:
+    def next_range(self, final: int) -> tuple[int, int] | None:
         """The next range to ask for, as first height and number of blocks; `final`: the height that is final, or about to be."""
         self._awaits_snapshot = final == 0 and self._replay_blocks_max is not None and self.height > self._replay_blocks_max
         if self._awaits_snapshot:
             return None
-        first = max(final, self._held[-1].last if self._held else 0) + 1
-        if len(self._held) >= RANGES_HELD_MAX or first > self.height:
+        first = max(final, self._verified[-1].last if self._verified else 0) + 1
+        if len(self._verified) >= RANGES_HELD_MAX or first > self.height:
             return None
         return first, min(self.height - first + 1, BLOCKS_PER_RESPONSE_MAX)
 
     def push(self, last: int, certificate: Certificate) -> None:
         """A range that its certificate has proven; one that leads no further than what is held is of no use."""
-        if not self._held or last > self._held[-1].last:
-            self._held.append(_Range(last, certificate))
+        if not self._verified or last > self._verified[-1].last:
+            self._verified.append(_Range(last, certificate))
 
-    def forget(self) -> None:
+    def clear(self) -> None:
         """What is held is of an instance that has ended; how far peers are stays known."""
-        self._held.clear()
+        self._verified.clear()
 
     def front(self, final: int) -> Certificate | None:
         """What proves the lowest range that is not all final yet."""
-        while self._held and self._held[0].last <= final:
-            self._held.popleft()
-        return self._held[0].certificate if self._held else None
+        while self._verified and self._verified[0].last <= final:
+            self._verified.popleft()
+        return self._verified[0].certificate if self._verified else None
 
 
 def is_far(height: int, final: int) -> bool:

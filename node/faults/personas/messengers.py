@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import replace
 
-from node.core.effects import Ask, Effect, Publish
+from node.core.effects import Effect, Publish, SendRequest
 from node.faults.personas.persona import Action, Persona, Send
 from p2p.messages import Blocks, BlocksByRange, BundleByNonce, Status, request_type
 from primitives.receipts import Bundle
@@ -37,7 +37,7 @@ class HeightLiar(Persona):
 
     def alter(self, effect: Effect) -> Iterator[Action]:
         """See `Persona`: a request for a peer's heights carries the node's own."""
-        if isinstance(effect, Ask) and isinstance(effect.request, Status):
+        if isinstance(effect, SendRequest) and isinstance(effect.request, Status):
             effect = replace(effect, request=self._lie(effect.request))
         yield effect
 

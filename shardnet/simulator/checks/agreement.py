@@ -52,8 +52,7 @@ class Agreement:
             self._check_result(node, chain.number)
             if chain is core.beacon:
                 beacon_moved = True
-                state = core.beacon.tree.head.outcome
-                assert state is not None
+                state = core.beacon.final_state
                 self._value.on_beacon_state(node, state)
                 if isinstance(state, SeatedState) and any(record.timestamp > state.timestamp + 1 for record in state.shards):
                     self._report(f"a shard's clock is ahead of the beacon chain's at height {state.height}")
@@ -120,8 +119,7 @@ class Agreement:
 
     def _after_close(self, node: SimulatedNode, chain: int, head: int) -> None:
         """A node's final blocks became fewer: only a forced close of a shard's instance may do that, down to its base."""
-        state = node.core.beacon.tree.head.outcome
-        assert state is not None
+        state = node.core.beacon.final_state
         if chain in self._corrupted:
             return
         if chain >= state.beacon or head != state.shards[chain].base_height:

@@ -60,8 +60,7 @@ class Conduct:
 
     def after_final(self, node: SimulatedNode) -> None:
         """A beacon block became final at a node."""
-        state = node.core.beacon.tree.head.outcome
-        assert state is not None
+        state = node.core.beacon.final_state
         for index, record in enumerate(state.validators):
             if record.slashed_at and index not in self._personas:
                 self._report(f"validator {index}, which keeps the rules, is slashed at beacon height {record.slashed_at}")
@@ -73,6 +72,5 @@ class Conduct:
 
     def unslashed(self, node: SimulatedNode) -> set[int]:
         """Validators that should be slashed and are not at a node."""
-        state = node.core.beacon.tree.head.outcome
-        assert state is not None
+        state = node.core.beacon.final_state
         return {index for index in self.guilty if not state.validators[index].slashed_at}

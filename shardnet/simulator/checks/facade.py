@@ -43,8 +43,8 @@ class Checks:
         self.now_ms = now_ms
         if node.index in self.personas:
             return
-        if node.core.context.unsound and node.index not in self.tampered:
-            self.report(f"node {node.index}: {node.core.context.unsound}")
+        if node.core.context.imbalance and node.index not in self.tampered:
+            self.report(f"node {node.index}: {node.core.context.imbalance}")
         if self.agreement.after_turn(node):
             self.conduct.after_final(node)
         self.conduct.after_turn(node)

@@ -50,12 +50,11 @@ class Progress:
 
     def measure(self, node: SimulatedNode) -> None:
         """Compares the books of a node with their limits."""
-        fetcher, state = node.core.context.fetcher, node.core.beacon.tree.head.outcome
-        assert state is not None
+        fetcher, state = node.core.context.fetcher, node.core.beacon.final_state
         found = [
             ("requests in flight", len(fetcher._in_flight), fetch.IN_FLIGHT_MAX),
             ("needs remembered", len(fetcher._last_ms), fetch.NEEDS_REMEMBERED_MAX),
-            ("pieces of evidence", len(node.core.beacon.evidence._held), len(state.validators)),
+            ("pieces of evidence", len(node.core.beacon.evidence._by_validator), len(state.validators)),
         ]
         for chain in node.core.chains:
             found += _sizes(chain)
@@ -83,9 +82,9 @@ def _sizes(chain: Chain[object]) -> list[tuple[str, int, int]]:
         ("answered peers", len(state._responded), limits.RESPONDED_PEERS_MAX),
         ("requests remembered", len(state._requested), limits.RECENT_REQUESTS_MAX),
         ("certificates", len(state.certificates.notarized) + len(state.certificates.nullified), limits.CERTIFIED_VIEWS_MAX),
-        ("open checks", len(chain._checks), blocks.CHECKS_WAITING_MAX),
-        ("wanted blocks", len(chain._wanted), blocks.WANTED_MAX),
+        ("open checks", len(chain.blocks._checks), blocks.CHECKS_WAITING_MAX),
+        ("wanted blocks", len(chain.blocks._required), blocks.REQUIRED_BLOCKS_MAX),
         ("blocks", len(chain.tree._blocks), tree.BLOCKS_HELD_MAX),
         ("early messages", len(chain.instances._early), instances.EARLY_MESSAGES_MAX),
-        ("ranges", len(chain._ranges._held), ranges.RANGES_HELD_MAX),
+        ("ranges", len(chain._ranges._verified), ranges.RANGES_HELD_MAX),
     ]

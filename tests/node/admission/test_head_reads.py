@@ -13,7 +13,7 @@ from node.admission.head_reads import HEAD_READS_MAX, read_at_head
 from node.admission.submission import Admission
 from node.backend.shard_reads import ShardReads
 from node.core import effects as fx
-from node.core.submission import Submission
+from node.core.effects import Submission
 from node.executors.requests.reads import Accounts
 from primitives.errors import Busy, ExecutorLost, InvalidTransaction, TransactionReason
 from primitives.headers import ShardHeader

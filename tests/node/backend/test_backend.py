@@ -6,7 +6,7 @@ import pytest
 
 from node.backend.backend import NodeBackend
 from node.backend.feed import Feed
-from node.backend.health import PEERLESS_MS_MAX
+from node.backend.health import NO_PEERS_TIMEOUT_MS
 from node.backend.values import BlockRef, PoolCounts
 from node.core.effects import Now, PeerConnected, Persist
 from node.core.records import beacon_block_key, crosslink_key
@@ -162,7 +162,7 @@ async def test_a_crossing_tells_when_the_message_was_here():
     message = CrossShardReceipt(0, 1, 0, 0, RICH, RICH, 1, 0, 0, bytes(20), b"")
     sent = empty_summary(2)
     sent = replace(sent, outgoing=(EMPTY_CHANNEL, EMPTY_CHANNEL.add([message], ReceiptForm(0x7D, 735_700)), EMPTY_CHANNEL))
-    node.core.context.passages.on_beacon_block(2, 1, 1_009, 8_900, {0: sent}, node.core.context.now)
+    node.core.context.timings.on_beacon_block(2, 1, 1_009, 8_900, {0: sent}, node.core.context.now)
     inbound = node.core.shards[1].inbound
     inbound.channels[0].advance_target(sent.outgoing[1], 0)
     node.core.context.now = Now(monotonic_ms=9_100, wall_ms=1_009_600)
@@ -180,8 +180,8 @@ def test_supply_holds_every_term_and_health_tells_what_is_off():
     node.beacon_at(shard_1={"supply": 10**22 + 5})
     assert node.backend.supply().imbalance == 5
     assert node.backend.health() == []
-    node.core.context.doubt("the supply invariant is off by 5 wei at beacon block 9")
-    node.core.context.doubt("what comes of it")
+    node.core.context.report_imbalance("the supply invariant is off by 5 wei at beacon block 9")
+    node.core.context.report_imbalance("what comes of it")
     assert node.backend.health() == ["the supply invariant is off by 5 wei at beacon block 9"]
     node.core.shards[0].halted = "its root differs"
     assert node.backend.health()[0] == "chain 0 has halted here: its root differs"
@@ -190,14 +190,14 @@ def test_supply_holds_every_term_and_health_tells_what_is_off():
 def test_a_node_that_is_cut_off_is_neither_ready_nor_well():
     node = Node()
     node.core.context.local = ()
-    node.core._has_heard = True
+    node.core._has_peer_status = True
     node.beacon_at(shard_0={"height": 1}, shard_1={"height": 1})
     for chain in node.core.shards.values():
         chain.tree.head.info = replace(chain.tree.head.info, height=1)
     node.backend.after_turn()
     assert node.backend.is_ready()
     assert node.backend.health() == []
-    node.now = Now(1_000 + PEERLESS_MS_MAX, 1_000_000 + PEERLESS_MS_MAX)
+    node.now = Now(1_000 + NO_PEERS_TIMEOUT_MS, 1_000_000 + NO_PEERS_TIMEOUT_MS)
     assert not node.backend.is_ready()
     assert node.backend.health() == ["no peers: this node is cut off; its log tells why dials fail"]
 
@@ -206,7 +206,7 @@ def test_peers_of_another_network_are_not_counted():
     node = Node()
     assert node.backend.peers() == 3
     node.core.handle(PeerConnected("a"), node.now)
-    node.core.hear_status("a", b"\7" * 32, ())
+    node.core.on_status("a", b"\7" * 32, ())
     assert node.backend.peers() == 2
 
 

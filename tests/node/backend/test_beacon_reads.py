@@ -94,7 +94,7 @@ def test_cursors_of_a_channel_are_the_newest_that_are_known():
 
 def test_a_source_that_is_behind_the_beacon_chain_has_sent_what_is_recorded():
     node = Node()
-    record = node.core.beacon.tree.head.outcome.shards[0]
+    record = node.core.beacon.final_state.shards[0]
     node.beacon_at(shard_0={"summary": with_totals(record.summary, outgoing=5)})
     assert node.backend.channels.view(0, 1) == ChannelView(5, 5, 0, False)
 

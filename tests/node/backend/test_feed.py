@@ -39,7 +39,7 @@ def test_of_a_shard_that_may_run_elsewhere_the_highest_head_is_told_wherever_it_
         return [event.number for event in told]
 
     assert heights() == []
-    state = core.beacon.tree.head.outcome
+    state = core.beacon.final_state
     core.beacon.tree.head.outcome = replace(state, shards=(state.shards[0], replace(state.shards[1], height=2, hash=b"\2" * 32)))
     assert heights() == [2]
     gossiped = SimpleNamespace(header=header(4).encode(), finalization=SimpleNamespace(root=b"\4" * 32))
@@ -62,7 +62,7 @@ def test_of_a_kept_shard_that_joins_from_a_snapshot_heads_are_told_all_the_time(
     feed.listen(told.append)
     chain = core.shards.pop(1)
     core._gather()
-    state = core.beacon.tree.head.outcome
+    state = core.beacon.final_state
     core.beacon.tree.head.outcome = replace(state, shards=(state.shards[0], replace(state.shards[1], height=2, hash=b"\2" * 32)))
     feed.after_turn()
     assert told == [HeadMoved(1, 2, b"\2" * 32, b"")]

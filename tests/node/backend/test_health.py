@@ -5,7 +5,7 @@ from dataclasses import replace
 import msgspec
 import pytest
 
-from node.backend.health import PEERLESS_MS_MAX, Vigil, still_ms_max
+from node.backend.health import NO_PEERS_TIMEOUT_MS, HealthMonitor, stall_timeout_ms
 from node.core.effects import Now, PeerConnected, PeerDisconnected, Tick
 from primitives import bls
 from primitives.genesis import GenesisValidator
@@ -13,7 +13,7 @@ from primitives.parameters import Parameters
 from tests.node.support import make_core, make_genesis
 
 START = 1_000
-STILL = still_ms_max(Parameters())
+STILL = stall_timeout_ms(Parameters())
 OTHER = bls.derive_secret_key(b"\2" * 32)
 
 
@@ -29,7 +29,7 @@ def make(*, alone: bool):
         )
         genesis = genesis.model_copy(update={"validators": (*genesis.validators, other)})
     core = make_core(genesis=genesis)
-    return core, Vigil(core, at(0))
+    return core, HealthMonitor(core, at(0))
 
 
 def grow(chain) -> None:
@@ -38,82 +38,82 @@ def grow(chain) -> None:
 
 
 def test_a_node_that_needs_others_is_cut_off_once_it_was_without_them_for_long():
-    core, vigil = make(alone=False)
-    assert not vigil.is_cut_off(at(PEERLESS_MS_MAX - 1))
-    assert vigil.problems(at(PEERLESS_MS_MAX - 1)) == []
-    assert vigil.is_cut_off(at(PEERLESS_MS_MAX))
-    assert vigil.problems(at(PEERLESS_MS_MAX)) == ["no peers: this node is cut off; its log tells why dials fail"]
-    core.handle(PeerConnected("a"), at(PEERLESS_MS_MAX + 1))
-    assert not vigil.is_cut_off(at(PEERLESS_MS_MAX + 1))
-    core.handle(PeerDisconnected("a"), at(PEERLESS_MS_MAX + 2))
-    vigil.look(at(PEERLESS_MS_MAX + 2))
-    assert not vigil.is_cut_off(at(2 * PEERLESS_MS_MAX + 1))
-    assert vigil.is_cut_off(at(2 * PEERLESS_MS_MAX + 2))
+    core, monitor = make(alone=False)
+    assert not monitor.is_isolated(at(NO_PEERS_TIMEOUT_MS - 1))
+    assert monitor.problems(at(NO_PEERS_TIMEOUT_MS - 1)) == []
+    assert monitor.is_isolated(at(NO_PEERS_TIMEOUT_MS))
+    assert monitor.problems(at(NO_PEERS_TIMEOUT_MS)) == ["no peers: this node is cut off; its log tells why dials fail"]
+    core.handle(PeerConnected("a"), at(NO_PEERS_TIMEOUT_MS + 1))
+    assert not monitor.is_isolated(at(NO_PEERS_TIMEOUT_MS + 1))
+    core.handle(PeerDisconnected("a"), at(NO_PEERS_TIMEOUT_MS + 2))
+    monitor.update(at(NO_PEERS_TIMEOUT_MS + 2))
+    assert not monitor.is_isolated(at(2 * NO_PEERS_TIMEOUT_MS + 1))
+    assert monitor.is_isolated(at(2 * NO_PEERS_TIMEOUT_MS + 2))
 
 
 def test_a_node_whose_validators_decide_alone_needs_nobody():
-    _, vigil = make(alone=True)
-    assert not vigil.is_cut_off(at(10 * PEERLESS_MS_MAX))
+    _, monitor = make(alone=True)
+    assert not monitor.is_isolated(at(10 * NO_PEERS_TIMEOUT_MS))
 
 
 def test_peers_of_another_genesis_are_none():
-    core, vigil = make(alone=False)
+    core, monitor = make(alone=False)
     core.handle(PeerConnected("a"), at(0))
-    core.hear_status("a", b"\7" * 32, ())
-    core.hear_status("a", b"\7" * 32, ())
+    core.on_status("a", b"\7" * 32, ())
+    core.on_status("a", b"\7" * 32, ())
     told = [e for e in core.handle(PeerConnected("b"), at(1)) if getattr(e, "name", "") == "peers_of_other_networks"]
     assert [e.labels for e in told] == [{"peer": "a", "genesis_root": "07" * 32}]
     core.handle(PeerDisconnected("b"), at(2))
-    vigil.look(at(2))
-    assert vigil.problems(at(PEERLESS_MS_MAX + 2)) == [
+    monitor.update(at(2))
+    assert monitor.problems(at(NO_PEERS_TIMEOUT_MS + 2)) == [
         "no peers of this network: 1 connected with another genesis; compare genesis files, correct peers"
     ]
     core.handle(PeerDisconnected("a"), at(3))
-    assert vigil.problems(at(PEERLESS_MS_MAX + 3)) == ["no peers: this node is cut off; its log tells why dials fail"]
+    assert monitor.problems(at(NO_PEERS_TIMEOUT_MS + 3)) == ["no peers: this node is cut off; its log tells why dials fail"]
 
 
 def test_a_chain_that_finalizes_nothing_is_told_of_with_the_time_and_what_is_due():
-    core, vigil = make(alone=True)
-    assert vigil.problems(at(STILL - 1)) == []
+    core, monitor = make(alone=True)
+    assert monitor.problems(at(STILL - 1)) == []
     grow(core.beacon)
-    vigil.look(at(STILL - 1))
+    monitor.update(at(STILL - 1))
     core.shards[1].pool.counts = lambda: (3, 0)
-    assert vigil.problems(at(STILL + 500)) == [
+    assert monitor.problems(at(STILL + 500)) == [
         f"chain 0 has finalized nothing for {(STILL + 500) // 1000} s although idle blocks are due",
         f"chain 1 has finalized nothing for {(STILL + 500) // 1000} s although transactions wait",
     ]
     grow(core.shards[0])
     core.shards[1].halted = "its root differs"
-    assert vigil.problems(at(STILL + 501)) == []
+    assert monitor.problems(at(STILL + 501)) == []
 
 
 def test_a_chain_that_stands_still_is_told_of_with_the_votes_that_lack():
-    core, vigil = make(alone=False)
+    core, monitor = make(alone=False)
     core.handle(PeerConnected("a"), at(0))
     core.start()
-    core.hear_status("a", core.context.genesis.root, ())
+    core.on_status("a", core.context.genesis.root, ())
     core.handle(Tick(), at(1))
     core.handle(Tick(), at(STILL))
-    assert vigil.problems(at(STILL))[0] == (
+    assert monitor.problems(at(STILL))[0] == (
         f"chain 0 has finalized nothing for {STILL // 1000} s although idle blocks are due; no vote has come from validator 1"
     )
 
 
 def test_a_clock_that_was_set_back_is_named():
-    core, vigil = make(alone=True)
+    core, monitor = make(alone=True)
     head = core.shards[1].tree.head
     head.outcome = replace(head.outcome, result=msgspec.structs.replace(head.outcome.result, timestamp=1_000))
-    assert vigil.problems(Now(START, 999_000)) == []
-    assert vigil.problems(Now(START, 960_000)) == [
+    assert monitor.problems(Now(START, 999_000)) == []
+    assert monitor.problems(Now(START, 960_000)) == [
         "this machine's clock is 40 s behind the newest block: set it, or the time of blocks stands still for as long"
     ]
 
 
 def test_the_idle_pace_is_no_alarm_however_slow_it_is():
     for idle_ms in (1_000, 5_000, 60_000):
-        assert still_ms_max(Parameters(idle_block_time_ms=idle_ms)) > idle_ms + 10_000
+        assert stall_timeout_ms(Parameters(idle_block_time_ms=idle_ms)) > idle_ms + 10_000
 
 
 @pytest.mark.parametrize("delta_ms", [100, 1_000])
 def test_a_slow_network_is_given_more_time(delta_ms):
-    assert (still_ms_max(Parameters(delta_ms=delta_ms)) - 5_000 - 8 * 500) == delta_ms * 3 * (3 + 3 * 2 + 2 * 4)
+    assert (stall_timeout_ms(Parameters(delta_ms=delta_ms)) - 5_000 - 8 * 500) == delta_ms * 3 * (3 + 3 * 2 + 2 * 4)

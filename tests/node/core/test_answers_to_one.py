@@ -3,7 +3,7 @@
 import pytest
 
 from consensus.simplex import events as simplex
-from node.core.effects import Now, PeerConnected, Publish, Tell
+from node.core.effects import Notify, Now, PeerConnected, Publish
 from p2p.messages import Finality
 from primitives.votes import EMPTY_SIGNATURE, Certificate, VoteKind
 from tests.node.support import make_core
@@ -21,5 +21,5 @@ def test_a_finalization_goes_to_the_one_that_is_behind(is_connected):
     chain.post(simplex.ChainChanged())
     chain.drain()
     effects = core._finish_turn()
-    assert [effect for effect in effects if isinstance(effect, Tell)] == [Tell("late", Finality(newest))] * is_connected
+    assert [effect for effect in effects if isinstance(effect, Notify)] == [Notify("late", Finality(newest))] * is_connected
     assert not any(isinstance(effect, Publish) for effect in effects)

@@ -24,8 +24,8 @@ class Disk(dict):
             del self[key]
 
 
-@pytest.mark.parametrize("begins_anew", [True, False])
-def test_votes_stay_on_record_while_their_instance_may_go_on(begins_anew):
+@pytest.mark.parametrize("is_resync", [True, False])
+def test_votes_stay_on_record_while_their_instance_may_go_on(is_resync):
     core, disk = make_core(), Disk()
     core.context.read, core.context.scan = disk.get, disk.scan
     disk.write(core.start())
@@ -34,8 +34,8 @@ def test_votes_stay_on_record_while_their_instance_may_go_on(begins_anew):
     assert VOTE in disk
     view = core.shards[0].engine.view
     assert view > 1
-    disk.write(core.release(0, core.context.now, begins_anew=begins_anew))
-    assert (VOTE in disk) == begins_anew
+    disk.write(core.release(0, core.context.now, is_resync=is_resync))
+    assert (VOTE in disk) == is_resync
     assert not any(key.startswith(engine_key(0, 0, b"c/")) for key in disk), "certificates of blocks that are not here"
     disk.write(core.host(0, first_head(core.context.genesis, 0), Pool(PoolLimits()), core.context.now))
-    assert core.shards[0].engine.view == (view if begins_anew else 1)
+    assert core.shards[0].engine.view == (view if is_resync else 1)

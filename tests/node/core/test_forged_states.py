@@ -44,7 +44,7 @@ class Joined:
 
 
 def test_invented_coins_are_allowed_for_however_many():
-    assert Joined(2**330).core.context.unsound == ""
+    assert Joined(2**330).core.context.imbalance == ""
 
 
 @pytest.mark.parametrize("surplus", [0, 5])
@@ -54,14 +54,14 @@ def test_balances_that_stop_adding_up_cost_this_shard_alone(surplus):
     built = node.build(2)
     built = msgspec.structs.replace(built, result=msgspec.structs.replace(built.result, supply=big(small(built.result.supply) + 1)))
     node.core.handle(BlockBuilt(0, node.head.result.hash, 2, built), NOW)
-    assert node.core.context.unsound == ""
+    assert node.core.context.imbalance == ""
     assert [chain.is_lost for _, chain in sorted(node.core.shards.items())] == [True, False]
 
 
 def test_in_version_1_no_state_comes_from_peers():
     node = Joined(5, version=1)
     node.core.handle(BlockBuilt(0, node.head.result.hash, 2, node.build(2)), NOW)
-    assert node.core.context.unsound
+    assert node.core.context.imbalance
     assert not node.core.shards[0].is_lost
 
 

@@ -6,9 +6,8 @@ import pytest
 
 from consensus.simplex import events as simplex
 from node.core.chains.chain import EXECUTIONS_LOST_MAX
-from node.core.chains.tree import Held, Status
+from node.core.chains.tree import BlockEntry, Status
 from node.core.effects import (
-    Ask,
     BlockExecuted,
     Execute,
     ExecutionWithdrawn,
@@ -17,6 +16,7 @@ from node.core.effects import (
     PeerConnected,
     Penalize,
     ResponseReceived,
+    SendRequest,
     Tick,
     Withdraw,
 )
@@ -53,8 +53,8 @@ def block_of(core, inbound=()):
 def ask(core, need, request):
     """The id under which `request` is in flight."""
     core.context.effects.clear()
-    core.context.want(need, request)
-    return next(effect.request_id for effect in core.context.effects if isinstance(effect, Ask) and effect.request == request)
+    core.context.request(need, request)
+    return next(effect.request_id for effect in core.context.effects if isinstance(effect, SendRequest) and effect.request == request)
 
 
 def blamed(effects):
@@ -83,7 +83,7 @@ def test_a_swapped_body_is_held_against_who_delivered_it(core):
     asked = ask(core, ("block", 0, root), BlocksByRoot(0, (root,)))
     core.handle(ResponseReceived(asked, Blocks((data,), ())), Now(1_001, 1_000_001))
     core.context.effects.clear()
-    core.shards[0].advance(root)
+    core.shards[0].blocks.advance(root)
     assert blamed(core.context.effects) == [("peer", BlockReason.BAD_BODY)]
     assert core.shards[0].tree.get(root) is None
 
@@ -105,7 +105,7 @@ def test_a_page_of_another_channel(core):
 
 def have_executed(chain, root):
     """As if somebody needed the block: nothing else is executed."""
-    chain._want_executed(root, 1)
+    chain.blocks.require_executed(root, 1)
     chain.drain()
     chain.dispatch()
 
@@ -121,11 +121,11 @@ def executing(core):
     """Withdrawals, and a block that is being executed although nobody waits for it any more."""
     root, data = block_of(core)
     chain = core.shards[0]
-    held = Held(chain.decode(data), data)
+    held = BlockEntry(chain.decode(data), data)
     assert chain.tree.insert(held)
     have_executed(chain, root)
     assert held.status is Status.EXECUTING
-    chain._wanted.clear()
+    chain.blocks._required.clear()
     return root, held, core.handle(Tick(), Now(1_001, 1_000_001))
 
 
@@ -133,7 +133,7 @@ def test_what_nobody_needs_any_more_is_withdrawn_and_executed_once_it_is_needed(
     root, held, effects = executing(core)
     assert Withdraw(0, root) in effects
     assert not [effect for effect in core.handle(Tick(), Now(1_002, 1_000_002)) if isinstance(effect, Withdraw)], "it was said"
-    core.shards[0]._want_executed(root, 1)
+    core.shards[0].blocks.require_executed(root, 1)
     effects = core.handle(ExecutionWithdrawn(0, root), Now(1_003, 1_000_003))
     assert [effect.root for effect in effects if isinstance(effect, Execute)] == [root]
     assert Observe("executions_withdrawn", {"shard": "0"}) in effects
@@ -155,7 +155,7 @@ def test_a_verdict_that_was_faster_than_the_withdrawal_counts(core):
 
 def test_a_block_that_no_executor_survives_is_given_up(core):
     root, data = block_of(core)
-    held = Held(core.shards[0].decode(data), data)
+    held = BlockEntry(core.shards[0].decode(data), data)
     assert core.shards[0].tree.insert(held)
     lose_executors(core, root, EXECUTIONS_LOST_MAX)
     assert held.status is Status.INVALID
@@ -168,12 +168,12 @@ def test_a_block_that_no_executor_survives_is_given_up(core):
 def test_a_final_block_is_tried_for_ever(core):
     root, data = block_of(core)
     chain = core.shards[0]
-    held = Held(chain.decode(data), data)
+    held = BlockEntry(chain.decode(data), data)
     assert chain.tree.insert(held)
     lose_executors(core, root, EXECUTIONS_LOST_MAX)
     final = Certificate(chain.instance, 1, VoteKind.FINALIZE, root, (True,), EMPTY_SIGNATURE)
     core.context.effects.clear()
-    chain._certificate_held(final)
+    chain._on_certificate(final)
     chain.dispatch()
     assert not chain.halted
     assert [effect.root for effect in core.context.effects if isinstance(effect, Execute)] == [root]
@@ -193,7 +193,7 @@ def test_one_lie_a_turn_is_all_that_is_checked(core):
 
 def test_a_block_that_opens_a_contract_too_early_is_tried_again_and_not_invalid(core):
     root, held, _ = executing(core)
-    core.shards[0]._want_executed(root, 1)
+    core.shards[0].blocks.require_executed(root, 1)
     effects = core.handle(ExecutionWithdrawn(0, root, lacks_storage=True), Now(1_003, 1_000_003))
     assert [effect.root for effect in effects if isinstance(effect, Execute)] == [root]
     assert Observe("blocks_waiting_for_storage", {"shard": "0"}) in effects

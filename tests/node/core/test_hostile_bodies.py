@@ -2,7 +2,7 @@
 
 import dataclasses
 
-from node.core.chains.tree import Held, Status
+from node.core.chains.tree import BlockEntry, Status
 from node.core.effects import Execute
 from primitives.blocks import ExtraData, ShardBlock
 from primitives.headers import ShardHeader
@@ -23,14 +23,14 @@ def test_inbound_receipts_added_by_a_relay_drop_the_body_and_not_the_block():
     )  # fmt: skip
     good, swapped = ShardBlock(header.encode(), (), ()), ShardBlock(header.encode(), (FORGED,), ())
     root = header.hash()
-    held = Held(chain.decode(swapped.encode()), swapped.encode())
+    held = BlockEntry(chain.decode(swapped.encode()), swapped.encode())
     assert chain.tree.insert(held)
-    chain.advance(root)
+    chain.blocks.advance(root)
     assert held.status is not Status.INVALID
     assert chain.tree.get(root) is None
-    assert chain.insert(root, good.encode())
+    assert chain.blocks.insert(root, good.encode())
     core.context.effects.clear()
-    chain._want_executed(root, 1)
+    chain.blocks.require_executed(root, 1)
     chain.drain()
     chain.dispatch()
     assert [effect.root for effect in core.context.effects if isinstance(effect, Execute)] == [root]

@@ -7,7 +7,7 @@ from dataclasses import replace
 
 import pytest
 
-from node.core.effects import Ask, GossipReceived, Now, Observe, PeerConnected, Penalize, ReadOutgoing, ResponseReceived
+from node.core.effects import GossipReceived, Now, Observe, PeerConnected, Penalize, ReadOutgoing, ResponseReceived, SendRequest
 from p2p.limits import GOSSIP_LIMITS
 from p2p.messages import GOSSIP_BYTES_MAX, BundleByNonce, decode_gossip, decode_response
 from p2p.topics import Topic, TopicKind
@@ -52,8 +52,8 @@ def gossip(core, bundle, topic=1):
 def answer(core, bundle, source=0):
     request = BundleByNonce(source, 1, 0, 3)
     core.context.effects.clear()
-    core.context.want(("bundle", source, 1, 3), request, interval_ms=0)
-    asked = next(effect.request_id for effect in core.context.effects if isinstance(effect, Ask) and effect.request == request)
+    core.context.request(("bundle", source, 1, 3), request, interval_ms=0)
+    asked = next(effect.request_id for effect in core.context.effects if isinstance(effect, SendRequest) and effect.request == request)
     return core.handle(ResponseReceived(asked, bundle), NOW)
 
 
@@ -143,7 +143,7 @@ def test_a_wrong_page_of_an_own_executor_blames_nobody_and_is_asked_of_a_peer(co
     assert not inbound.read(0, FORGED)
     inbound.fetch()
     assert blamed(core.context.effects) == []
-    assert [effect.request for effect in core.context.effects if isinstance(effect, Ask)] == [BundleByNonce(0, 1, 0, 3)]
+    assert [effect.request for effect in core.context.effects if isinstance(effect, SendRequest)] == [BundleByNonce(0, 1, 0, 3)]
     assert not any(isinstance(effect, Observe) and effect.name == "penalties" for effect in core.context.effects)
 
 

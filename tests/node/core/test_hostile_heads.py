@@ -50,14 +50,14 @@ def test_a_forged_finalization_is_held_against_the_peer(core):
 def test_an_older_head_does_not_take_the_place_of_a_newer_one():
     """Whoever repeats old heads could otherwise keep leaders from recording how far the shard is."""
     core = make_core(hosted=(0,), genesis=make_genesis(SHARDS))
-    genesis, state, heads = core.context.genesis, core.beacon.tree.head.outcome, ShardHeads(core.context)
+    genesis, state, heads = core.context.genesis, core.beacon.final_state, ShardHeads(core.context)
     before = ShardHeader.decode(core.shards[0].tree.head.outcome.result.header)
 
     def newest_after(height):
         header = replace(before, number=height).encode()
         root = vote_signing_root(genesis.parameters.fork_version, genesis.root, Instance(1, 0), 1, VoteKind.FINALIZE, keccak256(header))
         finalization = Certificate(Instance(1, 0), 1, VoteKind.FINALIZE, keccak256(header), (True,), KEY.sign(root))
-        is_news = heads.take(ShardHead(header, empty_summary(SHARDS), finalization), state, "peer")
+        is_news = heads.add(ShardHead(header, empty_summary(SHARDS), finalization), state, "peer")
         return is_news, ShardHeader.decode(heads.crosslinks(state)[1].header).number
 
     assert [newest_after(height) for height in (2, 1, 2, 3)] == [(True, 2), (False, 2), (False, 2), (True, 3)]

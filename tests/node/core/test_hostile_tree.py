@@ -3,12 +3,12 @@
 import pytest
 
 from consensus.simplex.events import BlockInfo
-from node.core.chains.tree import BLOCK_BYTES_HELD_MAX, BLOCKS_HELD_MAX, BlockTree, Held, Status
+from node.core.chains.tree import BLOCK_BYTES_HELD_MAX, BLOCKS_HELD_MAX, BlockEntry, BlockTree, Status
 
 
-def block(number: int, height: int, status: Status = Status.UNCHECKED, data: bytes = b"x", certified: bool = False) -> Held:
+def block(number: int, height: int, status: Status = Status.UNCHECKED, data: bytes = b"x", certified: bool = False) -> BlockEntry:
     info = BlockInfo(number.to_bytes(32, "big"), b"\xff" * 32, height, 1, 0, 0, is_boundary=False)
-    return Held(info, data, status, certified=certified)
+    return BlockEntry(info, data, status, certified=certified)
 
 
 @pytest.mark.parametrize("status", [Status.INVALID, Status.UNCHECKED])

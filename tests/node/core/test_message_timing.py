@@ -5,9 +5,9 @@ from collections import Counter
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from node.core import message_timing as passages
+from node.core import message_timing as timings
 from node.core.effects import Now
-from node.core.message_timing import STEPS, Passages
+from node.core.message_timing import STEPS, MessageTimings
 from primitives.receipts import ChannelTotals, Summary, empty_summary
 
 BEACON, SOURCE, DESTINATION = 2, 0, 1
@@ -25,9 +25,9 @@ def summary(sent=0, taken=0):
 
 class Node:
     def __init__(self):
-        self.passages, self.ms = Passages(), 0
-        self.passages.begin(SOURCE, summary(), 0)
-        self.passages.begin(DESTINATION, summary(), 0)
+        self.timings, self.ms = MessageTimings(), 0
+        self.timings.reset_shard(SOURCE, summary(), 0)
+        self.timings.reset_shard(DESTINATION, summary(), 0)
         self.height = Counter()
 
     @property
@@ -39,12 +39,12 @@ class Node:
         self.ms, self.height[chain] = at_ms, self.height[chain] + 1
         place = (chain, self.height[chain], WALL_SECONDS + at_ms // 1000 - late_seconds, at_ms - 100 if held_ms is None else held_ms)
         if chain == BEACON:
-            return told(self.passages.on_beacon_block(*place, {SOURCE: summary(sent)}, self.now))
-        return told(self.passages.on_shard_block(*place, summary(sent, taken), self.now))
+            return told(self.timings.on_beacon_block(*place, {SOURCE: summary(sent)}, self.now))
+        return told(self.timings.on_shard_block(*place, summary(sent, taken), self.now))
 
     def bundle(self, at_ms, first, end):
         self.ms = at_ms
-        return told(self.passages.on_bundle(SOURCE, DESTINATION, first, end, self.now))
+        return told(self.timings.on_bundle(SOURCE, DESTINATION, first, end, self.now))
 
 
 def told(seen):
@@ -53,7 +53,7 @@ def told(seen):
 
 def test_every_step_is_measured_from_the_one_before_it():
     node = Node()
-    queued = node.passages.on_queued(b"\1" * 32, 300, 900, Now(1_000, 1_001_000))
+    queued = node.timings.on_queued(b"\1" * 32, 300, 900, Now(1_000, 1_001_000))
     assert told([queued]) == [("included", 1, 0.6)]
     assert node.block(SOURCE, 1_000, sent=3) == [("shard_final", 3, 0.1)]
     assert node.block(SOURCE, 1_500, sent=4) == [("shard_final", 1, 0.1)]
@@ -68,16 +68,16 @@ def test_every_step_is_measured_from_the_one_before_it():
 def test_times_are_remembered_by_block_and_by_transaction():
     node = Node()
     node.block(SOURCE, 1_000, sent=1)
-    node.passages.on_queued(b"\1" * 32, 300, 900, Now(1_000, 1_001_000))
-    assert [node.passages.final_ms(*block) for block in ((SOURCE, 1), (SOURCE, 2), (BEACON, 1))] == [1_001_000, None, None]
-    assert (node.passages.queued_ms(b"\1" * 32), node.passages.queued_ms(b"\2" * 32)) == (1_000_300, None)
+    node.timings.on_queued(b"\1" * 32, 300, 900, Now(1_000, 1_001_000))
+    assert [node.timings.final_ms(*block) for block in ((SOURCE, 1), (SOURCE, 2), (BEACON, 1))] == [1_001_000, None, None]
+    assert (node.timings.queued_ms(b"\1" * 32), node.timings.queued_ms(b"\2" * 32)) == (1_000_300, None)
 
 
 def test_what_came_long_after_its_time_has_none():
     node = Node()
-    late = passages.PRESENT_SECONDS_MAX + 2
+    late = timings.BLOCK_AGE_SECONDS_MAX + 2
     assert node.block(SOURCE, 1_000, sent=2, late_seconds=late) == []
-    assert node.passages.final_ms(SOURCE, 1) is None
+    assert node.timings.final_ms(SOURCE, 1) is None
     assert node.block(SOURCE, 1_500, sent=3) == [("shard_final", 1, 0.1)]
     assert node.block(BEACON, 2_000, sent=3) == [("crosslinked", 1, 0.4), ("beacon_final", 3, 0.1)], "of the first two it is not known when"
     assert node.block(BEACON, 2_500, sent=5, late_seconds=late) == []
@@ -86,8 +86,8 @@ def test_what_came_long_after_its_time_has_none():
 
 def test_what_was_there_at_the_start_is_not_new():
     node = Node()
-    node.passages.begin(SOURCE, summary(7), 5)
-    node.passages.begin_beacon({SOURCE: summary(6)})
+    node.timings.reset_shard(SOURCE, summary(7), 5)
+    node.timings.init_beacon({SOURCE: summary(6)})
     assert node.block(SOURCE, 1_000, sent=8) == [("shard_final", 1, 0.1)]
     assert node.block(BEACON, 2_000, sent=8) == [("crosslinked", 1, 0.9), ("beacon_final", 2, 0.1)]
 
@@ -96,47 +96,47 @@ def test_what_became_void_is_measured_anew():
     node = Node()
     for sent in (1, 2, 3):
         node.block(SOURCE, 1_000 * sent, sent=sent)
-    node.passages.begin(SOURCE, summary(1), 1)
-    assert [node.passages.final_ms(SOURCE, height) for height in (1, 2, 3)] == [1_001_000, None, None]
+    node.timings.reset_shard(SOURCE, summary(1), 1)
+    assert [node.timings.final_ms(SOURCE, height) for height in (1, 2, 3)] == [1_001_000, None, None]
     node.height[SOURCE] = 1
     assert node.block(SOURCE, 9_000, sent=2) == [("shard_final", 1, 0.1)]
     assert node.block(BEACON, 9_500, sent=2)[:2] == [("crosslinked", 1, 8.4), ("crosslinked", 1, 0.4)]
 
 
 def test_a_clock_that_goes_back_makes_no_negative_time():
-    assert told([Passages().on_queued(b"\1" * 32, 900, 300, Now(1_000, 1_001_000))]) == [("included", 1, 0)]
+    assert told([MessageTimings().on_queued(b"\1" * 32, 900, 300, Now(1_000, 1_001_000))]) == [("included", 1, 0)]
 
 
 def test_the_arrival_of_a_body_is_remembered_past_its_delivery_where_it_was_seen():
     node = Node()
-    node.passages.begin_beacon({SOURCE: summary(2)})
+    node.timings.init_beacon({SOURCE: summary(2)})
     node.block(BEACON, 2_000, sent=4)
     node.bundle(2_100, 0, 2)
     node.bundle(2_300, 2, 4)
     node.block(DESTINATION, 3_000, taken=4)
-    times = [node.passages.arrived_ms(SOURCE, DESTINATION, nonce) for nonce in (0, 2, 3, 4)]
+    times = [node.timings.arrived_ms(SOURCE, DESTINATION, nonce) for nonce in (0, 2, 3, 4)]
     assert times == [None, 1_002_300, 1_002_300, None], "the first two were recorded before the node was there"
 
 
 def test_memory_is_bounded_and_the_oldest_goes_first(monkeypatch):
     for name in ("HEIGHTS_REMEMBERED_MAX", "QUEUED_REMEMBERED_MAX"):
-        monkeypatch.setattr(passages, name, 2)
+        monkeypatch.setattr(timings, name, 2)
     node = Node()
     for n in (1, 2, 3):
         node.block(SOURCE, 1_000 * n, sent=n)
-        node.passages.on_queued(bytes([n]) * 32, n, n, node.now)
-    assert [node.passages.final_ms(SOURCE, n) for n in (1, 2, 3)] == [None, 1_002_000, 1_003_000]
-    assert [node.passages.queued_ms(bytes([n]) * 32) for n in (1, 2, 3)] == [None, 1_000_002, 1_000_003]
+        node.timings.on_queued(bytes([n]) * 32, n, n, node.now)
+    assert [node.timings.final_ms(SOURCE, n) for n in (1, 2, 3)] == [None, 1_002_000, 1_003_000]
+    assert [node.timings.queued_ms(bytes([n]) * 32) for n in (1, 2, 3)] == [None, 1_000_002, 1_000_003]
 
 
 def test_marks_beyond_the_limit_are_counted_and_the_oldest_is_not_measured():
     node = Node()
-    for n in range(1, passages.MARKS_MAX + 1):
+    for n in range(1, timings.MARKS_MAX + 1):
         node.block(SOURCE, 1_000 + n, sent=n)
-    seen = node.passages.on_shard_block(SOURCE, 9_999, WALL_SECONDS, 1_000, summary(passages.MARKS_MAX + 1), node.now)
+    seen = node.timings.on_shard_block(SOURCE, 9_999, WALL_SECONDS, 1_000, summary(timings.MARKS_MAX + 1), node.now)
     assert [one.labels for one in seen if one.name == "limit_hits"] == [{"limit": "message_marks_max"}]
-    crosslinked = [count for step, count, _ in node.block(BEACON, 9_000, sent=passages.MARKS_MAX + 1) if step == "crosslinked"]
-    assert sum(crosslinked) == passages.MARKS_MAX
+    crosslinked = [count for step, count, _ in node.block(BEACON, 9_000, sent=timings.MARKS_MAX + 1) if step == "crosslinked"]
+    assert sum(crosslinked) == timings.MARKS_MAX
 
 
 @settings(deadline=None)

@@ -6,8 +6,8 @@ import msgspec
 import pytest
 
 from consensus.simplex.events import Build
-from node.core.chains.shard_outcome import ShardOutcome
-from node.core.chains.tree import Held, Status
+from node.core.chains.shard_outcome import ShardOutcome, block_info
+from node.core.chains.tree import BlockEntry, Status
 from node.core.effects import Now
 from primitives.blocks import ExtraData
 from primitives.errors import BlockReason, Fault
@@ -34,7 +34,7 @@ def executed(core, **changes):
         extra_data=ExtraData(1, 0, 1, 0, changes.pop("missing", 0)).encode(), **changes,
     )  # fmt: skip
     outcome = ShardOutcome(msgspec.structs.replace(genesis.result, header=header.encode()), genesis.summary, 0)
-    return chain, Held(chain.info_of(header), b"", Status.VALID, outcome)
+    return chain, BlockEntry(block_info(header), b"", Status.VALID, outcome)
 
 
 def chain_time(core):
@@ -43,16 +43,16 @@ def chain_time(core):
 
 def test_a_good_block_is_voted_for(core):
     chain, held = executed(core)
-    assert chain.refusal(held) is None
+    assert chain.vote_refusal(held) is None
 
 
 def test_a_timestamp_ahead_of_the_clock(core):
     drift_ms = core.context.parameters.clock_drift_max_ms
     chain, held = executed(core, timestamp=1001)
     core.context.now = Now(100_000, 1_001_000 - drift_ms)
-    assert chain.refusal(held) is None
+    assert chain.vote_refusal(held) is None
     core.context.now = Now(100_000, 1_001_000 - drift_ms - 1)
-    assert chain.refusal(held) is BlockReason.AHEAD_OF_CLOCK
+    assert chain.vote_refusal(held) is BlockReason.AHEAD_OF_CLOCK
     assert BlockReason.AHEAD_OF_CLOCK.fault is Fault.UNKNOWN
 
 
@@ -60,27 +60,27 @@ def test_a_beacon_block_ahead_of_the_clock(core):
     beacon = core.beacon
     block = beacon.tree.head
     core.context.now = Now(100_000, 0)
-    assert beacon.refusal(block) is BlockReason.AHEAD_OF_CLOCK
+    assert beacon.vote_refusal(block) is BlockReason.AHEAD_OF_CLOCK
     core.context.now = Now(100_000, 1_000_000)
-    assert beacon.refusal(block) is None
+    assert beacon.vote_refusal(block) is None
 
 
 def test_the_parents_time_is_no_reason_however_late_the_clock_is(core):
     core.context.now = Now(200_000, 0)
     chain, held = executed(core, timestamp=chain_time(core))
-    assert chain.refusal(held) is None
+    assert chain.vote_refusal(held) is None
     chain, held = executed(core, timestamp=chain_time(core) + 1)
-    assert chain.refusal(held) is BlockReason.AHEAD_OF_CLOCK
+    assert chain.vote_refusal(held) is BlockReason.AHEAD_OF_CLOCK
     beacon, made = core.beacon, []
     beacon.built = lambda parent, view, held: made.append(held)
     head = beacon.tree.head
     build = Build(base_certificate(beacon.instance, head.info.root), head.info.root, View(1), ValidatorIndex(0))
-    beacon.construct(head, build)
-    assert beacon.refusal(made[0]) is None, "its proposer's clock is as late, so it has the parent's time"
+    beacon.build_block(head, build)
+    assert beacon.vote_refusal(made[0]) is None, "its proposer's clock is as late, so it has the parent's time"
     core.context.now = Now(200_000, 10_000)
-    beacon.construct(head, build)
+    beacon.build_block(head, build)
     core.context.now = Now(200_000, 0)
-    assert beacon.refusal(made[1]) is BlockReason.AHEAD_OF_CLOCK
+    assert beacon.vote_refusal(made[1]) is BlockReason.AHEAD_OF_CLOCK
 
 
 def test_a_reference_that_lies_too_far_back(core):
@@ -88,11 +88,11 @@ def test_a_reference_that_lies_too_far_back(core):
     chain, held = executed(core)
     head = core.beacon.tree.head
     core.beacon.tree.head = dataclasses.replace(head, info=dataclasses.replace(head.info, height=lag))
-    assert chain.refusal(held) is None
+    assert chain.vote_refusal(held) is None
     core.beacon.tree.head = dataclasses.replace(head, info=dataclasses.replace(head.info, height=lag + 1))
-    assert chain.refusal(held) is None, "the view began before the beacon chain went on"
+    assert chain.vote_refusal(held) is None, "the view began before the beacon chain went on"
     chain.on_view()
-    assert chain.refusal(held) is BlockReason.REFERENCE_TOO_OLD
+    assert chain.vote_refusal(held) is BlockReason.REFERENCE_TOO_OLD
     assert BlockReason.REFERENCE_TOO_OLD.fault is Fault.UNKNOWN
 
 
@@ -111,7 +111,7 @@ def test_no_block_that_a_forced_close_would_undo(core):
         records = tuple(dataclasses.replace(record, closes_from=closes_from) for record in head.outcome.shards)
         core.beacon.tree.head = dataclasses.replace(head, outcome=dataclasses.replace(head.outcome, height=height, shards=records))
         chain.on_view()
-        assert (chain.refusal(held), chain.refusal(boundary)) == (reason, of_boundary), height
+        assert (chain.vote_refusal(held), chain.vote_refusal(boundary)) == (reason, of_boundary), height
 
 
 def sent_at(channel, moments):
@@ -126,13 +126,13 @@ def sent_at(channel, moments):
 def test_receipts_marked_missing_that_are_here(core):
     delta_ms = core.context.parameters.delta_ms
     chain, held = executed(core, missing=1 << 1)
-    assert chain.refusal(held) is None
+    assert chain.vote_refusal(held) is None
     sent_at(chain.inbound.channels[1], [100_000 - 4 * delta_ms + 1])
-    assert chain.refusal(held) is None
+    assert chain.vote_refusal(held) is None
     core.context.now = Now(200_000, 1_100_000)
-    assert chain.refusal(held) is None, "the view began before they had been here for long"
+    assert chain.vote_refusal(held) is None, "the view began before they had been here for long"
     chain.on_view()
-    assert chain.refusal(held) is BlockReason.CENSORS_RECEIPTS
+    assert chain.vote_refusal(held) is BlockReason.CENSORS_RECEIPTS
     assert BlockReason.CENSORS_RECEIPTS.fault is Fault.UNKNOWN
 
 
@@ -141,9 +141,9 @@ def test_a_busy_source_is_passed_over_no_longer_than_a_quiet_one(core):
     chain, held = executed(core, missing=1 << 1)
     channel = chain.inbound.channels[1]
     sent_at(channel, [100_000 - 4 * delta_ms, 99_990, 100_000])
-    assert chain.refusal(held) is BlockReason.CENSORS_RECEIPTS
+    assert chain.vote_refusal(held) is BlockReason.CENSORS_RECEIPTS
     incoming = list(held.outcome.summary.incoming)
     incoming[1] = EMPTY_CHANNEL.add(channel.available(0, 1), channel.form)
     summary = dataclasses.replace(held.outcome.summary, incoming=tuple(incoming))
     with_the_first = dataclasses.replace(held, outcome=dataclasses.replace(held.outcome, summary=summary))
-    assert chain.refusal(with_the_first) is None, "what it left out has been here for less"
+    assert chain.vote_refusal(with_the_first) is None, "what it left out has been here for less"

@@ -7,10 +7,10 @@ import pytest
 import trio
 
 from node.backend.controls_interface import Mining
-from node.backend.dev_mode import check_granted
+from node.backend.dev_mode import require_dev_mode
 from node.backend.feed import Feed
 from node.config import NodeConfig
-from node.core.building.times import HELD_MS
+from node.core.building.times import MANUAL_MINING_INTERVAL_MS
 from node.core.effects import DropTransaction, Mine, SetMining, SetTimestamp
 from node.core.records import CLOCK_KEY
 from node.developer.controls import COMMAND_TIMEOUT_SECONDS, MINED_BLOCKS_MAX, OPERATION_BLOCKS_MAX, TIMESTAMP_MAX, Controls
@@ -62,16 +62,16 @@ def reason_of(caught):
 
 def test_where_several_validators_must_agree_nobody_has_controls():
     with pytest.raises(InvalidControl) as caught:
-        check_granted(make_core())
+        require_dev_mode(make_core())
     assert reason_of(caught) is ControlReason.NOT_GRANTED
 
 
 def test_a_node_that_only_follows_has_no_controls():
     core = make_core(genesis=solo_genesis())
-    check_granted(core)
+    require_dev_mode(core)
     core.context = replace(core.context, local=())
     with pytest.raises(InvalidControl) as caught:
-        check_granted(core)
+        require_dev_mode(core)
     assert reason_of(caught) is ControlReason.NOT_ALONE
 
 
@@ -110,7 +110,7 @@ async def test_time_goes_on_and_ends_with_the_year_9999():
     with pytest.raises(InvalidControl):
         await controls.mine(0, 1000, 2**40)
     with pytest.raises(InvalidControl):
-        await controls.set_next_timestamp(None, core.beacon.tree.head.outcome.timestamp)
+        await controls.set_next_timestamp(None, core.beacon.final_state.timestamp)
     assert (loop.told, loop.performed, clock.offset_ms) == ([], [], 0)
     await controls.set_next_timestamp(0, newest + 7)
     assert loop.told == [SetTimestamp(0, newest + 7)]
@@ -172,7 +172,7 @@ async def test_blocks_are_mined_until_an_operation_is_in_one_and_not_for_ever(bl
     assert len(mined) == OPERATION_BLOCKS_MAX
 
 
-def test_with_automine_work_is_wanted_now_and_stays_so_when_the_core_begins_anew():
+def test_with_automine_work_is_wanted_now_and_stays_so_when_the_core_is_resync():
     core = make_core(genesis=solo_genesis())
     core.start()
     shard = core.shards[0]
@@ -181,7 +181,7 @@ def test_with_automine_work_is_wanted_now_and_stays_so_when_the_core_begins_anew
     assert not shard.wants_now(root)
     core.handle(SetMining(True), core.context.now)
     assert shard.wants_now(root)
-    core.begin(core_heads(core), {number: Pool(PoolLimits()) for number in core.shards}, core.context.now)
+    core.reset(core_heads(core), {number: Pool(PoolLimits()) for number in core.shards}, core.context.now)
     core.start()
     assert core.shards[0] is not shard
     assert core.shards[0].wants_now(root)
@@ -195,16 +195,16 @@ async def test_transactions_are_held_until_a_block_is_ordered_and_the_beacon_cha
     shard, beacon = core.shards[0], core.beacon
     assert controls.mining is Mining.PACED
     await controls.set_mining(Mining.HELD)
-    assert loop.told == [SetMining(False, HELD_MS)]
+    assert loop.told == [SetMining(False, MANUAL_MINING_INTERVAL_MS)]
     core.handle(loop.told[-1], core.context.now)
     assert (controls.mining, controls.interval_s) == (Mining.HELD, None)
-    assert shard.interval_ms(shard.tree.head.info.root) == HELD_MS
+    assert shard.interval_ms(shard.tree.head.info.root) == MANUAL_MINING_INTERVAL_MS
     assert beacon.interval_ms(beacon.tree.head.info.root) is None
     await controls.set_interval(5000)
     core.handle(loop.told[-1], core.context.now)
     assert (controls.mining, controls.interval_s) == (Mining.HELD, 5)
     await controls.set_interval(0)
-    assert loop.told[-1] == SetMining(False, HELD_MS)
+    assert loop.told[-1] == SetMining(False, MANUAL_MINING_INTERVAL_MS)
     assert await controls.drop_transaction(0, b"\x01" * 32) is False
     assert loop.told[-1] == DropTransaction(0, b"\x01" * 32)
 

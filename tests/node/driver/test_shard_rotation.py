@@ -62,7 +62,7 @@ class Node:
         self.core.shards[shard] = self.chain
         self.said.append("host")
 
-    def release(self, shard, now, begins_anew):
+    def release(self, shard, now, is_resync):
         del self.core.shards[shard]
         self.turns_between = self.turns
         self.said.append("release")

@@ -14,8 +14,7 @@ def test_beyond_the_limit_younger_receipts_count_as_old_as_the_last_mark(monkeyp
     ages = []
     for count, timestamp, taken in ((1, 10, 0), (2, 20, 0), (3, 30, 0), (4, 40, 0), (4, 50, 1), (4, 60, 2), (4, 60, 4)):
         send_receipts(core, count, timestamp, taken)
-        state = core.beacon.tree.head.outcome
-        assert state is not None
+        state = core.beacon.final_state
         found.note(state)
         ages.append(found.oldest_seconds(0, 1, now=100.0))
     assert ages == [90, 90, 90, 90, 80, 80, 0]
@@ -25,7 +24,6 @@ def test_beyond_the_limit_younger_receipts_count_as_old_as_the_last_mark(monkeyp
 def test_a_clock_that_is_behind_makes_no_negative_age() -> None:
     core, found = make_core(), PendingReceipts()
     send_receipts(core, 1, 50)
-    state = core.beacon.tree.head.outcome
-    assert state is not None
+    state = core.beacon.final_state
     found.note(state)
     assert found.oldest_seconds(0, 1, now=40.0) == 0

@@ -155,8 +155,8 @@ async def test_a_transaction_that_a_silent_peer_passed_on_is_sent() -> None:
 
 async def test_those_that_say_they_host_it_come_first_and_those_that_do_not_are_not_asked() -> None:
     guest = Guest(a=host(), b=host(), c=host())
-    guest.fetcher.tell("a", {0: 5, 2: 5})
-    guest.fetcher.tell("c", {0: 5, 1: 5, 2: 5})
+    guest.fetcher.set_heights("a", {0: 5, 2: 5})
+    guest.fetcher.set_heights("c", {0: 5, 1: 5, 2: 5})
     await guest.ask(call(1, "eth_blockNumber"))
     assert guest.network.asked == ["c"]
     guest.network.answers[PeerId("c")] = silent
@@ -166,12 +166,11 @@ async def test_those_that_say_they_host_it_come_first_and_those_that_do_not_are_
 
 async def test_a_peer_that_is_still_catching_up_comes_last() -> None:
     guest = Guest(a=host(), b=host(), c=host())
-    state = guest.core.beacon.tree.head.outcome
-    assert state is not None
+    state = guest.core.beacon.final_state
     record = replace(state.shards[1], height=WALK_BLOCKS_MAX + 1)
     guest.core.beacon.tree.head.outcome = replace(state, shards=(state.shards[0], record))
-    guest.fetcher.tell("a", {1: 0})
-    guest.fetcher.tell("c", {1: 1})
+    guest.fetcher.set_heights("a", {1: 0})
+    guest.fetcher.set_heights("c", {1: 1})
     await guest.ask(call(1, "eth_blockNumber"))
     guest.network.answers = {PeerId("a"): host()}
     await guest.ask(call(1, "eth_blockNumber"))

@@ -16,7 +16,7 @@ from tests.released import genesis
 
 
 def test_who_was_slashed_is_read_from_what_the_nodes_stored(tmp_path):
-    state = make_core().beacon.tree.head.outcome
+    state = make_core().beacon.final_state
     (validator,) = state.validators
     state = replace(state, validators=(validator, validator, replace(validator, slashed_at=9), validator))
     options, layout = Options(nodes=4, shards=2), Layout(tmp_path)

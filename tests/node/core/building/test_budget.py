@@ -1,33 +1,33 @@
 """Blocks get smaller as long as the others do not keep up, and larger again."""
 
-from node.core.building.budget import LEAST_SHARE, Allowance
+from node.core.building.budget import MIN_BUDGET_DIVISOR, ExecutionBudget
 
 
 def test_a_block_that_is_not_in_the_chain_halves_the_next():
-    allowance = Allowance(640)
+    allowance = ExecutionBudget(640)
     assert allowance.next(()) == 320, "nothing is known yet"
-    allowance.built(b"a")
+    allowance.on_built(b"a")
     assert allowance.next([b"b"]) == 160
     assert allowance.next([b"b"]) == 160, "one block is judged once"
 
 
 def test_a_block_that_others_took_lets_the_next_hold_more():
-    allowance = Allowance(640)
-    allowance.built(b"a")
+    allowance = ExecutionBudget(640)
+    allowance.on_built(b"a")
     assert allowance.next([b"a", b"b"]) == 481
-    allowance.built(b"c")
-    allowance.final(b"b")
-    allowance.final(b"c")
+    allowance.on_built(b"c")
+    allowance.on_final(b"b")
+    allowance.on_final(b"c")
     assert allowance.next(()) == 640
 
 
 def test_it_stays_within_its_bounds():
-    allowance = Allowance(640)
+    allowance = ExecutionBudget(640)
     for _ in range(20):
-        allowance.built(b"a")
+        allowance.on_built(b"a")
         allowance.next(())
-    assert allowance.next(()) == 640 // LEAST_SHARE
+    assert allowance.next(()) == 640 // MIN_BUDGET_DIVISOR
     for _ in range(20):
-        allowance.built(b"a")
-        allowance.final(b"a")
+        allowance.on_built(b"a")
+        allowance.on_final(b"a")
     assert allowance.next(()) == 640

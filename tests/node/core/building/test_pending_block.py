@@ -2,7 +2,7 @@
 
 from types import SimpleNamespace
 
-from node.core.building.pending_block import CANDIDATES_WAITING_MAX, FILL_MS, RESTART_WORKED_MS_MAX, SEAL_MS, Assembly
+from node.core.building.pending_block import CANDIDATES_WAITING_MAX, FILL_MS, RESTART_WORKED_MS_MAX, SEAL_MS, PendingBlock
 from shard.results import BuildContext, FillProgress
 
 
@@ -25,7 +25,7 @@ def context(timestamp=100, available=None):
 
 
 def assemble(count, **given):
-    return Assembly(0, b"p", context(**given), Draw(count))
+    return PendingBlock(0, b"p", context(**given), Draw(count))
 
 
 def numbers(build):

@@ -5,7 +5,7 @@ from dataclasses import replace
 from hypothesis import given
 from hypothesis import strategies as st
 
-from node.core.building.scheduler import Desk
+from node.core.building.scheduler import ExecutorScheduler
 from node.core.effects import Build, Execute
 
 
@@ -38,44 +38,44 @@ def ask(desk, assembly=None, needed=(), held=range(10)):
 
 
 def test_one_thing_at_a_time_and_an_own_block_that_is_due_first():
-    desk, own = Desk(), Assembly(is_due=True)
+    desk, own = ExecutorScheduler(), Assembly(is_due=True)
     for work in (execution(1), execution(2)):
         desk.add(work)
     assert ask(desk, own, needed=(2, 1)) == build(is_sealed=True)
     assert ask(desk, own, needed=(2, 1)) is None, "it is at work"
-    desk.answered()
+    desk.on_done()
     assert ask(desk, own, needed=(2, 1)) == execution(2)
-    desk.answered()
+    desk.on_done()
     assert ask(desk, own, needed=(2, 1)) == execution(1)
-    desk.answered()
+    desk.on_done()
     assert ask(desk, own, needed=(2, 1)) is None
 
 
 def test_an_own_block_that_is_not_due_waits_for_what_others_wait_for():
-    desk, own = Desk(), Assembly(is_due=False)
+    desk, own = ExecutorScheduler(), Assembly(is_due=False)
     desk.add(execution(1))
     assert ask(desk, own, needed=(1,)) == execution(1)
-    desk.answered()
+    desk.on_done()
     assert ask(desk, own, needed=(1,)) == build(is_sealed=False)
 
 
 def test_a_block_nobody_waits_for_waits_until_somebody_does_or_it_is_gone():
-    desk = Desk()
+    desk = ExecutorScheduler()
     desk.add(execution(1))
     desk.add(execution(2))
     assert ask(desk) is None
     assert ask(desk, needed=(2,)) == execution(2)
-    desk.answered()
+    desk.on_done()
     assert ask(desk, held=(2,)) is None
     assert ask(desk, needed=(1,)) is None, "it was no longer held"
 
 
 @given(st.lists(st.one_of(st.integers(0, 9).map(execution), st.none())))
 def test_all_that_stays_needed_is_given_out_in_the_end(steps):
-    desk, due, given_out = Desk(), set(), set()
+    desk, due, given_out = ExecutorScheduler(), set(), set()
     for step in steps:
         if step is None:
-            desk.answered()
+            desk.on_done()
             work = ask(desk, needed=range(10))
             if isinstance(work, Execute):
                 given_out.add(work.root)
@@ -84,7 +84,7 @@ def test_all_that_stays_needed_is_given_out_in_the_end(steps):
             due.add(step.root)
             given_out.discard(step.root)
     for _ in range(12):
-        desk.answered()
+        desk.on_done()
         work = ask(desk, needed=range(10))
         if isinstance(work, Execute):
             given_out.add(work.root)
@@ -92,7 +92,7 @@ def test_all_that_stays_needed_is_given_out_in_the_end(steps):
 
 
 def test_what_is_out_is_withdrawn_once_when_nobody_needs_it_any_more():
-    desk = Desk()
+    desk = ExecutorScheduler()
     assert desk.withdraw(needed_by()) is None, "nothing is out"
     desk.add(execution(1))
     assert ask(desk, needed=(1,)) == execution(1)
@@ -100,7 +100,7 @@ def test_what_is_out_is_withdrawn_once_when_nobody_needs_it_any_more():
     assert desk.withdraw(needed_by(2)) == execution(1).root
     assert desk.withdraw(needed_by(2)) is None, "it has been said"
     assert ask(desk, needed=(1,)) is None, "it has not ended yet"
-    desk.answered()
+    desk.on_done()
     assert ask(desk, needed=(1,)) is None, "nothing waits"
     desk.add(execution(1))
     assert ask(desk, needed=(1,)) == execution(1)
@@ -108,10 +108,10 @@ def test_what_is_out_is_withdrawn_once_when_nobody_needs_it_any_more():
 
 
 def test_neither_a_final_block_nor_one_of_our_own_is_withdrawn():
-    desk, final = Desk(), replace(execution(1), certified=True)
+    desk, final = ExecutorScheduler(), replace(execution(1), certified=True)
     desk.add(final)
     assert ask(desk, needed=(1,)) == final
     assert desk.withdraw(needed_by()) is None
-    desk.answered()
+    desk.on_done()
     assert ask(desk, Assembly(is_due=True)) == build(is_sealed=True)
     assert desk.withdraw(needed_by()) is None

@@ -5,7 +5,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from node.core.chains.evidence import CLIENT, EVIDENCE_CHECKED_PER_SECOND_MAX, EvidenceBook
+from node.core.chains.evidence import CLIENT, EVIDENCE_CHECKED_PER_SECOND_MAX, EvidencePool
 from primitives.blocks import Evidence
 from primitives.errors import Busy, InvalidBlock
 from primitives.votes import VoteKind
@@ -16,9 +16,9 @@ def test_junk_of_clients_does_not_keep_out_evidence_of_peers():
     network, ignore = Network(), lambda *_, **__: None
     context = SimpleNamespace(
         parameters=network.parameters, genesis=network.genesis, scheme=network.scheme, now=SimpleNamespace(monotonic_ms=0),
-        scan=lambda _: {}, persist=ignore, say=ignore, observe=ignore,
+        scan=lambda _: {}, persist=ignore, broadcast=ignore, observe=ignore,
     )  # fmt: skip
-    book = EvidenceBook(context)
+    book = EvidencePool(context)
     true = Evidence(*(network.vote(1, 1, VoteKind.NOTARIZE, bytes([i]) * 32) for i in (1, 2)))
     junk = replace(true, second=replace(true.second, signature=bytes(96)))
     for _ in range(EVIDENCE_CHECKED_PER_SECOND_MAX):

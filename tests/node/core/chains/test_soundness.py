@@ -7,7 +7,7 @@ import pytest
 
 from consensus.beacon.genesis import build_genesis_state
 from consensus.signatures import BlsScheme
-from node.core.chains.soundness import WITHHELD, complaint_about_block, complaint_about_record, complaint_about_state
+from node.core.chains.supply_checks import ABSTENTION_NOTICE, block_imbalance, record_imbalance, state_imbalance
 from node.core.core import Core
 from node.core.effects import BlockBuilt, BlockFilled, Build, Finalize, Now, Observe, Persist, Publish, ShardFinalized, Tick
 from node.core.records import HeadRecord, head_key
@@ -89,7 +89,7 @@ def honest(shard, built):
 def test_a_node_that_adds_up_proposes_and_votes():
     core, said, observed = live(honest)
     assert {message.vote.instance.chain for message in said if isinstance(message, Proposal)} == {0, 1, 2}
-    assert (core.context.unsound, observed) == ("", [])
+    assert (core.context.imbalance, observed) == ("", [])
 
 
 def test_a_wrong_balance_of_one_shard_ends_the_votes_of_all_chains():
@@ -98,8 +98,8 @@ def test_a_wrong_balance_of_one_shard_ends_the_votes_of_all_chains():
         return msgspec.structs.replace(built, result=msgspec.structs.replace(built.result, supply=big(supply)))
 
     core, said, observed = live(one_wei_more)
-    assert observed == [f"the balances of shard 1 are off by 1 wei at block 1: {WITHHELD}"]
-    assert core.context.unsound == observed[0]
+    assert observed == [f"the balances of shard 1 are off by 1 wei at block 1: {ABSTENTION_NOTICE}"]
+    assert core.context.imbalance == observed[0]
     assert not any(message.vote.instance.chain == 1 for message in said if isinstance(message, Proposal))
     quiet, again = live_on(core, 40)
     assert (quiet, again) == ([], [])
@@ -117,9 +117,9 @@ def live_on(core, steps):
 @pytest.mark.parametrize("wei", [-3, 7])
 def test_a_wrong_beacon_state_is_found_at_the_start(wei):
     core, said, observed = live(honest, state_changes={"genesis_wei": 2 * 10**22 + 32 * 10**18 - wei})
-    assert core.context.unsound == f"the supply invariant is off by {wei} wei at beacon block 0: {WITHHELD}"
+    assert core.context.imbalance == f"the supply invariant is off by {wei} wei at beacon block 0: {ABSTENTION_NOTICE}"
     assert said == []
-    assert observed == [core.context.unsound]
+    assert observed == [core.context.imbalance]
 
 
 def test_a_wrong_balance_that_was_stored_is_found_again_at_the_next_start():
@@ -128,7 +128,7 @@ def test_a_wrong_balance_that_was_stored_is_found_again_at_the_next_start():
     supply = small(heads[0].result.supply)
     heads[0] = msgspec.structs.replace(heads[0], result=msgspec.structs.replace(heads[0].result, supply=big(supply - 2)))
     core, said, _ = live(honest, heads)
-    assert core.context.unsound == f"the balances of shard 0 are off by -2 wei at block 0: {WITHHELD}"
+    assert core.context.imbalance == f"the balances of shard 0 are off by -2 wei at block 0: {ABSTENTION_NOTICE}"
     assert said == []
 
 
@@ -152,26 +152,26 @@ def test_a_difference_that_came_with_a_state_is_reported_and_allowed_for():
     core = start(-5)
     effects = core.start()
     assert [effect.labels["wei"] for effect in effects if isinstance(effect, Observe) and effect.name == "supply_differs"] == ["-5"]
-    assert core.context.unsound == ""
+    assert core.context.imbalance == ""
     store.update({effect.key: effect.value for effect in effects if isinstance(effect, Persist) and effect.value is not None})
     certificate = base_certificate(Instance(0, 0), built.result.hash)
     store[head_key(0)] = HeadRecord(built.result.hash, 1, certificate).encode()
-    assert start(-5).context.unsound == ""
-    assert start(-4).context.unsound == f"the balances of shard 0 are off by 1 wei at block 1: {WITHHELD}"
+    assert start(-5).context.imbalance == ""
+    assert start(-4).context.imbalance == f"the balances of shard 0 are off by 1 wei at block 1: {ABSTENTION_NOTICE}"
 
 
 def test_every_sum_is_exact():
     genesis = make_genesis()
     made = executors(genesis)
     _, state = build_genesis_state(genesis, genesis_of_shards(genesis, {shard: one.head() for shard, one in made.items()}))
-    assert complaint_about_state(state) == complaint_about_record(0, state, 10**22) == ""
+    assert state_imbalance(state) == record_imbalance(0, state, 10**22) == ""
     moved = replace(state, shards=(replace(state.shards[0], supply=10**22 - 1), replace(state.shards[1], supply=10**22 + 1)))
-    assert complaint_about_state(moved) == "", "two wrongs that make a right in the whole"
-    assert complaint_about_record(0, moved, 10**22).startswith("the recorded supply of shard 0 is off by -1 wei")
-    assert complaint_about_record(1, moved, 10**22).startswith("the recorded supply of shard 1 is off by 1 wei")
+    assert state_imbalance(moved) == "", "two wrongs that make a right in the whole"
+    assert record_imbalance(0, moved, 10**22).startswith("the recorded supply of shard 0 is off by -1 wei")
+    assert record_imbalance(1, moved, 10**22).startswith("the recorded supply of shard 1 is off by 1 wei")
     sent = replace(EMPTY_CHANNEL, value=30)
     outgoing, incoming = (EMPTY_CHANNEL, sent, sent), (EMPTY_CHANNEL, sent, EMPTY_CHANNEL)
     summary = replace(empty_summary(2), burned=5, fees=1, outgoing=outgoing, incoming=incoming)
     assert summary.net == -36
-    assert complaint_about_block(0, 1, 64, 100, summary) == ""
-    assert complaint_about_block(0, 1, 65, 100, summary).startswith("the balances of shard 0 are off by 1 wei at block 1")
+    assert block_imbalance(0, 1, 64, 100, summary) == ""
+    assert block_imbalance(0, 1, 65, 100, summary).startswith("the balances of shard 0 are off by 1 wei at block 1")

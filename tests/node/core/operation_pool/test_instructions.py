@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 
-from node.core.chains.soundness import complaint_about_state
+from node.core.chains.supply_checks import state_imbalance
 from node.core.effects import Penalize
 from p2p.messages import OperationBatch
 from primitives.instructions import Instruction, InstructionKind, instruction_message
@@ -27,9 +27,9 @@ def signed(core, **changes):
 
 def hear(core, *instructions):
     """What waits for a block then, and whether the peer is blamed."""
-    core.instructions.take(OperationBatch(tuple(map(encode_operation, instructions))), "peer")
+    core.instructions.add_batch(OperationBatch(tuple(map(encode_operation, instructions))), "peer")
     effects = core.context.effects
-    return core.instructions.pending(core.beacon.tree.head.outcome), any(isinstance(effect, Penalize) for effect in effects)
+    return core.instructions.pending(core.beacon.final_state), any(isinstance(effect, Penalize) for effect in effects)
 
 
 @pytest.mark.parametrize("changes", [
@@ -50,7 +50,7 @@ def test_one_instruction_of_a_validator_waits(core):
 
 
 def test_wei_that_moved_without_a_flow_are_noticed(core):
-    state = core.beacon.tree.head.outcome
-    assert complaint_about_state(state) == ""
+    state = core.beacon.final_state
+    assert state_imbalance(state) == ""
     poorer = replace(state.validators[0], stake=state.validators[0].stake - 1)
-    assert "do not give stakes, treasury" in complaint_about_state(replace(state, validators=(poorer,), treasury=1))
+    assert "do not give stakes, treasury" in state_imbalance(replace(state, validators=(poorer,), treasury=1))

@@ -37,19 +37,19 @@ def test_a_pushed_page_counts_once_its_end_is_recorded() -> None:
     inbound.advance_target(totals(3), 5)
     assert inbound.available(0, 3) == RECEIPTS[:3]
     assert inbound.gap() is None
-    assert inbound.held_since_ms(2) == 5
-    assert inbound.held_since_ms(3) is None
+    assert inbound.proven_at_ms(2) == 5
+    assert inbound.proven_at_ms(3) is None
 
 
 def test_a_page_is_news_once_it_is_proven() -> None:
     inbound = channel()
     inbound.offer(page(0, 3), 1)
-    assert inbound.news == []
+    assert inbound.newly_proven == []
     inbound.advance_target(totals(3), 5)
     inbound.advance_base(totals(3))
     inbound.advance_target(totals(4), 6)
     inbound.offer(page(3, 4), 7)
-    assert inbound.news == [(0, 3), (3, 4)]
+    assert inbound.newly_proven == [(0, 3), (3, 4)]
 
 
 def test_all_that_lacks_is_told_not_only_the_page_asked_for() -> None:

@@ -6,7 +6,7 @@ from consensus.simplex.events import BlockInfo
 from node.core import effects as fx
 from node.core.core import Core
 from node.core.records import beacon_block_key, certificate_key
-from node.core.sync.ranges import RANGES_HELD_MAX, WALK_BLOCKS_MAX, Ranges, check_range, is_far
+from node.core.sync.ranges import RANGES_HELD_MAX, WALK_BLOCKS_MAX, RangeSync, check_range, is_far
 from p2p.messages import BLOCKS_PER_RESPONSE_MAX, Blocks, BlocksByRange
 from primitives.errors import BlockReason, ConsensusReason, Fault, InvalidBlock
 from primitives.votes import EMPTY_SIGNATURE, Certificate, Instance, VoteKind
@@ -33,31 +33,31 @@ def certificate(height: int, kind: VoteKind = VoteKind.FINALIZE, instance: Insta
 
 
 def test_one_range_after_the_other_up_to_a_bound() -> None:
-    ranges = Ranges()
-    assert ranges.wanted(0) is None
-    ranges.hear("peer", 1000)
-    ranges.hear("liar", 900)
+    ranges = RangeSync()
+    assert ranges.next_range(0) is None
+    ranges.on_peer_status("peer", 1000)
+    ranges.on_peer_status("liar", 900)
     assert ranges.peer == "peer"
     for number in range(RANGES_HELD_MAX):
         first = 1 + number * BLOCKS_PER_RESPONSE_MAX
-        assert ranges.wanted(0) == (first, BLOCKS_PER_RESPONSE_MAX)
+        assert ranges.next_range(0) == (first, BLOCKS_PER_RESPONSE_MAX)
         ranges.push(first + BLOCKS_PER_RESPONSE_MAX - 1, certificate(number + 1))
-    assert ranges.wanted(0) is None
+    assert ranges.next_range(0) is None
     assert ranges.front(0) == certificate(1)
     assert ranges.front(BLOCKS_PER_RESPONSE_MAX) == certificate(2)
-    assert ranges.wanted(BLOCKS_PER_RESPONSE_MAX) == (1 + RANGES_HELD_MAX * BLOCKS_PER_RESPONSE_MAX, BLOCKS_PER_RESPONSE_MAX)
+    assert ranges.next_range(BLOCKS_PER_RESPONSE_MAX) == (1 + RANGES_HELD_MAX * BLOCKS_PER_RESPONSE_MAX, BLOCKS_PER_RESPONSE_MAX)
     assert ranges.front(1000) is None
 
 
 def test_the_last_range_is_as_long_as_what_is_left() -> None:
-    ranges = Ranges()
-    ranges.hear("peer", 70)
-    assert ranges.wanted(65) == (66, 5)
-    assert ranges.wanted(70) is None
+    ranges = RangeSync()
+    ranges.on_peer_status("peer", 70)
+    assert ranges.next_range(65) == (66, 5)
+    assert ranges.next_range(70) is None
 
 
 def test_a_range_that_leads_nowhere_new_is_not_kept() -> None:
-    ranges = Ranges()
+    ranges = RangeSync()
     ranges.push(10, certificate(10))
     ranges.push(10, certificate(9))
     ranges.push(8, certificate(8))
@@ -66,12 +66,12 @@ def test_a_range_that_leads_nowhere_new_is_not_kept() -> None:
 
 
 def test_a_height_that_nobody_has_is_forgotten_when_it_does_not_come() -> None:
-    ranges = Ranges()
-    ranges.hear("liar", 2**63)
+    ranges = RangeSync()
+    ranges.on_peer_status("liar", 2**63)
     ranges.fail()
-    assert ranges.wanted(0) is None
-    ranges.hear("peer", 5)
-    assert (ranges.wanted(0), ranges.peer) == ((1, 5), "peer")
+    assert ranges.next_range(0) is None
+    ranges.on_peer_status("peer", 5)
+    assert (ranges.next_range(0), ranges.peer) == ((1, 5), "peer")
 
 
 def test_what_is_near_is_pulled_by_root() -> None:
@@ -120,7 +120,7 @@ class Late:
     def offer(self, blocks: Blocks) -> list[fx.Effect]:
         """As the answer to the range that the node asks for when it hears how far the peer is."""
         self.core.beacon.catch_up("peer", self.last)
-        asked = [e for e in self.core.handle(fx.OutgoingRead(7, 7, None), self.now) if isinstance(e, fx.Ask)]
+        asked = [e for e in self.core.handle(fx.OutgoingRead(7, 7, None), self.now) if isinstance(e, fx.SendRequest)]
         (ask,) = [e for e in asked if isinstance(e.request, BlocksByRange)]
         assert ask.request == BlocksByRange(self.core.beacon.number, 1, self.last)
         return self.core.handle(fx.ResponseReceived(ask.request_id, blocks), self.now)
@@ -143,7 +143,7 @@ def test_a_newer_finalization_whose_blocks_are_not_here_holds_nothing_up() -> No
     late = Late()
     newest = late.node.core.beacon.certificate
     assert newest is not None
-    late.core.beacon._pending = newest
+    late.core.beacon.pending_finalization = newest
     late.offer(late.blocks)
     assert late.height() == late.last
 

@@ -1,6 +1,6 @@
 """Personas that are late, or lie about heights and receipts."""
 
-from node.core.effects import Ask, Publish
+from node.core.effects import Publish, SendRequest
 from node.faults.personas.messengers import HEIGHTS_LIED_MAX
 from p2p.messages import Blocks, BlocksByRange, BlocksByRoot, BundleByNonce, Status, TransactionBatch, encode_request
 from p2p.topics import Topic, TopicKind
@@ -24,7 +24,7 @@ def test_a_lagger_sends_everything_late_and_receives_late():
 def test_a_height_liar_lies_to_whom_it_asks_and_who_asks_and_cuts_blocks_short():
     liar, request = persona("height-liar"), encode_request(STATUS)
     told = [Status.decode(liar.answer(request, STATUS.encode())) for _ in range(50)]
-    told += [ask.request for _ in range(50) for ask in liar.alter(Ask(1, "peer", STATUS))]
+    told += [ask.request for _ in range(50) for ask in liar.alter(SendRequest(1, "peer", STATUS))]
     assert {lie.genesis_root for lie in told} == {GENESIS.root}
     heights = [lie.chains[0].height for lie in told]
     assert all(height == 0 or 7 <= height <= 7 + HEIGHTS_LIED_MAX for height in heights)

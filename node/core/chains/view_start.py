@@ -12,7 +12,7 @@ CROSSLINKING_BLOCKS = 2
 
 
 @dataclass(frozen=True, slots=True)
-class ViewBegan:
+class ViewStart:
     """How long its block takes to build, and to execute here, is not held against the leader: a limit would be a stop for slow machines."""
 
     at_ms: int
@@ -30,7 +30,7 @@ class ViewBegan:
     """The instance is closed by force so soon that not even its boundary can be crosslinked in time."""
 
     @classmethod
-    def now(cls, context: Context, beacon: BeaconChain, shard: int, epoch: int) -> ViewBegan:
+    def now(cls, context: Context, beacon: BeaconChain, shard: int, epoch: int) -> ViewStart:
         """As things are now; `epoch` is that of the shard's running instance."""
         state = beacon.newest_state
         record = state.shards[shard]
