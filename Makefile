@@ -13,7 +13,7 @@ WITH_PROCESSES := tests/e2e tests/docker tests/network
 ON_COMPILED := PYTHONSAFEPATH=1 PYTHONPATH="$(CURDIR)/build/compiled"
 COMPILED ?=
 
-.PHONY: help setup setup-checks up test test-long test-unit test-simulation test-e2e test-network test-docker clients soak-network test-rotation floods conformance differential fuzz check lint types imports contracts example bench bench-compiled compiled seeds mutations receipts receipts-broken economy rpc-page terminal-pictures screenshots lock clean
+.PHONY: help setup setup-checks up test test-long test-unit test-simulation test-e2e test-network test-docker clients soak-network test-rotation floods conformance differential fuzz check lint types imports source contracts example bench bench-compiled compiled seeds mutations receipts receipts-broken economy rpc-page terminal-pictures screenshots lock clean
 
 help: ## List the targets
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  %-18s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -74,16 +74,20 @@ differential: setup ## Random programs on both engines, which must agree; SECOND
 fuzz: setup ## Ask every JSON-RPC method with made-up arguments; EXAMPLES=50 batches of each
 	FUZZ_EXAMPLES=$(or $(EXAMPLES),50) $(PYTHON) -m pytest -n $(TEST_JOBS) tests/node/rpc/fuzzing $(ARGS)
 
-check: setup-checks lint types imports contracts ## Lint, types, who-imports-whom, contract artefacts
+check: setup-checks lint types imports source contracts ## Lint, types, who-imports-whom, contract artefacts
 
 lint: setup
 	$(PYTHON) -m ruff check .
+	$(PYTHON) -m ruff format --check .
 
 types: setup
 	$(PYTHON) -m mypy $(HAVE)
 
 imports: setup
 	.venv/bin/lint-imports --cache-dir .import_linter_cache
+
+source: setup
+	$(PYTHON) -m tools.check_source
 
 contracts: setup-checks
 	$(PYTHON) -m shard.contracts.build --check

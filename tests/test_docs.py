@@ -11,6 +11,7 @@ from primitives.hashing import keccak256
 from primitives.parameters import Parameters
 from shardnet.cli.options import with_checksum
 from shardnet.cluster.layout import GENESIS_OPTIONS, flag
+from tools.citations import anchors
 
 ROOT = Path(__file__).parent.parent
 PAGES = sorted(page for page in [*ROOT.glob("*.md"), *(ROOT / "docs").rglob("*.md")] if "node_modules" not in page.parts)
@@ -20,12 +21,6 @@ README = ROOT / "README.md"
 
 def without_code(text: str) -> str:
     return re.sub(r"`[^`\n]*`", "", re.sub(r"^```.*?^```", "", text, flags=re.MULTILINE | re.DOTALL))
-
-
-def anchors(page: Path) -> set[str]:
-    """As GitHub makes them of headings."""
-    headings = re.findall(r"^#+ (.+)$", page.read_text(), re.MULTILINE)
-    return {re.sub(r"[^\w\- ]", "", heading.lower()).replace(" ", "-") for heading in headings}
 
 
 def links(page: Path) -> list[str]:

@@ -1,0 +1,54 @@
+"""Each source check reports its own fault, and accepts the permitted form."""
+
+import pytest
+
+from tools.check_source import problems
+
+VALID = {
+    "docs/guide/operating.md": "# Operating\n\n## Data folder\n",
+    "primitives/rules.py": "NEWEST = 2\nis_old = parameters.rules_version == 1\n",
+    "shardnet/cli/up.py": "import click\nfrom node import wiring\n",
+    "shardnet/client/sender.py": "account.sign_transaction({})\n",
+    "benchmarks/load.py": "import rich\naccount.sign_transaction({})\n",
+    "node/__init__.py": "",
+    "node/wiring.py": '"""Reads `node.toml` (docs/guide/operating.md#data-folder), `primitives.rules.NEWEST` and primitives/rules.py."""\n',
+}
+
+
+def check(root, changes):
+    for name, text in (VALID | changes).items():
+        (root / name).parent.mkdir(parents=True, exist_ok=True)
+        (root / name).write_text(text)
+    return problems(root)
+
+
+def test_a_valid_tree_passes(tmp_path):
+    assert check(tmp_path, {}) == []
+
+
+@pytest.mark.parametrize(
+    ("source", "message"),
+    [
+        ("def start():\n    import shardnet.cli.up\n", "import cycle"),
+        ("if TYPE_CHECKING:\n    from shardnet.cli.up import Options\n", "import cycle"),
+        ("from rich.table import Table\n", "only shardnet.cli imports"),
+        ("account.sign_transaction({})\n", "shardnet.client.sender"),
+        ("is_new = 1 < self._rules_version\n", "instead of rules_version"),
+        ("class _Desk: ...\n", "_Desk is retired"),
+        ('LIMIT = 1\n"""Of a block."""\n', 'not with "Of"'),
+        ('"""See docs/operating.md."""\n', "docs/operating.md does not exist"),
+        ('"""See docs/guide/operating.md#ports."""\n', "has no heading #ports"),
+        ('"""See node/core/desk.py."""\n', "node/core/desk.py does not exist"),
+        ('"""See NOTES.md."""\n', "NOTES.md does not exist"),
+        ('"""See `primitives.rules.OLDEST`."""\n', "primitives.rules.OLDEST does not exist"),
+        ('"""See `node.views.interface`."""\n', "node.views.interface does not exist"),
+        ('"""Pace blocks (PROTOCOL 2)."""\n', "not a page of the manual"),
+    ],
+)
+def test_a_fault_is_reported(tmp_path, source, message):
+    (problem,) = check(tmp_path, {"node/wiring.py": source})
+    assert message in problem
+
+
+def test_a_retired_module_name_is_reported(tmp_path):
+    assert check(tmp_path, {"node/vigil.py": ""}) == ["node/vigil.py: this module name is retired: use the usual technical term"]

@@ -1,0 +1,93 @@
+"""Enforces the rules of CONTRIBUTING.md#checks that ruff, mypy and import-linter do not cover. `make check` runs it."""
+
+from __future__ import annotations
+
+import ast
+import graphlib
+import re
+import sys
+from collections.abc import Iterator
+from pathlib import Path
+
+from tools.citations import broken_citations
+from tools.source_tree import PRODUCT_PACKAGES, SourceTree
+
+RETIRED_CLASSES = frozenset(
+    "Allowance Artefact Assembly Desk Examiner Gathering Guest Held Journey Passages Past Returning Vigil Wanted".split()
+)
+RETIRED_MODULES = frozenset(
+    "allowance allowances assembly belonging carrying desk elsewhere gone grants instructing journey lives passages passing past returning "
+    "speech vigil".split()
+)
+_VAGUE_OPENING = re.compile(r"(What|Who|Of|Likewise)\b")
+
+
+def import_cycles(tree: SourceTree) -> Iterator[str]:
+    """Yield a message for the first cycle between modules."""
+    graph = {
+        module.name: {target.name for _, dotted in module.imports() if (target := tree.module_of(dotted)) and target is not module}
+        for module in tree
+    }
+    try:
+        graphlib.TopologicalSorter(graph).prepare()
+    except graphlib.CycleError as error:
+        yield "import cycle: " + " -> ".join(reversed(error.args[1]))
+
+
+def terminal_imports(tree: SourceTree) -> Iterator[str]:
+    """Yield a message for each import of click or rich outside the command line."""
+    for module in tree:
+        if module.is_within(*PRODUCT_PACKAGES) and not module.is_within("shardnet.cli", "shardnet.simulator.seeds"):
+            for line, dotted in module.imports():
+                if dotted.partition(".")[0] in ("click", "rich"):
+                    yield f"{module.path}:{line}: only shardnet.cli imports click and rich"
+
+
+def stray_signing(tree: SourceTree) -> Iterator[str]:
+    """Yield a message for each use of `sign_transaction` outside the client."""
+    for module in tree:
+        if module.is_within(*PRODUCT_PACKAGES) and not module.is_within("shardnet.client"):
+            for node in module.nodes:
+                if isinstance(node, ast.Attribute) and node.attr == "sign_transaction":
+                    yield f"{module.path}:{node.lineno}: sign transactions with shardnet.client.sender"
+
+
+def version_comparisons(tree: SourceTree) -> Iterator[str]:
+    """Yield a message for each comparison of `rules_version` outside `primitives`."""
+    for module in tree:
+        for node in () if module.is_within("primitives") else module.nodes:
+            if isinstance(node, ast.Compare) and any(
+                ast.unparse(side).endswith("rules_version") for side in (node.left, *node.comparators)
+            ):
+                yield f"{module.path}:{node.lineno}: check a field of primitives.rules.Rules instead of rules_version"
+
+
+def retired_names(tree: SourceTree) -> Iterator[str]:
+    """Yield a message for each class or module whose name was replaced by an ordinary term."""
+    for module in tree:
+        if module.path.stem in RETIRED_MODULES:
+            yield f"{module.path}: this module name is retired: use the usual technical term"
+        for node in module.nodes:
+            if isinstance(node, ast.ClassDef) and node.name.lstrip("_") in RETIRED_CLASSES:
+                yield f"{module.path}:{node.lineno}: the name {node.name} is retired: use the usual technical term"
+
+
+def vague_docstrings(tree: SourceTree) -> Iterator[str]:
+    """Yield a message for each docstring that opens without a subject or a verb."""
+    for module in tree:
+        for line, text in module.docstrings():
+            if opening := _VAGUE_OPENING.match(text):
+                yield f'{module.path}:{line}: start the docstring with a verb or its subject, not with "{opening[0]}"'
+
+
+CHECKS = (import_cycles, terminal_imports, stray_signing, version_comparisons, retired_names, vague_docstrings, broken_citations)
+
+
+def problems(root: Path) -> list[str]:
+    """Return the messages of all checks for the repository at `root`."""
+    tree = SourceTree(root)
+    return [problem for check in CHECKS for problem in check(tree)]
+
+
+if __name__ == "__main__":
+    sys.exit("\n".join(problems(Path(__file__).parents[1])) or 0)
