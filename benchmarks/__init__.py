@@ -1,1 +1,11 @@
-"""Benchmarks against a real local network: `make bench`, or `python -m benchmarks NAME ... [--out FILE]`."""
+"""Benchmarks of the node, the engines and the applications. Results are in docs/reference/performance.md.
+
+Run them with `shardnet bench NAME`, `python -m benchmarks NAME` or `make bench`. They are not part of the installed package.
+
+Each benchmark is a `measure_*` function that returns a list of `benchmarks.statistics.Figure`, some with a target. Those in
+`benchmarks.measures` share one local network. The others start their own or need none. `benchmarks.load` and `benchmarks.scaling` are
+separate commands with their own options.
+
+A network that a benchmark starts uses a temporary folder and free ports, and is stopped afterwards. Benchmarks without a network mostly
+measure CPU time, which other load on the machine affects less than wall time.
+"""

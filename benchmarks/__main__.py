@@ -1,4 +1,4 @@
-"""Runs benchmarks, prints a table, writes JSON."""
+"""Command line of the benchmarks: runs those named and prints a table or JSON."""
 
 from __future__ import annotations
 
@@ -42,13 +42,13 @@ WITHOUT_NETWORK: dict[str, Callable[[], list[Figure]]] = {
     "placement": measure_placement, "precompiles": measure_precompiles, "replay-worst": measure_replay_worst,
     "simulation": measure_simulation, "state-sync": measure_state_sync, "tracing": measure_tracing,
 }  # fmt: skip
-"""What needs no network, or makes its own."""
+"""Benchmarks that need no network or start their own, by name."""
 MATRIX = "cross-shard"
-"""The one with options."""
+"""Name of the cross-shard benchmark, the only one that uses --shards, --share and --seconds."""
 LOAD = "load"
-"""The load generator, a command of its own with many options."""
+"""Name of the load generator, which is a separate command."""
 OWN_COMMANDS = {LOAD: load, "scaling": scaling}
-"""Those with options of their own."""
+"""Benchmarks that are separate click commands with their own options, by name."""
 NAMES = (*WITHOUT_NETWORK, *MEASURES, MATRIX)
 
 
@@ -98,7 +98,7 @@ def _of_network(names: Sequence[str]) -> list[Figure]:
 @click.option("--out", type=click.Path(dir_okay=False, path_type=Path), help="Also write the figures to this file, as JSON.")
 @click.option("--json", "as_json", is_flag=True, help="Print JSON for programs.")
 def main(names: tuple[str, ...], shards: tuple[int, ...], share: tuple[str, ...], seconds: float, out: Path | None, as_json: bool) -> None:
-    """Measures and prints."""
+    """Run the named benchmarks, or all, and print their figures."""
     wanted = names or NAMES
     figures = [figure for name in wanted if name in WITHOUT_NETWORK for figure in _measured(name, WITHOUT_NETWORK[name])]
     figures += _of_network([name for name in wanted if name in MEASURES])
@@ -115,7 +115,7 @@ def main(names: tuple[str, ...], shards: tuple[int, ...], share: tuple[str, ...]
 
 if __name__ == "__main__":
     for number in (signal.SIGTERM, signal.SIGHUP):
-        # as Ctrl-C: the network that is measured is stopped before the end
+        # Handle these like Ctrl-C, so that the measured network is stopped before exit.
         signal.signal(number, signal.default_int_handler)
     if (command := OWN_COMMANDS.get("".join(sys.argv[1:2]))) is not None:
         run_and_exit(command, f"shardnet bench {sys.argv[1]}", sys.argv[2:])

@@ -1,4 +1,4 @@
-"""A kept HTTP connection for JSON-RPC requests that are ready as bytes. It costs the client little, so it measures the server."""
+"""A minimal keep-alive HTTP client for pre-encoded JSON-RPC requests. Its overhead is low, so timings reflect the server."""
 
 from __future__ import annotations
 
@@ -11,26 +11,22 @@ HEAD_BYTES_MAX = 64 * 1024
 
 
 class ConnectionFailed(Exception):
-    """The server closed the connection, or its answer is not HTTP with a length."""
+    """The server closed the connection, or sent a response that is not HTTP with a Content-Length."""
 
 
 @dataclass(frozen=True, slots=True)
 class Answer:
-    """An HTTP answer."""
+    """The status and body of an HTTP response."""
 
     status: int
     body: bytes
 
 
 class RawConnection:
-    """One connection to one address."""
+    """A keep-alive HTTP connection that posts raw bytes to one URL."""
 
     def __init__(self, url: str, seconds_max: float = 60.0) -> None:
-        """Connects.
-
-        Raises:
-            OSError: nobody listens there.
-        """
+        """Connect to `url`. Raise `OSError` if that fails."""
         parts = urlsplit(url)
         assert parts.hostname is not None, url
         self._socket = socket.create_connection((parts.hostname, parts.port or 80), timeout=seconds_max)
@@ -38,12 +34,7 @@ class RawConnection:
         self._head = f"POST {parts.path or '/'} HTTP/1.1\r\nHost: {parts.netloc}\r\nContent-Type: application/json\r\nContent-Length: "
 
     def exchange(self, body: bytes) -> Answer:
-        """Sends one request and reads its answer.
-
-        Raises:
-            ConnectionFailed: there is none.
-            OSError: the connection broke, or took too long.
-        """
+        """Send one request and return the response. Raise `ConnectionFailed` or `OSError` if none arrives."""
         self._socket.sendall(f"{self._head}{len(body)}\r\n\r\n".encode() + body)
         received = b""
         while (end := received.find(b"\r\n\r\n")) < 0:
@@ -63,7 +54,6 @@ class RawConnection:
         return Answer(status, b"".join(parts))
 
     def close(self) -> None:
-        """Closes the connection."""
         self._socket.close()
 
     def _read(self) -> bytes:

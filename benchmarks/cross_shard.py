@@ -1,6 +1,6 @@
-"""Throughput by the number of shards and by the share of transfers that cross them, and what limits it.
+"""Measures throughput and its bottleneck by number of shards and by percentage of cross-shard transfers.
 
-Each transfer counts once: a local one when it is in a block, one to another shard when it is credited there.
+Each transfer counts once: a local one when it is mined, and a cross-shard one when it is credited at its destination.
 """
 
 from __future__ import annotations
@@ -34,34 +34,34 @@ from primitives.parameters import Parameters
 SHARDS = (1, 2, 4)
 UNIFORM = "uniform"
 SHARES = ("0", "10", "50", UNIFORM)
-"""Percent of the transfers that go to another shard. Uniform: as many to each shard, the own one included."""
+"""Percentages of cross-shard transfers to measure. `uniform` sends equally to all shards, including the sender's own."""
 SECONDS = 20.0
 RAMP_SECONDS = 5.0
-"""Before counting begins. By then credits arrive steadily."""
+"""Warm-up time before counting starts, long enough for credits to arrive steadily."""
 SENDERS, BATCH, PACED_BATCH = 100, 50, 5
 WAITING_MAX = 3_000
-"""Transactions of a shard that are sent and in no block yet."""
+"""Maximum number of sent but unmined transactions per shard."""
 SIGNED_PER_SECOND = 1_500
-"""Transfers signed for each shard and second. The default gas limit has room for 1,428 of them."""
+"""Transfers signed in advance per shard and second of the run. The default gas limit fits 1,428 per block."""
 SETTLE_SECONDS = 20.0
-"""After the last paced transfer, until all credits have to be there."""
+"""Time allowed after the last rate-limited transfer for all credits to arrive."""
 DRAIN_SECONDS_MAX = 240.0
-"""For the transfers that still waited when a measurement ended."""
+"""Time allowed after a measurement for the remaining transfers to complete."""
 CAPACITY_PERCENT_LEAST, PACED_PERCENT = 40, 70
 
 
 def cells(shards: Iterable[int], shares: Iterable[str]) -> list[tuple[int, str]]:
-    """The combinations that are measured. Nothing can cross on one shard."""
+    """Return the (shard count, cross-shard share) pairs to measure. A single shard is measured only with share 0."""
     return [(number, share) for number in shards for share in shares if number > 1 or share == "0"]
 
 
 def percent_of(share: str, shards: int) -> int:
-    """Percent of the transfers that cross."""
+    """Convert an entry of `SHARES` to the percentage of transfers that go to another shard."""
     return 100 * (shards - 1) // shards if share == UNIFORM else int(share)
 
 
 def fillings(shards: Sequence[Seen], crossing: Collection[str], begin: float, end: float) -> list[Filling]:
-    """What the blocks hold that were seen between two moments."""
+    """Summarize the contents of each block that was seen between the times `begin` and `end`."""
     return [_filling(block, crossing) for seen in shards for block in seen.blocks if begin <= block.at < end]
 
 
@@ -71,7 +71,7 @@ def _filling(block: SeenBlock, crossing: Collection[str]) -> Filling:
 
 
 def crossing_times(shards: Sequence[Seen], deliveries: Mapping[str, str]) -> list[float]:
-    """Seconds from the block that includes a transfer to another shard to the block that credits it, for those that arrived."""
+    """Return the seconds from inclusion to credit for each cross-shard transfer that has arrived."""
     included = {name: block.at for seen in shards for block in seen.blocks for name in block.ours}
     credited = {name: block.at for seen in shards for block in seen.blocks for name in block.others}
     return [credited[delivery] - included[name] for delivery, name in deliveries.items() if delivery in credited]
@@ -79,7 +79,7 @@ def crossing_times(shards: Sequence[Seen], deliveries: Mapping[str, str]) -> lis
 
 @contextmanager
 def _loading(cluster: Cluster, share: str, count: int, batch: int, pace: Pace) -> Iterator[tuple[Fleet, list[Seen], set[str]]]:
-    """Sends `count` transfers on each shard. Gives what is seen of the shards, and the hashes of the transfers that cross."""
+    """Send `count` transfers on each shard. Yield the fleet, each shard's observed blocks, and the cross-shard hashes."""
     percent = percent_of(share, cluster.shards)
     workload = Workload(Kind.TRANSFER, count * cluster.shards, cluster.shards, SENDERS, percent, CHAIN_ID_BASE, secrets.token_bytes(16))
     with Fleet.signing(workload, make_lanes(cluster.shards, 1), batch) as fleet:
@@ -99,7 +99,7 @@ def _loading(cluster: Cluster, share: str, count: int, batch: int, pace: Pace) -
 
 
 def _throughput(cluster: Cluster, share: str, seconds: float) -> tuple[float, str]:
-    """Transfers per second, and what limits them in words."""
+    """Return the transfers per second under full load, and a description of the bottleneck."""
     count = int((seconds + RAMP_SECONDS) * SIGNED_PER_SECOND)
     with _loading(cluster, share, count, BATCH, Pace(WAITING_MAX)) as (fleet, shards, crossing):
         time.sleep(RAMP_SECONDS)
@@ -115,7 +115,7 @@ def _throughput(cluster: Cluster, share: str, seconds: float) -> tuple[float, st
 
 
 def _drain(cluster: Cluster) -> None:
-    """Waits until every pool is empty and nothing is in flight."""
+    """Wait until all transaction pools are empty and no message is in flight."""
     rpc = cluster.rpc(0)
 
     def is_empty() -> bool:
@@ -126,7 +126,7 @@ def _drain(cluster: Cluster) -> None:
 
 
 def _paced(cluster: Cluster, rate: float, seconds: float) -> list[Figure]:
-    """Times of crossings while `rate` transfers per second are sent, half of them to another shard."""
+    """Measure cross-shard latency while sending `rate` transfers per second, half of them to another shard."""
     count = int(rate * seconds / cluster.shards)
     with _loading(cluster, "50", count, PACED_BATCH, Pace(WAITING_MAX, rate / cluster.shards)) as (fleet, shards, crossing):
         end = time.monotonic() + seconds + SETTLE_SECONDS
@@ -144,7 +144,7 @@ def _paced(cluster: Cluster, rate: float, seconds: float) -> list[Figure]:
 
 
 def measure_matrix(shards: Sequence[int], shares: Sequence[str], seconds: float) -> list[Figure]:
-    """Measures every combination, with a network for each number of shards. On two shards it also compares half crossing with none."""
+    """Measure throughput for every shard count and share. On two shards, also compare 50 % cross-shard traffic with none."""
     figures, rates = [], {}
     for number in dict.fromkeys(shards):
         with tempfile.TemporaryDirectory(prefix="shardnet-bench-") as folder:

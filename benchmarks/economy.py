@@ -1,4 +1,4 @@
-"""What the economy costs: the end of an epoch on the beacon chain, and ten years of a policy."""
+"""Measures the CPU time of the beacon chain's end-of-epoch accounting, and of simulating ten years of a policy."""
 
 from __future__ import annotations
 
@@ -17,13 +17,13 @@ from shardnet.simulator.world import World, newest_parameters
 NAME = "economy"
 VALIDATORS, SHARDS, YEARS = 100, 4, 10
 DELEGATIONS = 100_000 * COIN
-"""In each entry of an order, as of 100,000 accounts with a coin each. The beacon chain sees their sum only."""
+"""Wei in each entry of a staking order, equal to 100,000 delegations of one coin. The beacon chain sees only the sum."""
 RUNS = 20
 EPOCH_TARGET_MS, YEARS_TARGET_SECONDS = 10.0, 2.0
 
 
 def measure_economy() -> list[Figure]:
-    """Processor time, the best of some runs."""
+    """Measure the CPU time of ending an epoch and of the economy simulation, taking the best of several runs."""
     state = _full_epoch()
     parameters = newest_parameters(SHARDS, 60)
 
@@ -39,7 +39,7 @@ def measure_economy() -> list[Figure]:
 
 
 def _full_epoch() -> StakedState:
-    """A state at the end of an epoch in which all validators voted, and each shard sent the largest order."""
+    """Return a beacon state at the end of an epoch in which all validators voted and each shard sent the largest possible order."""
     _, state = World(1, VALIDATORS, SHARDS, "none", "fast", "stand-in", parameters=newest_parameters(SHARDS, 60)).beacon_genesis
     assert isinstance(state, StakedState)
     requests = tuple(
@@ -51,7 +51,7 @@ def _full_epoch() -> StakedState:
 
 
 def _best(runs: int, work: Callable[[], object]) -> float:
-    """Seconds of processor time."""
+    """Return the lowest CPU time, in seconds, of `runs` calls of `work`."""
     times = []
     for _ in range(runs):
         began = time.process_time()

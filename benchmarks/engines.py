@@ -1,6 +1,6 @@
-"""What transfers, crossings and programs cost on either engine: processor time of one process, no network.
+"""Compares the CPU time of both EVM engines on local transfers, cross-shard transfers and programs. Needs no network.
 
-The engines take turns, round by round, and what is told is the median of the rounds' ratios, which a busy machine changes little.
+The compared cases alternate, and the result is the median of the per-round ratios, which a busy machine barely affects.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ from shardnet.simulator.workload import make_users, sign
 
 NAME = "engines"
 TRANSFERS = 100
-"""Of a block."""
+"""Number of transfers per block."""
 WARM_BLOCKS, ROUNDS = 2, 5
 CROSSING_RATIO_MAX = 3.0
 SLOWER_MAX = 1.2
@@ -36,26 +36,26 @@ USERS = make_users(1, 4)
 GAS_LIMIT, OUTBOX_GAS = 21_000, 150_000
 PROGRAM_GAS = 3_000_000
 AGAIN = "617530" + "5a" + "11" + "6001" + "57" + "00"
-"""Back to the start while there are 30,000 gas."""
+"""Bytecode that jumps back to the start of the loop while more than 30,000 gas remain."""
 PROGRAMS = {
     "500,000 cheap steps": bytes.fromhex("5f" + "5b" + "6007026003018060021c18" + AGAIN),
     "hashes in a loop": bytes.fromhex("5f" + "5b" + "805f5260205f2018" + AGAIN),
     "stores in a loop": bytes.fromhex("5f" + "5b" + "60010180600755" + AGAIN),
 }  # fmt: skip
-"""As long as there is gas, called again and again."""
+"""Bytecode of the benchmark programs by name. Each loops until its gas runs low."""
 LITTLE_CODE = 24_000
-"""Bytes of contracts that are run just often enough to be translated, and never again."""
+"""Size in bytes of the filler code for contracts that run just often enough to be translated."""
 
 
 def make_reference(parameters: Parameters) -> ShardReference:
-    """A beacon block with open channels and no messages."""
+    """Return a beacon block reference with open channels and no messages."""
     count = parameters.shard_count + 1
     return ShardReference(b"\1" * 32, 1, 0, b"\2" * 32, (ChannelTerms(GWEI, 0),) * count, (EMPTY_CHANNEL,) * count)
 
 
 @dataclass
 class Chain:
-    """A shard whose every block is built of transfers of one kind."""
+    """An in-memory shard whose blocks hold only local transfers or only cross-shard ones."""
 
     engine: str
     is_crossing: bool
@@ -72,7 +72,7 @@ class Chain:
         self._sent = self._blocks = 0
 
     def seconds(self) -> float:
-        """Processor time of building a block, by transfer."""
+        """Build one block and return its CPU seconds per transfer."""
         candidates = [self._transfer() for _ in range(TRANSFERS)]
         self._blocks += 1
         context = BuildContext.of(make_reference(self.parameters), bytes(20), 0, self._blocks, 0, 1000 + self._blocks, {})
@@ -95,7 +95,7 @@ class Chain:
 
 
 class Bench:
-    """An engine over contracts, for what is measured without an executor."""
+    """An engine with preloaded contracts, for timing receipt delivery without an executor."""
 
     def __init__(self, engine: str, contracts: dict[bytes, bytes]) -> None:
         self._nodes: dict[bytes, bytes] = {}
@@ -106,7 +106,7 @@ class Bench:
         self._root, self._height = genesis.state_root, 0
 
     def seconds(self, receipts: list[CrossShardReceipt]) -> float:
-        """Processor time of a block that delivers receipts."""
+        """Execute a block that delivers `receipts` and return its CPU seconds."""
         self._height += 1
         context = BlockContext(
             self._height, 1000 + self._height, bytes(20), self.parameters.gas_limit, GWEI, b"\3" * 32, make_reference(self.parameters),
@@ -139,7 +139,7 @@ def _program_seconds(bench: Bench, turn: int) -> float:
 
 
 def cold_contracts(count: int) -> dict[bytes, bytes]:
-    """Contracts that differ and are as dear to translate as can be: many ways out, from a place that is soon hot."""
+    """Return distinct contracts that are as expensive as possible to translate: one hot entry point with many exits."""
     body = bytes.fromhex("36361415") + push(0) + b"\x57"
     return {
         (0xA1 << 152 | i).to_bytes(20, "big"): push(i + 1) + b"\x50" + (b"\x5b" + body * (LITTLE_CODE // len(body) - 2))[:1500] + b"\x00"
@@ -155,14 +155,14 @@ def _cold_seconds(engine: str) -> float:
 
 
 def _alternating(one: Callable[[int], float], other: Callable[[int], float], warm: int) -> tuple[float, float, float]:
-    """Medians of both, and of the ratio of the second to the first, turn by turn."""
+    """Time two cases alternately. Return the median of each and the median ratio of the second to the first."""
     pairs = [(one(turn), other(turn)) for turn in range(warm + ROUNDS)][warm:]
     ratios = [b / a for a, b in pairs]
     return percentile([a for a, _ in pairs], 0.5), percentile([b for _, b in pairs], 0.5), percentile(ratios, 0.5)
 
 
 def measure_engines() -> list[Figure]:
-    """Crossings against local transfers on each engine, programs on one against the other, and code that is not worth translating."""
+    """Compare cross-shard with local transfers on each engine, and the fast engine with the reference on hot and cold code."""
     figures = []
     for name in ENGINES:
         local, crossing, bench = Chain(name, False), Chain(name, True), Bench(name, {})

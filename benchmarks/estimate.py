@@ -1,6 +1,7 @@
-"""Estimates what a network of any size costs: `python -m benchmarks.estimate` prints the table of docs/reference/performance.md.
+"""Estimates block size and traffic for any network. `python -m benchmarks.estimate` prints the table for the manual.
 
-Sizes follow from the wire forms (`primitives/blocks.py`, `p2p/messages.py`). Tests compare them with real blocks and simulated networks.
+The table is docs/reference/performance.md#size-of-a-network. Sizes follow from the wire formats in `primitives/blocks.py` and
+`p2p/messages.py`. Tests compare them with real blocks and simulated networks.
 """
 
 from __future__ import annotations
@@ -10,38 +11,38 @@ from p2p.adapter.router import FEW_PEERS_MAX
 from shardnet.cluster.odds import chances_of_bad_committee
 
 VOTE, BATCH, OFFSET = 153, 20, 4
-"""Bytes of a vote, of an empty message of consensus, and of a place in a list."""
+"""Sizes in bytes of a vote, of an empty consensus message, and of an SSZ list offset."""
 HEADER = 640
-"""Bytes of a shard's header, nearly always."""
+"""Typical size of a shard header in bytes."""
 ENVELOPE = 250
-"""Bytes around each gossip message: author, topic, number and signature."""
+"""Overhead of each gossip message in bytes: author, topic, sequence number and signature."""
 CHANNEL_CHANGE = 76
-"""Bytes in a crosslink for each channel on which something was sent or taken in."""
+"""Bytes added to a crosslink for each channel on which a receipt was sent or delivered."""
 COPIES = 2.5
-"""Times that a node receives each message if they are too many for the author to bring it to all. Measured with 16 nodes."""
+"""Average copies of a message that a node receives when authors cannot send to all peers directly. Measured with 16 nodes."""
 
 SHOWN = ((4, 1), (8, 2), (16, 4), (64, 8), (100, 16), (128, 32), (250, 4), (1000, 8), (1000, 32))
-"""Validators and shards of the table."""
+"""The (validators, shards) pairs that form the rows of the printed table."""
 
 
 def certificate_bytes(members: int) -> int:
-    """Of a certificate of a committee."""
+    """Return the size of a certificate for a committee of `members` validators."""
     return 154 + members // 8
 
 
 def beacon_block_bytes(validators: int, shards: int, channels: int = 0) -> int:
-    """Of a beacon block that records every shard, each with `channels` changed entries."""
+    """Return the size of a beacon block that crosslinks every shard, each with `channels` changed channels."""
     links = sum(OFFSET + 84 + HEADER + CHANNEL_CHANGE * channels + certificate_bytes(size) for size in sizes(validators, shards))
     return 213 + certificate_bytes(validators) + links
 
 
 def beacon_messages(validators: int) -> int:
-    """Messages for one beacon block: each validator sends a vote, then a certificate with its second vote, then a certificate."""
+    """Return the consensus messages per beacon block. Each validator sends three: vote, certificate with second vote, certificate."""
     return 3 * validators
 
 
 def gossip_bytes(validators: int, shards: int) -> int:
-    """That a node receives for one beacon block and one block of each shard, without transactions and the shards' own votes."""
+    """Return the gossip bytes that a node receives for one block of every chain, excluding transactions and shard votes."""
     votes = validators * (3 * (BATCH + ENVELOPE) + 2 * VOTE + 2 * (OFFSET + certificate_bytes(validators)))
     heads = shards * (ENVELOPE + 1022 + 144 * shards)
     copies = 1 if validators <= FEW_PEERS_MAX else COPIES
@@ -49,13 +50,13 @@ def gossip_bytes(validators: int, shards: int) -> int:
 
 
 def byzantine_at(validators: int, shards: int, chance_max: float) -> int:
-    """Most byzantine validators with which a full draw gives a bad committee at most this often."""
+    """Return the most byzantine validators for which the odds of a compromised committee stay within `chance_max`."""
     chances = chances_of_bad_committee(validators, shards)
     return next((count for count, chance in enumerate(chances) if chance > chance_max), len(chances))
 
 
 def main() -> None:
-    """Prints the table."""
+    """Print the estimates as a Markdown table."""
     columns = (
         "Validators", "Shards", "Beacon block", "Messages per beacon block", "Gossip per beacon block",
         "Byzantine validators, 1 %", "0.01 %",

@@ -1,6 +1,6 @@
-"""Seconds a million gas takes at its worst: programs made to be slow, each delivered as a call from another shard.
+"""Measures the worst-case seconds per million gas, using deliberately slow programs delivered as cross-shard calls.
 
-The gas that calls may use in a block, and the factors of precompiled contracts, follow from it (docs/decisions/0009).
+The block's gas limit for inbound calls and the gas factors of precompiles are derived from it (docs/decisions/0009-call-receipts-priced-by-time.md).
 """
 
 from __future__ import annotations
@@ -32,9 +32,9 @@ from shard.rollup.replay import replay
 TARGET, HELPER = b"\xa0" * 20, b"\xa1" * 20
 CODE_BYTES_MAX = 24_576
 GAS = 1_000_000
-"""Of one call: `receipt_gas_max`."""
+"""Gas limit of one inbound call, equal to the parameter `receipt_gas_max`."""
 SHOWN = 8
-"""Programs of each family."""
+"""Number of slowest programs reported per family."""
 BLOCK_SECONDS_MAX = 1.0
 UNKNOWN_KIND = 9
 PRICE = 10**9
@@ -45,32 +45,32 @@ CALL = 0xF1
 
 @dataclass(frozen=True, slots=True)
 class Program:
-    """Contracts, and what a call to TARGET costs."""
+    """A slow test program: the code deployed at `TARGET`, its helper contracts and its gas limit."""
 
     name: str
     code: bytes
     others: dict[bytes, bytes] = field(default_factory=dict)
     precompile: int = 0
-    """Its address; 0 where the program is about something else."""
+    """Address of the precompile that the program calls, or 0 if it tests none."""
     data: bytes = b""
-    """What it is called with."""
+    """Input that the program passes to its precompile."""
     gas: int = GAS
 
 
 def push(value: int) -> bytes:
-    """The shortest PUSH of a number."""
+    """Return the shortest PUSH instruction for a number."""
     width = (value.bit_length() + 7) // 8
     return bytes([PUSH0 + width]) + value.to_bytes(width, "big")
 
 
 def loop(body: bytes, before: bytes = b"", copies: int = 0, to_the_end: bool = False) -> bytes:
-    """`before`, then `body` as often as code may hold (or `copies` times), over and over.
+    """Return bytecode that runs `before` once and then `body` in an endless loop.
 
     Args:
-        body: leaves the stack as it found it.
-        before: runs once.
-        copies: of the body in one round of the loop; 0 for as many as fit.
-        to_the_end: stop when gas gets scarce, so that what was written stays; otherwise run out of it.
+        body: code that leaves the stack height unchanged.
+        before: setup code.
+        copies: copies of `body` per iteration; 0 for as many as fit in a contract.
+        to_the_end: stop when gas runs low, so that state changes persist, instead of running out of gas.
     """
     start = len(before)
     head = bytes([JUMPDEST])
@@ -84,13 +84,13 @@ def loop(body: bytes, before: bytes = b"", copies: int = 0, to_the_end: bool = F
 
 
 def call(to: int, size: int = 0, gas: int = 0xFFFFFF, opcode: int = CALL, out: int = 0) -> bytes:
-    """Calls an account with the first `size` bytes of memory and drops what it says."""
+    """Return bytecode that calls an account with the first `size` bytes of memory and discards the result."""
     value = bytes([PUSH0]) if opcode in (CALL, 0xF2) else b""
     return push(out) + bytes([PUSH0]) + push(size) + bytes([PUSH0]) + value + push(to) + push(gas) + bytes([opcode, POP])
 
 
 def calling(name: str, number: int, data: bytes, gas: int = GAS) -> Program:
-    """Calls a precompile with `data` over and over; the data stands behind the code."""
+    """Return a program that calls precompile `number` in a loop. `data` is appended to the code and used as input."""
 
     def build(offset: int) -> bytes:
         return push(len(data)) + bytes([PUSH2]) + offset.to_bytes(2, "big") + bytes([PUSH0, 0x39, JUMPDEST]) + call(number, len(data))
@@ -102,7 +102,7 @@ def calling(name: str, number: int, data: bytes, gas: int = GAS) -> Program:
 
 
 def _operators() -> list[Program]:
-    """Every operator of the stack, each as often as its operands allow."""
+    """Return one or more programs for each stack opcode, which execute it as densely as its operands allow."""
     largest = push(2**256 - 1)
     programs = [
         Program(f"0x{opcode:02x} on nothing, POP", loop(bytes([opcode, POP])))
@@ -205,7 +205,7 @@ def _state() -> list[Program]:
 
 
 def _jumper(number: int = 0) -> bytes:
-    """A contract of full size that jumps to its end, behind as many PUSH1 as fit."""
+    """Return a maximum-size contract that jumps to its end, past as many PUSH1 instructions as fit."""
     head = push(number) + bytes([POP]) + bytes([PUSH2]) + (CODE_BYTES_MAX - 1).to_bytes(2, "big") + bytes([JUMP])
     filling = CODE_BYTES_MAX - len(head) - 1
     return head + bytes([STOP] * (filling % 2)) + bytes([PUSH1] * (filling - filling % 2)) + bytes([JUMPDEST])
@@ -242,7 +242,7 @@ def _frames() -> list[Program]:
 
 
 def _init_code() -> bytes:
-    """Fills memory with PUSH1, a jump over them before and its destination behind."""
+    """Return bytecode that fills memory with init code: a jump over 48 KiB of PUSH1 instructions."""
     return (
         push(1)
         + bytes([PUSH0, 0x52])
@@ -277,7 +277,7 @@ def _precompiles() -> list[Program]:
     signature = keccak(b"m") + _word(27) + _word(0x1234567890ABCDEF << 128 | 7) + _word(0x234567890ABCDEF << 128 | 5)
 
     def modexp(base: int, exponent: int, modulus: int) -> bytes:
-        # numbers without form: of a base that is 0 or 1 by the modulus every power is trivial
+        # Use random numbers: if the base is 0 or 1 modulo the modulus, every power is trivial.
         chance = random.Random(base << 40 | exponent << 20 | modulus)
         odd = chance.randbytes(modulus - 1) + bytes([chance.randrange(128, 256) | 1])
         return _word(base) + _word(exponent) + _word(modulus) + chance.randbytes(base) + b"\xff" * exponent + odd
@@ -327,13 +327,13 @@ FAMILIES: dict[str, Callable[[], list[Program]]] = {
 
 
 def call_of(program: Program, nonce: int = 0) -> CrossShardReceipt:
-    """The receipt that runs a program."""
+    """Return the cross-shard receipt that calls a program."""
     fee = 2 * program.gas * PRICE
     return CrossShardReceipt(1, 0, nonce, ReceiptKind.CALL, b"\xb0" * 20, TARGET, 0, program.gas, fee, b"\xfe" * 20, b"")
 
 
 def filling(count: int, kind: int, first: int = 0, size: int = 0) -> list[CrossShardReceipt]:
-    """Receipts that run no code."""
+    """Return `count` cross-shard receipts that run no code, for filling a block."""
     return [
         CrossShardReceipt(1, 0, first + i, kind, b"\xb0" * 20, i.to_bytes(20, "big"), 1, 0, 0, b"\xfe" * 20, bytes(size))
         for i in range(count)
@@ -341,7 +341,7 @@ def filling(count: int, kind: int, first: int = 0, size: int = 0) -> list[CrossS
 
 
 def with_callback(count: int, parameters: Parameters) -> tuple[list[CrossShardReceipt], list[CrossShardReceipt]]:
-    """Receipts that make accounts call shard 1 with a callback, and the results of these calls, with all the data they may have."""
+    """Return receipts that make an account call shard 1 with a callback, and the maximum-size results of those calls."""
     gas, sender = 21_000, b"\xb0" * 20
     alias, price, fee = alias_of(1, sender), 2 * gas * PRICE, 2 * gas * PRICE
     call = OUTBOX_CONTRACT.encode_call("sendWithCallback", 1, TARGET, gas, gas, sender, b"")
@@ -362,7 +362,7 @@ def with_callback(count: int, parameters: Parameters) -> tuple[list[CrossShardRe
 def deliver(
     receipts: Sequence[CrossShardReceipt], contracts: dict[bytes, bytes], parameters: Parameters, before: Sequence[CrossShardReceipt] = ()
 ) -> tuple[int, float]:
-    """Gas that the receipts use, and seconds of processor time their block takes; a block with those of `before` precedes it."""
+    """Deliver `receipts` in one block and return its gas and CPU seconds. `before` is delivered first, in an untimed block."""
     nodes: dict[bytes, bytes] = {}
     engine = ReferenceEngine(parameters, 0, nodes, replay)
     genesis = engine.genesis([GenesisAccount(address=a, nonce=1, balance=10**18, code=code) for a, code in contracts.items()])
@@ -388,13 +388,13 @@ def deliver(
 
 
 def seconds_per_million(program: Program) -> float:
-    """Of what a call of the program counts."""
+    """Return the CPU seconds per million gas charged for one call of a program."""
     used, seconds = deliver([call_of(program)], {TARGET: program.code, **program.others}, Parameters())
     return seconds / used * 1e6
 
 
 def measure_inbound_worst() -> list[Figure]:
-    """The dearest programs of each family, and blocks as full of inbound receipts as the parameters allow."""
+    """Measure the slowest programs of each family, and blocks with as many inbound receipts as the parameters allow."""
     rules, figures, blocks = Parameters(), [], []
     for family, programs in FAMILIES.items():
         measured = sorted(((seconds_per_million(program), program) for program in programs()), key=lambda pair: -pair[0])

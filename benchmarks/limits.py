@@ -1,4 +1,4 @@
-"""What limits a network's throughput: how much of each limit its blocks and processes use."""
+"""Finds the bottleneck of a network's throughput, by measuring how much of each limit its blocks and processes use."""
 
 from __future__ import annotations
 
@@ -15,36 +15,36 @@ from shard.inbound import CREDIT_GAS
 
 @dataclass(frozen=True, slots=True)
 class Filling:
-    """What a shard's block holds."""
+    """The gas and transfer counts of one shard block."""
 
     gas_used: int
     local: int
-    """Transfers within the shard."""
+    """Number of transfers within the shard."""
     sent: int
-    """Transfers to other shards."""
+    """Number of transfers sent to other shards."""
     credited: int
-    """Transfers from other shards."""
+    """Number of transfers credited from other shards."""
 
 
 @dataclass(frozen=True, slots=True)
 class Costs:
-    """What all nodes used between two moments, in seconds. `executing` and `executions` are of the busiest shard."""
+    """The time, in seconds, that all nodes used during an interval. `executing` and `executions` cover only the busiest shard."""
 
     seconds: float
     executors: float
-    """Processor time."""
+    """CPU seconds of all executor processes."""
     nodes: float
     busy: float
-    """Processor time of the whole machine, other work included."""
+    """CPU seconds of the whole machine, including other programs."""
     executing: float
     executions: float
-    """Blocks built or executed."""
+    """Number of blocks built or executed on the busiest shard."""
     views_lost: float
-    """Share of all chains' views that ended without a block, because a proposal or votes came too late."""
+    """Fraction of all chains' views that ended without a block, because a proposal or votes came too late."""
 
 
 def uses(blocks: Sequence[Filling], costs: Costs, parameters: Parameters, cores: int) -> dict[str, float]:
-    """Which part of each limit was used; 1 is all of it. Limits of a shard are those of the busiest one."""
+    """Return the used fraction of each limit, by name. Per-shard limits refer to the busiest shard."""
     found = {
         "gas limit": max((b.gas_used for b in blocks), default=0) / parameters.gas_limit,
         "inbound share": max((b.credited for b in blocks), default=0) * CREDIT_GAS / parameters.inbound_gas_max,
@@ -57,7 +57,7 @@ def uses(blocks: Sequence[Filling], costs: Costs, parameters: Parameters, cores:
 
 
 def bottleneck(found: dict[str, float]) -> tuple[str, float]:
-    """The limit that came nearest to its end, and which part of it was used."""
+    """Return the name and used fraction of the limit that is closest to exhaustion."""
     return max(found.items(), key=lambda item: item[1])
 
 
@@ -68,7 +68,7 @@ def _busy_seconds() -> float:
 
 @dataclass(slots=True)
 class Moment:
-    """What all nodes had used when it was taken."""
+    """A snapshot of all nodes' metrics and of the machine's CPU time."""
 
     at: float
     busy: float
@@ -76,16 +76,16 @@ class Moment:
 
     @classmethod
     def now(cls, cluster: Cluster) -> Moment:
-        """Asks every node."""
+        """Take a snapshot by scraping the metrics of every node."""
         return cls(time.monotonic(), _busy_seconds(), [cluster.metrics(node) for node in range(cluster.nodes)])
 
     def sum(self, name: str, shard: str | None = None) -> float:
-        """A metric over all nodes, of one shard or of all."""
+        """Sum a metric over all nodes, for one shard or for all."""
         return sum(value for scrape in self.scrapes for (found, of), value in scrape.items() if found == name and shard in (None, of))
 
 
 def costs_between(before: Moment, after: Moment, shards: int) -> Costs:
-    """What a network used meanwhile."""
+    """Return the resources that a network used between two snapshots."""
 
     def grown(name: str, shard: str | None = None) -> float:
         return after.sum(name, shard) - before.sum(name, shard)

@@ -1,7 +1,7 @@
-"""What measuring load and affinity adds to a block: processor time of one process, no network.
+"""Measures the CPU overhead of recording shard load and contract affinity in a block. Needs no network.
 
-The time of measuring is paired with the rest of the same block, so a busy machine slows both alike. Whole blocks with and without
-measuring differ by more than 5 % by chance, which hides the figure.
+The overhead is compared with the rest of the same block, so a busy machine slows both alike. Separate blocks with and without recording
+would differ by more than 5 % by chance, which hides the result.
 """
 
 from __future__ import annotations
@@ -34,30 +34,30 @@ from shardnet.simulator.workload import make_users, sign
 NAME = "load-cost"
 PERCENT_MAX = 2.0
 TRANSACTIONS = 100
-"""Of a block."""
+"""Number of transactions per block."""
 WARM_BLOCKS, BLOCKS = 5, 40
 PARAMETERS = Parameters(shard_count=2, gas_limit=60_000_000)
-"""No block is more than half full, so the base fee does not rise."""
+"""Network parameters with a gas limit that keeps blocks at most half full, so that the base fee does not rise."""
 USERS = make_users(1, TRANSACTIONS)
 TOKEN, POOL = (creation_address(USERS[0].address, nonce) for nonce in range(2))
 SUPPLY, RESERVE = 10**24, 10**22
 DEPLOY_GAS, CALL_GAS = 3_000_000, 250_000
 COINS = bytes(20)
 MEASURING = ((ShardComputation, "_note_call"), (ShardState, "take_calls"), (records, "load_of"), (LoadCounter, "finalized"))
-"""The functions that note calls, make a block's record and count it."""
+"""The timed functions, as (owner, name): those that record calls, build a block's load record and add it up."""
 
 Order = tuple[int, bytes, int, bytes]
-"""Number of the user, receiver, wei and data."""
+"""An unsigned transaction: the sender's index, the receiver, the value in wei and the call data."""
 
 
 class Stopwatch:
-    """Adds up the processor time of some functions."""
+    """Accumulates the CPU time spent in wrapped functions."""
 
     def __init__(self) -> None:
         self.seconds = self.own_seconds = 0.0
 
     def timed(self, work: Callable[..., object]) -> Callable[..., object]:
-        """The same function. Reading the clock takes as long as the shortest of them, so that time is counted apart."""
+        """Wrap `work` so that its CPU time is added up. Clock reads cost as much as a short call, so they are counted separately."""
 
         def run(*arguments: object) -> object:
             began = time.process_time()
@@ -72,7 +72,7 @@ class Stopwatch:
 
 
 class Chain:
-    """A shard with a token and a pool, on the fast engine, with its database in memory."""
+    """An in-memory shard on the fast engine, with a token and a swap pool deployed."""
 
     def __init__(self) -> None:
         validator = GenesisValidator(public_key=b"\1" * 48, proof_of_possession=b"\2" * 96, stake=1, fee_address=bytes(20))
@@ -92,7 +92,7 @@ class Chain:
         self.percent([(0, TOKEN, 0, call("transfer(address,uint256)", user.address, 10**18)) for user in USERS], CALL_GAS)
 
     def percent(self, orders: list[Order], gas: int) -> float:
-        """Builds a block and makes it final. Returns the time of measuring, in percent of the time of everything else."""
+        """Build and finalize a block. Return the time spent recording load, as a percentage of the remaining time."""
         candidates = tuple(self._signed(order, gas) for order in orders)
         executor, watch = self._executor, Stopwatch()
         parent = executor.latest.result
@@ -105,7 +105,7 @@ class Chain:
             assert built is not None
             executor.finalize(built.result.hash)
             rest = time.process_time() - began - watch.seconds - watch.own_seconds
-        # the store has encoded the record together with others, so it is encoded once more
+        # The store encoded the load record together with other data, so time its encoding separately.
         watch.timed(msgspec.msgpack.encode)(executor.store.load(built.result.hash))
         assert sum(one.status for one in executor.store.transactions(built.result.hash)) == len(candidates), "all succeed"
         return 100 * watch.seconds / rest
@@ -117,7 +117,7 @@ class Chain:
 
 
 def kinds_of_blocks() -> dict[str, list[Order]]:
-    """In each block, every user sends one transaction."""
+    """Return the transactions for each kind of block, by name. Every user sends one per block."""
     others = list(enumerate(user.address for user in (*USERS[1:], USERS[0])))
     return {
         "transfers of coins": [(user, to, 1, b"") for user, to in others],
@@ -127,7 +127,7 @@ def kinds_of_blocks() -> dict[str, list[Order]]:
 
 
 def measure_load_cost(blocks: int = BLOCKS) -> list[Figure]:
-    """The median for each kind of block."""
+    """Measure the median overhead of load recording for each kind of block."""
     figures = []
     for words, orders in kinds_of_blocks().items():
         chain = Chain()

@@ -1,4 +1,4 @@
-"""How long questions about logs and receipts take on a long chain: 100,000 blocks in a LevelDB, made by the store's own code."""
+"""Measures log and receipt queries on a chain of 100,000 blocks, written to LevelDB by the real block store."""
 
 from __future__ import annotations
 
@@ -54,7 +54,7 @@ def _transaction(height: int, token: bytes) -> StoredTransaction:
 
 
 def make_chain(path: Path, blocks: int, hits: int) -> ShardReader:
-    """A chain of blocks of one transfer each, `hits` of them spread evenly being of TOKEN."""
+    """Create a chain with one token transfer per block. `hits` evenly spaced transfers use `TOKEN`."""
     parameters = Parameters()
     validator = GenesisValidator(public_key=b"\1" * 48, proof_of_possession=b"\2" * 96, stake=1, fee_address=bytes(20))
     genesis = Genesis(parameters=parameters, timestamp=1, seed=bytes(32), validators=(validator,))
@@ -94,7 +94,7 @@ def _median(work: Callable[[], object]) -> float:
 
 
 def measure_logs() -> list[Figure]:
-    """Logs of one address over the whole chain, and receipts one by one, read and written out as JSON."""
+    """Time log queries over the whole chain and single receipt lookups, including JSON rendering."""
     with tempfile.TemporaryDirectory(prefix="shardnet-bench-") as folder:
         began = time.monotonic()
         reader = make_chain(Path(folder) / "shard", BLOCKS, HITS)

@@ -1,4 +1,4 @@
-"""What is measured, each on a network that is up."""
+"""The benchmarks that share one running local network."""
 
 from __future__ import annotations
 
@@ -16,19 +16,19 @@ from shardnet.client.rpc import ShardClient
 SAMPLES = 20
 IDLE_SECONDS = 60.0
 IDLE_BEFORE_SECONDS = 12.0
-"""Longer than two idle block times: whatever was going on has come to rest."""
+"""Pause before an idle measurement. It exceeds two idle block times, so earlier activity has ended."""
 THROUGHPUT_TRANSACTIONS, BATCH = 2000, 100
-"""Of one sender, whom the pool allows 2,048."""
+"""Transactions in the throughput run, and per request. All have one sender, whose pool limit is 2,048."""
 
 
 def measure_startup(cluster: Cluster) -> list[Figure]:
-    """The second `up` on a folder, until every node reports `finalized` >= 1 on every chain."""
+    """Time a restart of the network, until every node has finalized at least block 1 on every chain."""
     cluster.down()
     return [Figure("startup", "second up until ready", cluster.up(), "s", 12.0)]
 
 
 def measure_latency(cluster: Cluster) -> list[Figure]:
-    """Single transfers at random phases: when they are in `latest`, and in `finalized`."""
+    """Measure how long single transfers, sent at random times, take to reach `latest` and then `finalized`."""
     rng, rpc = random.Random(1), cluster.rpc(0)
     sender, included, finalized = AccountSigner(rpc, 0, 0), [], []
     for _ in range(SAMPLES):
@@ -57,7 +57,7 @@ def _holds_something(rpc: ShardClient, address: bytes) -> bool:
 
 
 def _crossings(rng: random.Random, source: ShardClient, destination: ShardClient, samples: int, pause: Callable[[], float]) -> list[float]:
-    """Block times from inclusion at the source to the credit at the destination."""
+    """Send cross-shard transfers one by one. Return each one's latency from inclusion to credit, in block times."""
     sender, times = AccountSigner(source, 0, 1), []
     for _ in range(samples):
         time.sleep(pause())
@@ -71,7 +71,7 @@ def _crossings(rng: random.Random, source: ShardClient, destination: ShardClient
 
 
 def measure_crossing(cluster: Cluster) -> list[Figure]:
-    """From inclusion on shard 0 to the credit on shard 1, under light load and from idle."""
+    """Measure the latency from inclusion on shard 0 to credit on shard 1, under light load and on an idle network."""
     rng, source, destination = random.Random(3), cluster.rpc(0), cluster.rpc(1)
     busy = _crossings(rng, source, destination, SAMPLES, lambda: rng.uniform(0.1, 1.1))
     idle = _crossings(rng, source, destination, 5, lambda: IDLE_BEFORE_SECONDS + rng.uniform(0, 2))
@@ -84,7 +84,7 @@ def measure_crossing(cluster: Cluster) -> list[Figure]:
 
 
 def measure_idle(cluster: Cluster) -> list[Figure]:
-    """Processor time and memory of all processes of a network that nobody uses."""
+    """Measure the CPU and memory use of all processes of an idle network."""
     time.sleep(IDLE_BEFORE_SECONDS)
     processes = cluster.process_ids()
     before, began = sum(map(_cpu_ticks, processes)), time.monotonic()
@@ -108,7 +108,7 @@ def _pss_bytes(process: int) -> int:
 
 
 def measure_throughput(cluster: Cluster) -> list[Figure]:
-    """Signed transfers of one account in batches over one connection, until the last one is in a block of shard 0."""
+    """Measure how fast shard 0 accepts and mines one account's transfers, sent in batches over one connection."""
     rpc = cluster.rpc(0)
     sender = AccountSigner(rpc, 0, 2)
     signed = [sender.sign(b"\x99" * 20, 1) for _ in range(THROUGHPUT_TRANSACTIONS)]

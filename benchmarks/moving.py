@@ -1,4 +1,4 @@
-"""How long a contract with as much storage as may move is closed."""
+"""Measures how long a contract with the maximum movable storage is closed while it moves between shards."""
 
 from __future__ import annotations
 
@@ -18,9 +18,9 @@ from shardnet.cluster.layout import Layout, Options
 
 SLOTS = 65_536
 CODE = bytes.fromhex("60015f5260205ff3")
-"""Answers 1 to every call, and so lets anybody request its move."""
+"""Contract code that returns 1 for every call, which lets anyone request its move."""
 CREATED_AT = 10_000
-"""Nonce with which its creator could have made it."""
+"""Creator's nonce from which the address of the genesis contract is derived."""
 SOURCE, TARGET = 0, 1
 EPOCH_LENGTH = 10
 SECONDS_MAX = 1800.0
@@ -28,7 +28,7 @@ REQUEST_GAS = 2_000_000
 
 
 def measure_moving(slots: int = SLOTS, nodes: int = NODES) -> list[Figure]:
-    """Nodes that run both shards move a contract of the genesis file."""
+    """Move a genesis contract with `slots` storage slots, on nodes that run both shards, and measure its downtime."""
     creator = bytes.fromhex(TEST_ACCOUNTS[0].address[2:])
     contract = creation_address(creator, CREATED_AT)
     with tempfile.TemporaryDirectory(prefix="shardnet-bench-") as folder:

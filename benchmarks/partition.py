@@ -1,4 +1,4 @@
-"""How long real nodes take to go on after a partition: namespaces of their own, 30 s in two halves, then whole again. As root."""
+"""Measures how fast real nodes recover from a 30 s partition into two halves. Uses network namespaces, so it needs root."""
 
 from __future__ import annotations
 
@@ -14,11 +14,11 @@ NODES = 4
 PARTITION_SECONDS = 30.0
 ROUNDS = 3
 HEAL_SECONDS_MAX = 5.0
-"""From the end of a partition to the next final block of each chain."""
+"""Target time from the end of a partition to the next final block of each chain."""
 
 
 def measure_partition() -> list[Figure]:
-    """Seconds from healing until every node has a new final block, on each chain; the longest of some rounds."""
+    """Measure each chain's worst time, over several partitions, until every node has a new final block."""
     fabric = Bridged(NODES)
     longest: list[float] = []
     with tempfile.TemporaryDirectory(prefix="shardnet-bench-") as folder:
@@ -37,7 +37,7 @@ def measure_partition() -> list[Figure]:
 
 
 def _part_and_heal(cluster: NetworkCluster, fabric: Bridged) -> list[float]:
-    """Seconds from healing until every node has a new final block, on each chain."""
+    """Partition the network and heal it. Return each chain's seconds until every node has a new final block."""
     fabric.part(range(NODES // 2), range(NODES // 2, NODES))
     threading.Event().wait(PARTITION_SECONDS)
     before = {node: cluster.heights(node) for node in range(NODES)}

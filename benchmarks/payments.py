@@ -1,4 +1,4 @@
-"""Payments through one payment channel: signed, sent over HTTP, checked, and on disk at both parties before the next message."""
+"""Measures one payment channel's throughput, including signing, HTTP, verification and both parties' disk writes."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ def _no_home(shard: int) -> None:
 
 
 def measure_payments(payments: int = PAYMENTS) -> list[Figure]:
-    """Both parties share a process, so its processor time is that of both."""
+    """Measure payments per second and per CPU second. Both parties run in this process, so the CPU time covers both."""
     with tempfile.TemporaryDirectory(prefix="shardnet-bench-") as folder:
         parties = [
             Party(coincurve.PrivateKey(), 0, Store(Path(folder) / f"{name}.sqlite"), _no_home, rechecks=False)  # type: ignore[arg-type]

@@ -1,4 +1,4 @@
-"""What following the advice brings: the same load of the profile `defi` on four shards, before and after the move."""
+"""Measures the benefit of placement advice: runs the `defi` load profile on four shards, before and after the advised move."""
 
 from __future__ import annotations
 
@@ -25,24 +25,24 @@ from shardnet.client.rpc import Client
 
 SHARDS, EPOCH_LENGTH = 4, 10
 TRANSACTIONS = 576
-"""Three quarters of them cross. The outbox refuses more than 434 such messages in one block."""
+"""Transactions per burst. Three quarters cross shards, and the outbox accepts at most 434 such messages per block."""
 SECONDS_MAX = 300.0
 OWNER = coincurve.PrivateKey(bytes.fromhex(FAUCET_ACCOUNT.key.removeprefix("0x")))
 
 
 @dataclass(frozen=True, slots=True)
 class Burst:
-    """What a load took that was sent all at once."""
+    """The measurements of one batch of transactions that were all sent at once."""
 
     blocks: int
-    """Of the users' shard, from the first transaction to the last swap or answer."""
+    """Number of blocks on the users' shard from the first transaction to the last swap or callback."""
     crossing_percent: float
     delivered_max: int
-    """The most swaps that came from another shard in one block."""
+    """Largest number of cross-shard swaps delivered in one block."""
 
 
 def measure_placement() -> list[Figure]:
-    """Sends the load, applies the first advice, and sends the load again."""
+    """Send the load, apply the first placement advice, and send the load again."""
     with tempfile.TemporaryDirectory(prefix="shardnet-bench-") as folder:
         cluster = Cluster.make(Path(folder), SHARDS, options=("--epoch-length", str(EPOCH_LENGTH)))
         with cluster.running():
@@ -68,7 +68,7 @@ def measure_placement() -> list[Figure]:
 
 
 def _apply_first(node: Client, moves: list[Any]) -> float:
-    """Moves the contracts of the first advice. Returns the crossing that it promised, in percent."""
+    """Apply the first placement advice. Return the percentage of cross-shard transactions that it predicted."""
     if not moves:
         raise UserError("the node advises no move for this load: run the benchmark again on an idle machine")
     move = moves[0]
@@ -94,7 +94,7 @@ def _burst(stage: Stage, home: Client, away: Client) -> Burst:
 
 
 def _heights(client: Client, first: int, contract: bytes, *topics: bytes) -> list[int]:
-    """The block of each event of a contract, from block `first` on."""
+    """Return the block number of each matching event of a contract, starting at block `first`."""
     last = int(client.call("eth_blockNumber"), 16)
     if last < first:
         return []

@@ -1,6 +1,6 @@
-"""Precompiled contracts against those of the EVM library, which compute in pure Python; no network.
+"""Compares our precompiles with the pure-Python ones of py-evm. Needs no network.
 
-Both take turns on the same input. The median of the rounds' ratios is reported, which a busy machine changes little.
+Both run alternately on the same input. The result is the median of the per-round ratios, which a busy machine barely affects.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ ROUNDS = 5
 PAIRING = 0x0F
 PAIRING_RATIO_MIN = 20.0
 SECONDS_MIN = 0.002
-"""Calls are repeated until they have taken this long, so that the clock's steps do not matter."""
+"""Minimum duration of one timing. Calls are repeated to fill it, so that clock resolution does not matter."""
 _LIBRARY = PragueComputation.get_precompiles()
 _SCALAR = (2**255 - 19).to_bytes(32, "big")
 
@@ -36,7 +36,7 @@ def _padded(data: bytes) -> bytes:
 
 
 def _inputs() -> dict[int, bytes]:
-    """An input for each contract that is worth comparing; both pairing checks hold."""
+    """Return an input for each compared precompile, by address. Both pairing inputs pass their check."""
     factor = Scalar(12345)
     g1, g2 = G1Point() * factor, G2Point() * factor
     left, right, opposite = (_padded(bytes(point.to_xy_bytes_be())) for point in (g1, g2, -g1))
@@ -60,14 +60,14 @@ def _inputs() -> dict[int, bytes]:
 
 
 def _run(contract: Precompile, data: bytes) -> bytes:
-    # What is kept of points that come again would make repeated calls faster than others.
+    # The cache of curve points would make repeated calls unrealistically fast.
     lines_of.cache_clear()
     return contract.run(data, lambda: None)
 
 
 def _library_call(number: int, data: bytes) -> Callable[[], bytes]:
     if number == 0x09:
-        # Where the package of our own contract is installed, the library uses it too.
+        # py-evm uses our native BLAKE2 package if it is installed, so call its Python version directly.
         return lambda: blake2b_compress(*cast(Any, extract_blake2b_parameters(data)))
     contract = cast(Callable[[Any], Any], _LIBRARY[cast(Any, number.to_bytes(20, "big"))])
     frame = SimpleNamespace(msg=SimpleNamespace(data=data, data_as_bytes=data), consume_gas=lambda amount, reason: None, output=b"")
@@ -80,7 +80,7 @@ def _library_call(number: int, data: bytes) -> Callable[[], bytes]:
 
 
 def _seconds(call: Callable[[], bytes]) -> float:
-    """Processor time of a call."""
+    """Return the average CPU seconds of one call."""
     count, began = 0, time.process_time()
     while (taken := time.process_time() - began) < SECONDS_MIN:
         call()
@@ -89,7 +89,7 @@ def _seconds(call: Callable[[], bytes]) -> float:
 
 
 def measure_precompiles() -> list[Figure]:
-    """How many times as fast each contract is, and its time."""
+    """Measure each precompile's time per call and its speed-up over py-evm."""
     figures = []
     for number, data in _inputs().items():
         contract = PRECOMPILES[number]

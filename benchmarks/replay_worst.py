@@ -1,4 +1,7 @@
-"""Seconds that a shard needs at its worst to judge a block of a rollup, from which `replay_gas` follows (docs/decisions/0026)."""
+"""Measures the worst-case time that a shard needs to replay a rollup block, from which `replay_gas` is derived.
+
+The reasoning is in docs/decisions/0026-rollups.md.
+"""
 
 from __future__ import annotations
 
@@ -29,10 +32,10 @@ CODE_BYTES = 24_576
 
 
 def _creating() -> list[Program]:
-    """Creates contracts as long as the gas lasts. Storing their code is free on a rollup."""
+    """Return programs that create contracts until the gas runs out. Storing code is free on a rollup."""
     found = []
     for size in (32, 4096, CODE_BYTES):
-        # the code of each begins with the gas that is left, so that all differ
+        # Each contract's code starts with the remaining gas, so that all of them differ.
         init = bytes([GAS, 0x5F, 0x53, GAS, 0x60, 0x01, 0x53]) + push(size) + bytes([0x5F, RETURN])
         store = bytes([0x5F + len(init)]) + init + bytes([0x5F, 0x52])
         create = push(len(init)) + push(32 - len(init)) + bytes([0x5F, CREATE, 0x50])
@@ -48,7 +51,7 @@ def _transaction(gas: int, data: bytes) -> bytes:
 
 
 def seconds_to_judge(program: Program, gas: int) -> float | None:
-    """Processor time for a block that is full of a program; None if it reads too much, which ends it early."""
+    """Return the CPU seconds to replay a rollup block filled by a program, or None if it exceeds the read limit and aborts."""
     parameters, nodes = parameters_of(CHAIN_ID, gas), dict[bytes, bytes]()
     contracts = {TARGET: program.code, **program.others}
     accounts = [GenesisAccount(address=address, nonce=1, balance=10**18, code=code) for address, code in contracts.items()]
@@ -71,7 +74,7 @@ def seconds_to_judge(program: Program, gas: int) -> float | None:
 
 
 def measure_replay_worst() -> list[Figure]:
-    """The dearest programs of each family."""
+    """Measure the rollup replay time of the slowest programs of each family."""
     gas, figures = Parameters().replay_gas, []
     for family, programs in {**FAMILIES, "creations": _creating}.items():
         measured = [(seconds, program.name) for program in programs() if (seconds := seconds_to_judge(program, gas)) is not None]

@@ -1,4 +1,4 @@
-"""How much JSON-RPC one node answers, what that does to finality, and how soon many subscribers have a head."""
+"""Measures one node's JSON-RPC throughput, its effect on finality, and how fast new heads reach many subscribers."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ def _call(identity: int, method: str, *params: object) -> dict[str, object]:
 
 
 def _requests() -> dict[str, tuple[bytes, int]]:
-    """By kind of load, a request and the calls in it."""
+    """Return the encoded request and its number of calls for each kind of load."""
     rng = random.Random(4)
     balances = [_call(i, "eth_getBalance", "0x" + rng.randbytes(20).hex(), "latest") for i in range(ADDRESSES)]
     return {
@@ -47,7 +47,7 @@ _TARGETS = (1500.0, 20_000.0, 5000.0)
 
 
 def measure_rpc(cluster: Cluster) -> list[Figure]:
-    """Calls a second on one connection to node 0, and finality at node 1 with and without all that load on node 0."""
+    """Measure calls per second on one connection to node 0, and finality on node 1 with and without that load."""
     port = cluster.base + LOADED_SHARD
     figures = []
     for (name, (request, calls)), target in zip(_requests().items(), _TARGETS, strict=True):
@@ -73,7 +73,7 @@ def _load(port: int, request: bytes, stop: Event) -> None:
 
 
 def _finality(cluster: Cluster, port: int) -> list[Figure]:
-    """Pairs of the same transfers without and with load, one straight after the other, in changing order."""
+    """Compare time to finality with and without JSON-RPC load, in back-to-back pairs of alternating order."""
     rng, rpc = random.Random(5), cluster.rpc(LOADED_SHARD, 1)
     sender = AccountSigner(rpc, LOADED_SHARD, 3)
     idle: list[float] = []
@@ -99,7 +99,7 @@ def _under_load(port: int, measure: Callable[[], list[float]]) -> list[float]:
     clients = [context.Process(target=_load, args=(port, request, stop)) for request, _ in _requests().values()]
     for client in clients:
         client.start()
-    time.sleep(2)  # until they are at full speed
+    time.sleep(2)  # Let the clients reach full speed.
     try:
         return measure()
     finally:
@@ -125,7 +125,7 @@ def _is_finalized(rpc: ShardClient, number: int) -> bool:
 
 
 def measure_subscribers(cluster: Cluster) -> list[Figure]:
-    """Connections that each subscribe to newHeads at one node: from the first of them that has a head to the last."""
+    """Measure the time between the first and the last of many `newHeads` subscribers receiving the same head."""
     rpc = cluster.rpc(LOADED_SHARD)
     sender = AccountSigner(rpc, LOADED_SHARD, 4)
     signed = [sender.sign(bytes(20), 1) for _ in range(2 * HEADS)]

@@ -1,4 +1,4 @@
-"""How fast a simulated network runs, with every check on: views of all its chains a processor second."""
+"""Measures the speed of the simulator with all checks enabled, in consensus views per CPU second."""
 
 from __future__ import annotations
 
@@ -11,14 +11,14 @@ from shardnet.simulator.world import World
 NAME = "simulation"
 VALIDATORS = 7
 WARM_UP_MS, MEASURED_MS = 5_000, 60_000
-"""Simulated."""
+"""Lengths of the warm-up and of the measurement, in simulated milliseconds."""
 TARGET_VIEWS_PER_SECOND = 250.0
 STAND_INS, REAL = ("fast", "stand-in"), ("bls", "reference")
-"""Signatures and executors."""
+"""The two measured configurations, each as (signature scheme, executor)."""
 
 
 def measure_simulation() -> list[Figure]:
-    """Views a processor second of seven validators on one shard and the beacon chain, a block a second."""
+    """Measure views per CPU second for seven validators on one shard and the beacon chain, at one block per second."""
     figures = []
     for parts, what in ((STAND_INS, "stand-ins"), (REAL, "real signatures, reference engine")):
         for faults in ("none", "standard"):
@@ -28,7 +28,7 @@ def measure_simulation() -> list[Figure]:
 
 
 def views_per_second(signatures: str, executors: str, faults: str) -> float:
-    """Views of both chains that pass, by the processor time that takes."""
+    """Run a simulation and return the views completed on both chains per CPU second."""
     parameters = Parameters(shard_count=1, idle_block_time_ms=Parameters(shard_count=1).block_time_ms)
     world = World(1, VALIDATORS, 1, faults, signatures, executors, parameters=parameters)
 

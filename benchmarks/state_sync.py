@@ -1,4 +1,4 @@
-"""How long an observer takes to join a shard of many accounts, while the shard goes on."""
+"""Measures how long an observer takes to sync the state of a busy shard with many accounts."""
 
 from __future__ import annotations
 
@@ -23,20 +23,20 @@ from shardnet.cluster.layout import Layout
 
 ACCOUNTS = 1_000_000
 ACCOUNTS_PER_TRANSACTION = 25
-"""Far below the time that one transaction may take, even when the shard has a million accounts."""
+"""Accounts created per transaction. Few enough to stay far below a transaction's time limit, even at a million accounts."""
 ACCOUNTS_PER_WORD = 10_000
-"""Between two words about progress."""
+"""Number of accounts created between progress messages."""
 GAS_PER_ACCOUNT = 37_500
 UNDER_WAY_MAX = 512
-"""Transactions sent and not mined yet."""
+"""Maximum number of sent but unmined transactions."""
 JOIN_SECONDS_MAX = 1200.0
 POLL_SECONDS = 0.5
 SPAWNER = bytes.fromhex("5f356020358101905b805f525f5f5f5f600160205f205ff15060010180821160085700")
-"""Sends 1 wei to each of n new accounts; its arguments are a number to begin with, and n."""
+"""Contract code that sends 1 wei to each of n new accounts. Its arguments are a start number and n."""
 
 
 def measure_state_sync(accounts: int = ACCOUNTS) -> list[Figure]:
-    """Two nodes make the accounts. Then an observer joins, and they go on. One node alone would serve no snapshots."""
+    """Create accounts on a two-node network, then time an observer's sync under load. A single node would serve no snapshots."""
     with tempfile.TemporaryDirectory(prefix="shardnet-bench-") as folder:
         cluster = Cluster.make(Path(folder), shards=1, nodes=2, options=("--gas-limit", "1000000000", "--block-time", "0.3"))
         with cluster.running():
@@ -66,7 +66,7 @@ def measure_state_sync(accounts: int = ACCOUNTS) -> list[Figure]:
 
 
 class _Spawner:
-    """A contract that makes accounts."""
+    """Deploys and calls the contract that creates accounts."""
 
     def __init__(self, rpc: ShardClient) -> None:
         self._rpc, self._sender = rpc, AccountSigner(rpc, 0, 0)
@@ -81,7 +81,7 @@ class _Spawner:
         self._open: list[str] = []
 
     def spawn(self) -> None:
-        """Sends one transaction more, and waits for earlier ones if many are under way."""
+        """Send one transaction that creates accounts, and wait if too many are pending."""
         data = self.made.to_bytes(32, "big") + ACCOUNTS_PER_TRANSACTION.to_bytes(32, "big")
         raw = self._sender.sign(self._address, ACCOUNTS_PER_TRANSACTION, data, GAS_PER_ACCOUNT * ACCOUNTS_PER_TRANSACTION)
         self._open.append(self._rpc.call("eth_sendRawTransaction", raw))
@@ -89,7 +89,7 @@ class _Spawner:
         self.settle(UNDER_WAY_MAX)
 
     def settle(self, under_way: int = 0) -> None:
-        """Waits until no more than so many transactions are under way."""
+        """Wait until at most `pending_max` transactions are unmined."""
         while len(self._open) > under_way:
             oldest = self._open.pop(0)
             wait_until(lambda: self._rpc.call("eth_getTransactionReceipt", oldest))  # noqa: B023
@@ -99,7 +99,7 @@ class _Spawner:
 
 @contextmanager
 def _observer(cluster: Cluster, folder: Path) -> Iterator[int]:
-    """Runs an observer; gives the port of its metrics."""
+    """Run an observer node and yield its metrics port."""
     port, layout = find_ports(10, range(3)), Layout(cluster.folder)
     peer = f"127.0.0.1:{cluster.p2p_port}:{layout.peer_id(0).read_text().strip()}"
     command = [

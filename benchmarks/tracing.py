@@ -1,4 +1,4 @@
-"""How long a trace takes: a transaction of a million gas, by each tracer; no network."""
+"""Measures how long each tracer takes for a transaction of one million gas. Needs no network."""
 
 from __future__ import annotations
 
@@ -29,17 +29,17 @@ SENDER = keccak256(KEY.public_key.format(compressed=False)[1:])[12:]
 TARGET, HELPER = b"\xa0" * 20, b"\xa1" * 20
 GWEI = 10**9
 AGAIN = "6200ea60" + "5a" + "11" + "6001" + "57" + "00"
-"""Back to the start while there are 60,000 gas."""
+"""Bytecode that jumps back to the start of the loop while more than 60,000 gas remain."""
 TOKEN = bytes.fromhex(
     "5f" + "5b"  # i = 0; loop:
-    + "80" + "5f52" + "60405f20"  # a slot, from i
-    + "80" + "54" + "6001" + "01" + "90" + "55"  # one more in it
-    + "5f5f60205f5f73" + HELPER.hex() + "5af150"  # a call that logs
+    + "80" + "5f52" + "60405f20"  # derive a slot from i
+    + "80" + "54" + "6001" + "01" + "90" + "55"  # increment the slot
+    + "5f5f60205f5f73" + HELPER.hex() + "5af150"  # call a contract that logs
     + "6001" + "01" + AGAIN
 )  # fmt: skip
-"""As long as there is gas: hash, read and write a slot, call a contract that logs, as tokens do."""
+"""Bytecode that imitates a token in a loop: hash, read and write a slot, and call a contract that logs."""
 ARITHMETIC = bytes.fromhex("5f" + "5b" + "6007" + "02" + "6003" + "01" + AGAIN)
-"""As long as there is gas: the cheapest steps there are, and so as many as there can be."""
+"""Bytecode that loops over the cheapest opcodes, to produce as many trace steps as possible."""
 HELPER_CODE = bytes.fromhex("60aa60205fa1" + "00")
 CONFIGS = {
     "callTracer": TraceConfig(tracer="callTracer", with_log=True),
@@ -57,7 +57,7 @@ def _transaction(parameters: Parameters) -> Transaction:
 
 
 def seconds_of(code: bytes, config: TraceConfig) -> float:
-    """Processor time of tracing a transaction that runs `code` to the end of its gas; the least of `RUNS`."""
+    """Return the CPU seconds to trace a transaction that runs `code` until its gas is low, as the best of `RUNS`."""
     parameters = Parameters()
     nodes: dict[bytes, bytes] = {}
     engine = ReferenceEngine(parameters, 0, nodes, replay)
@@ -80,7 +80,7 @@ def seconds_of(code: bytes, config: TraceConfig) -> float:
 
 
 def measure_tracing() -> list[Figure]:
-    """Seconds for a million gas by each tracer."""
+    """Measure each tracer's CPU time for one million gas."""
     figures = [
         Figure(NAME, f"a million gas of token work, {name}", seconds_of(TOKEN, config), "s", SECONDS_MAX)
         for name, config in CONFIGS.items()

@@ -1,4 +1,4 @@
-"""A subscriber over WebSocket."""
+"""A minimal WebSocket client for `eth_subscribe`."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ _HANDSHAKE = (
 
 
 class Subscriber:
-    """One connection."""
+    """One WebSocket connection that receives subscription notifications."""
 
     def __init__(self, stream: trio.SocketStream, received: bytes) -> None:
         self._stream = stream
@@ -27,7 +27,7 @@ class Subscriber:
 
     @classmethod
     async def connect(cls, port: int) -> Subscriber:
-        """Opens a connection to what `/` means on a port of this machine."""
+        """Open a WebSocket connection to the path `/` on a local port."""
         stream = await trio.open_tcp_stream("127.0.0.1", port)
         await stream.send_all(_HANDSHAKE)
         received = b""
@@ -38,13 +38,13 @@ class Subscriber:
         return cls(stream, rest)
 
     async def subscribe(self, *params: object) -> str:
-        """Subscribes; the id."""
+        """Call `eth_subscribe` and return the subscription id."""
         call = {"jsonrpc": "2.0", "id": 1, "method": "eth_subscribe", "params": params}
         await self._stream.send_all(self._frames.send(TextMessage(json.dumps(call))))
         return str((await self._message())["result"])
 
     async def notification(self) -> Any:
-        """What comes next."""
+        """Wait for the next notification and return its result."""
         return (await self._message())["params"]["result"]
 
     async def _message(self) -> Any:

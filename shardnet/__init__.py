@@ -1,1 +1,18 @@
-"""The `shardnet` package."""
+"""The tools and libraries that users of a shardnet network run or import. The daemon itself is the `node` package.
+
+- `shardnet.cli`: the `shardnet` command, also run by `python -m shardnet`.
+- `shardnet.apps`: applications that run on a network: bridge, payment channels, rollup and scenarios.
+- `shardnet.cluster`: generates and supervises local networks.
+- `shardnet.simulator`: runs many nodes in one process on simulated time.
+- `shardnet.client`: JSON-RPC client; signs, sends and tracks transactions.
+
+Each layer imports only the layers below it, and packages on one line never import each other (CONTRIBUTING.md#layers):
+
+    shardnet.cli
+    shardnet.apps  shardnet.cluster  shardnet.simulator
+    node  shardnet.client
+    consensus  shard  p2p
+    primitives
+
+This module imports nothing, so that commands start quickly.
+"""

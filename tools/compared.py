@@ -1,7 +1,7 @@
-"""Runs that must come to the same on the sources and on the compiled copy: `python compared.py FOLDER SUFFIX`, with FOLDER to import from.
+"""Runs the simulations that must give identical results on the sources and on the compiled copy, and prints them as JSON.
 
-Seeds, one of them on real signatures and the reference EVM; every persona; and networks in which something is wrong, which the checkers
-have to notice. Prints what each came to, and the processor seconds of three of them, as JSON.
+Usage: `python compared.py FOLDER SUFFIX`. The runs cover several seeds, one with real signatures and the reference EVM, every persona, and
+broken networks that the checks must detect. Three runs are also timed.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ _TIMED_VIEWS, _VIEWS, _REAL_VIEWS = 30, 10, 4
 
 
 def wrong_conduct() -> SimulationReport:
-    """A validator that is taken for honest proposes two blocks in a view."""
+    """Simulate a supposedly honest validator that proposes two blocks in one view."""
     world = World(1, 4, 1, "none", "fast", "stand-in")
     world.nodes[2].persona_type = PERSONAS["equivocating-proposer"]
     world.plan(_VIEWS)
@@ -31,7 +31,7 @@ def wrong_conduct() -> SimulationReport:
 
 
 def wrong_block() -> SimulationReport:
-    """Another block is on record for a height that no node has come to."""
+    """Simulate a network whose agreement check already holds a conflicting block for a future height."""
     world = World(2, 4, 1, "none", "fast", "stand-in")
     world.plan(_VIEWS)
     world.checks.agreement.blocks[0, 3] = bytes(32)
@@ -52,12 +52,12 @@ def _told(report: SimulationReport) -> list[object]:
 
 
 def main(folder: str, suffix: str) -> None:
-    """Runs them on the modules in a folder, whose names end so."""
+    """Run the simulations, after checking that the imported modules are in `folder` and their files end with `suffix`."""
     for module in (consensus.committee, node.core.core, worlds):
         assert module.__file__ is not None
         assert module.__file__.startswith(folder), module.__file__
         assert module.__file__.endswith(suffix), module.__file__
-    run_drawn(9, 4, 1, 4, "none")  # what is made once a process
+    run_drawn(9, 4, 1, 4, "none")  # Warm up the per-process caches.
     started = time.process_time()
     timed = [run_drawn(seed, views=_TIMED_VIEWS) for seed in _TIMED_SEEDS]
     seconds = time.process_time() - started

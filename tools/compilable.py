@@ -1,8 +1,8 @@
-"""Makes of a source what mypyc is given: the same, with what classes get at run time written out (docs/decisions/0019).
+"""Rewrites a module for mypyc by spelling out what classes normally gain at run time (docs/decisions/0019-compiled-rules.md).
 
-mypyc compiles the methods that it sees. Those that `@dataclass` adds stay interpreted, and take ten times as long; slots it refuses, class
-variables it takes for fields, and a cached property it computes each time. So constructor, comparison and hash are written here, and what
-was computed is kept in an attribute.
+mypyc compiles only the methods in the source. Those that `@dataclass` adds stay interpreted and are ten times slower. It also rejects
+slots, treats class variables as fields, and recomputes cached properties. So this module generates constructors, comparisons and hashes,
+and stores cached values in attributes.
 """
 
 from __future__ import annotations
@@ -12,16 +12,16 @@ from collections.abc import Iterator, Mapping
 from typing import NamedTuple
 
 REMEMBERED = {"caches_root": "_root", "caches_encoding": "_encoding"}
-"""Where `primitives.codec` keeps what a container of such a class has computed: a compiled object has no dictionary."""
+"""Attributes in which `primitives.codec` caches a container's root and encoding. Compiled objects have no `__dict__` for them."""
 _OPTIONS = (("slots", "True"), ("frozen", "True"), ("order", "True"), ("eq", "False"))
 _ORDER = {"__lt__": "<", "__le__": "<=", "__gt__": ">", "__ge__": ">="}
 _INHERITABLE = "mypyc_attr(allow_interpreted_subclasses=True)"
 _INHERITED = frozenset({"Container", "ValidatorRecord", "BeaconState", "SeatedState"})
-"""Classes that some class which is not compiled inherits from."""
+"""Compiled classes that have interpreted subclasses."""
 
 
 class _Edit(NamedTuple):
-    """Lines `start` to `end`, the latter left out, are replaced."""
+    """A replacement of the source lines from `start` up to, but not including, `end`."""
 
     start: int
     end: int
@@ -35,7 +35,7 @@ class _Field(NamedTuple):
 
 
 def compilable(source: str) -> str:
-    """The source of a module as mypyc compiles it; a dataclass that inherits fields of another module is not taken."""
+    """Return a module's source rewritten for mypyc. Dataclasses that inherit fields from another module are not supported."""
     lines = source.removesuffix("\n").split("\n")
     for edit in sorted(_edits(ast.parse(source)), key=lambda edit: (edit.start, edit.end), reverse=True):
         lines[edit.start : edit.end] = edit.lines
@@ -66,7 +66,7 @@ def _edits(module: ast.Module) -> Iterator[_Edit]:
 
 
 def _cached(node: ast.ClassDef) -> list[ast.FunctionDef]:
-    """The cached properties of a class."""
+    """Return the cached properties of a class."""
     methods = [one for one in node.body if isinstance(one, ast.FunctionDef)]
     return [one for one in methods if any("cached_property" in ast.unparse(mark) for mark in one.decorator_list)]
 
@@ -76,7 +76,7 @@ def _kept_nothing(cached: list[ast.FunctionDef]) -> list[str]:
 
 
 def _kept(cached: ast.FunctionDef) -> _Edit:
-    """In place of the head of a cached property: one that keeps its value in an attribute, and the head of what computes it."""
+    """Return the edit that splits a cached property into a property backed by an attribute and a method that computes it."""
     name, returned = cached.name, _returned(cached)
     lines = [
         "@property",
@@ -104,10 +104,10 @@ def _removed(node: ast.stmt) -> _Edit:
 
 
 class _DataClass:
-    """One class behind `@dataclass`."""
+    """Generates the explicit methods for one `@dataclass` class."""
 
     def __init__(self, node: ast.ClassDef, mark: ast.expr, others: Mapping[str, _DataClass]) -> None:
-        """`others` are those above it in the module, of which it may inherit."""
+        """Analyse a dataclass. `others` holds the dataclasses defined above it, from which it may inherit."""
         self.node, self.mark = node, mark
         self.options = {one.arg: ast.unparse(one.value) for one in mark.keywords} if isinstance(mark, ast.Call) else {}
         unknown = {name: value for name, value in self.options.items() if (name, value) not in _OPTIONS}
@@ -145,7 +145,7 @@ class _DataClass:
         yield from map(_kept, self.cached)
 
     def _decorator(self) -> list[str]:
-        """No slots, no order; none at all on a generic class, which the compiler refuses as a dataclass."""
+        """Return the `@dataclass` line without `slots` and `order`. A generic class gets none, because mypyc rejects it."""
         if self.is_generic:
             return []
         options = ", ".join(f"{name}={value}" for name, value in self.options.items() if name not in ("slots", "order"))
@@ -185,7 +185,7 @@ class _DataClass:
         return lines
 
     def _behind(self) -> list[str]:
-        """Class variables, and annotations of a container as they are in the source: the compiler keeps only what it makes of them."""
+        """Return the lines after the class that restore its class variables and a container's annotations, which mypyc alters."""
         name = self.node.name
         lines = [f"{name}.{ast.unparse(one.target)} = {ast.unparse(one.value)}" for one in self.variables if one.value is not None]
         if self.is_container:

@@ -1,7 +1,6 @@
-"""Compiles the rules and the simulator with mypyc into build/compiled: `make compiled` (docs/decisions/0019-compiled-rules.md).
+"""`make compiled`: compiles the rules and the simulator with mypyc into build/compiled (docs/decisions/0019-compiled-rules.md).
 
-What is compiled is a copy of the sources. Afterwards some networks run on both, and must come to the same. Where a copy of these very
-sources is there already, nothing is done.
+It compiles a copy of the sources, then checks that simulations give the same results on both. An up-to-date build is reused.
 """
 
 from __future__ import annotations
@@ -32,12 +31,12 @@ OTHER_FILES = (
     "tools/compared.py",
 )
 STAMP = "sources"
-"""A file in the folder: the hash of what it was made from."""
+"""Name of the file in the build folder that holds the hash of its sources."""
 COMPILED = ("primitives/*.py", "consensus/**/*.py", "p2p/messages.py", "p2p/topics.py", "node/core/**/*.py", "shardnet/simulator/**/*.py")
 INTERPRETED = frozenset({
     "primitives/sedes.py", "shardnet/simulator/seeds.py", "consensus/beacon/staked.py", "consensus/economy/records.py",
 })  # fmt: skip
-"""Classes whose bases are a library's, which a compiled class cannot have, or replace inherited fields; and what `python -m` runs."""
+"""Modules that cannot be compiled: their classes extend library classes or override inherited fields, or `python -m` runs them."""
 _BUILD = """
 import sys
 from mypyc.build import mypycify
@@ -47,7 +46,7 @@ setup(name="compiled", packages=[], ext_modules=mypycify([*sys.argv.pop().split(
 
 
 def is_compiled(path: str, source: str) -> bool:
-    """Whether mypyc takes a module: not one with pydantic models, which are made by their base class."""
+    """Return whether a module is to be compiled. Pydantic models cannot be, because their base class generates them."""
     return bool(source.strip()) and path not in INTERPRETED and "pydantic" not in source
 
 
@@ -61,7 +60,7 @@ def _modules(folder: Path) -> Iterator[str]:
 
 
 def stamp(root: Path) -> str:
-    """A hash over all that a copy is made from."""
+    """Return a hash of all inputs of the compiled build."""
     found = hashlib.sha256(sys.version.encode())
     in_packages = [path for package in PACKAGES for path in sorted((root / package).rglob("*"))]
     for path in (*in_packages, *(root / name for name in OTHER_FILES)):
@@ -72,7 +71,7 @@ def stamp(root: Path) -> str:
 
 
 def _runs(folder: Path, suffix: str) -> tuple[list[Any], float]:
-    """What the runs of tools/compared.py came to on the modules in a folder, and the processor seconds of some of them."""
+    """Run tools/compared.py on the modules in `folder`. Return its results and the CPU seconds of its timed runs."""
     command = [sys.executable, str(ROOT / "tools" / "compared.py"), str(folder), suffix]
     environment = {**os.environ, "PYTHONPATH": str(folder)}
     done = subprocess.run(command, cwd=folder, env=environment, check=True, stdout=subprocess.PIPE, text=True)
@@ -81,7 +80,7 @@ def _runs(folder: Path, suffix: str) -> tuple[list[Any], float]:
 
 
 def _build(folder: Path) -> None:
-    """Fills an empty folder with a copy of the sources, and compiles it."""
+    """Copy the sources into an empty folder and compile them there."""
     for package in PACKAGES:
         shutil.copytree(ROOT / package, folder / package, ignore=shutil.ignore_patterns("__pycache__"))
     shutil.copy(ROOT / "pyproject.toml", folder)

@@ -18,7 +18,7 @@ FAMILIES = {
     "Pool and traces": ("txpool", "debug"),
     "Otterscan": ("ots", "erigon"),
 }
-"""Titles of the tables, and the first parts of the names in them."""
+"""The title of each method table, with the method name prefixes that belong in it."""
 USUAL = frozenset(
     """
     eth_blockNumber eth_chainId eth_createAccessList eth_feeHistory eth_gasPrice eth_getBalance eth_getBlockByHash eth_getBlockByNumber
@@ -32,7 +32,7 @@ USUAL = frozenset(
     txpool_content txpool_contentFrom txpool_inspect txpool_status
     """.split()
 )
-"""Methods that do what geth's do, so the page only names them."""
+"""Methods that behave as in geth, so the page only lists their names."""
 USUAL_CONTROLS = frozenset(
     """
     dev_autoImpersonateAccount dev_dropTransaction dev_dumpState dev_getAutomine dev_getIntervalMining dev_impersonateAccount dev_mine
@@ -40,7 +40,7 @@ USUAL_CONTROLS = frozenset(
     dev_snapshot dev_stopImpersonatingAccount
     """.split()
 )
-"""Methods that do what those of anvil and hardhat do."""
+"""Development methods that behave as in anvil and hardhat, so the page only lists their names."""
 _BEGIN, _END = "<!-- methods: made by make rpc-page -->", "<!-- end of methods -->"
 
 
@@ -54,7 +54,7 @@ def _call(name: str, sections: set[str]) -> str:
 
 
 def _rows(names: list[str], sections: set[str]) -> Iterator[str]:
-    """One row for each summary; methods that share it stand together."""
+    """Yield the table rows for these methods. Methods with the same summary share a row."""
     calls: dict[str, list[str]] = {}
     for name in names:
         aliases = ", ".join(f"`{alias}`" for alias, meant in sorted(ALIASES.items()) if meant == name)
@@ -79,7 +79,7 @@ def _tables(sections: set[str]) -> Iterator[str]:
 
 
 def rendered(page: str) -> str:
-    """The page with its tables of methods as they must be."""
+    """Return the page with its method tables regenerated."""
     sections = set(re.findall(r"^### `([\w.]+)`", page, re.MULTILINE))
     return re.sub(f"(?s){_BEGIN}.*?{_END}", lambda _: "\n".join([_BEGIN, "\n\n".join(_tables(sections)), _END]), page)
 

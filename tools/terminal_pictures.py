@@ -1,7 +1,4 @@
-"""Pictures of what a newcomer sees, for the documents: a real network is started, used and stopped, and its output drawn as SVG.
-
-Run by `make terminal-pictures`; the ports of `shardnet up` must be free.
-"""
+"""`make terminal-pictures`: runs a real network and draws its terminal output as SVG. The default ports must be free."""
 
 from __future__ import annotations
 
@@ -31,7 +28,7 @@ RECEIVER = "0x70997970C51812dc3A010C7d01b50e0d17dc79C8"
 
 
 def run(folder: Path, *words: str) -> str:
-    """What a command prints, with the command."""
+    """Run a `shardnet` command and return its prompt line and output."""
     environment = {**os.environ, "COLUMNS": str(COLUMNS)}
     done = subprocess.run([SHARDNET, *words], cwd=folder, env=environment, capture_output=True, text=True, check=False)
     if done.returncode:
@@ -41,7 +38,7 @@ def run(folder: Path, *words: str) -> str:
 
 @contextmanager
 def running(folder: Path) -> Iterator[str]:
-    """A network, and what `up` prints until it is ready; on a terminal the table follows."""
+    """Run a network and yield the output of `shardnet up` until it is ready, without the live table."""
     process = subprocess.Popen([SHARDNET, "up"], cwd=folder, stdout=subprocess.PIPE, text=True)
     assert process.stdout is not None
     lines: list[str] = []
@@ -57,7 +54,7 @@ def running(folder: Path) -> Iterator[str]:
 
 
 def table(folder: Path) -> str:
-    """The live table of `up`, as it stands now."""
+    """Return the current status table of `shardnet up` as text."""
     options = require_options(Layout(folder / ".shardnet"))
     watcher = StatusPoller(options)
     drawn = Console(width=COLUMNS, file=io.StringIO(), record=True)
@@ -67,7 +64,7 @@ def table(folder: Path) -> str:
 
 
 def picture(name: str, title: str, text: str) -> None:
-    """Draws text as a terminal shows it; the picture needs nothing from elsewhere."""
+    """Draw terminal text as a self-contained SVG file in docs/images."""
     console = Console(width=COLUMNS, file=io.StringIO(), record=True)
     for line in text.splitlines():
         console.print(Text(line, style="bold" if line.startswith("$ ") else ""), soft_wrap=False)
@@ -78,7 +75,7 @@ def picture(name: str, title: str, text: str) -> None:
 
 
 def main() -> None:
-    """Draws all pictures."""
+    """Regenerate all terminal pictures."""
     IMAGES.mkdir(exist_ok=True)
     with tempfile.TemporaryDirectory() as name:
         folder = Path(name)

@@ -1,4 +1,4 @@
-"""Starts anvil, the Ethereum node for developers that runs are compared with."""
+"""Runs anvil, the Ethereum development node that load runs are compared with."""
 
 from __future__ import annotations
 
@@ -24,11 +24,7 @@ POLL_SECONDS = 0.1
 
 
 def find_anvil(folder: Path) -> str:
-    """The program, on the PATH or in node_modules of a folder or one above it.
-
-    Raises:
-        UserError: there is none.
-    """
+    """Return the path of anvil, from PATH or from node_modules in or above `folder`. Raise `UserError` if it is missing."""
     found = shutil.which("anvil")
     if found is not None:
         return found
@@ -40,7 +36,7 @@ def find_anvil(folder: Path) -> str:
 
 
 def anvil_command(program: str, port: int, chain_id: int, block_seconds: float, gas_limit: int, folder: Path) -> list[str]:
-    """Its command line: what the run fixes for both sides, no log, and otherwise anvil's own defaults."""
+    """Return anvil's command line: the settings shared with shardnet, no logging, and anvil's defaults otherwise."""
     options = {
         "--port": port, "--chain-id": chain_id, "--block-time": f"{block_seconds:g}", "--gas-limit": gas_limit,
         "--mnemonic": TEST_MNEMONIC, "--accounts": len(TEST_ACCOUNTS) + 1, "--balance": FAUCET_COINS, "--cache-path": folder,
@@ -50,16 +46,12 @@ def anvil_command(program: str, port: int, chain_id: int, block_seconds: float, 
 
 @contextmanager
 def running_anvil(program: str, chain_id: int, block_seconds: float, gas_limit: int, folder: Path) -> Iterator[Target]:
-    """A fresh anvil, which ends with the block.
-
-    Raises:
-        UserError: it does not start.
-    """
+    """Run a fresh anvil for the duration of the `with` block. Raise `UserError` if it does not start."""
     port = find_ports(1)
     command = anvil_command(program, port, chain_id, block_seconds, gas_limit, folder)
     url = f"http://127.0.0.1:{port}"
     with (folder / "anvil.log").open("wb") as log:
-        # npm's program starts the real one, so both get a process group that can be stopped together
+        # npm's wrapper starts the real program, so put both in a process group that can be stopped together.
         process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True)
     try:
         _wait_ready(process, url, folder / "anvil.log")
@@ -85,7 +77,7 @@ def _wait_ready(process: subprocess.Popen[bytes], url: str, log: Path) -> None:
 
 
 def _stop(process: subprocess.Popen[bytes]) -> None:
-    """Ends the process group, by force if it takes too long."""
+    """Terminate anvil's process group, and kill it after a timeout."""
     for number in (signal.SIGTERM, signal.SIGKILL):
         try:
             os.killpg(process.pid, number)

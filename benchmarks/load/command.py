@@ -39,21 +39,20 @@ NODES_MAX, SHARDS_MAX = 16, 16
 TRANSACTIONS_MAX = 1_000_000
 CONNECTIONS_MAX = 16
 BATCH_MAX = 1_000
-"""Calls that a node takes in one request."""
+"""Maximum number of calls that a node accepts in one JSON-RPC batch."""
 PAIRS_MAX = 50
 PROFILE_OPTIONS = {"profile", "transactions", "rate", "rpc", "chain_id", "payer"}
-"""Options that go with --profile."""
+"""Options that may be combined with --profile."""
 SCENARIO_PLAYS = 4
-"""On each shard, where the profile is a scenario."""
+"""Number of concurrent plays per shard when --profile names a scenario."""
 
 
 class Percent(click.ParamType[int]):
-    """A share such as 10%."""
+    """Option type for a whole percentage such as 10%."""
 
     name = "percent"
 
     def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> int:
-        """The number of percent."""
         text = str(value).removesuffix("%")
         if not (text.isascii() and text.isdecimal() and int(text) <= 100):
             self.fail(f"{value!r} is not a share: write a whole number from 0% to 100%", param, ctx)
@@ -129,7 +128,7 @@ def load(context: click.Context, /, as_json: bool, **values: Any) -> None:
 
 
 def _play(values: Mapping[str, Any], given: Collection[str], *, as_json: bool) -> None:
-    """Sends the load of a profile to a running network."""
+    """Send the load that --profile names to a running network."""
     if values["rpc"] is None:
         raise InvalidConfig("--profile", "this is a load to look at: start a network with shardnet up, and name its address with --rpc")
     for name in sorted(set(given) - PROFILE_OPTIONS):
@@ -150,11 +149,7 @@ def _play(values: Mapping[str, Any], given: Collection[str], *, as_json: bool) -
 
 
 def _play_scenario(values: Mapping[str, Any], given: Collection[str], target: Target, *, as_json: bool) -> None:
-    """Plays a scenario many times at once.
-
-    Raises:
-        UserError: its money does not add up.
-    """
+    """Play a scenario several times concurrently. Raise `UserError` if its balances do not add up."""
     for name in sorted({"transactions", "rate"} & set(given)):
         raise InvalidConfig(flag(name), "a scenario sends what its story needs: leave it out")
     target.require_chain_ids()
@@ -172,7 +167,7 @@ def _play_scenario(values: Mapping[str, Any], given: Collection[str], target: Ta
 
 
 def measure(request: Request, anvil: str | None, pairs: int) -> Outcome | Comparison:
-    """Signs the transactions, and sends them to each network that is wanted; `anvil` is the program to compare with."""
+    """Sign the transactions and send them to the requested network. If `anvil` is a program path, compare with it."""
     running = None if request.rpc is None else running_network(request.rpc, request.workload.chain_id, request.workload.shards)
     lanes = make_lanes(request.workload.shards, request.connections)
     with Display.showing(request.workload.transactions) as display, Fleet.signing(request.workload, lanes, request.batch_size) as fleet:

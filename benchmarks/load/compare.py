@@ -1,4 +1,4 @@
-"""Runs the same transactions on fresh networks of two kinds in turn, so that a noisy machine disturbs both alike."""
+"""Runs the same transactions alternately on fresh shardnet and anvil networks, so that machine noise affects both alike."""
 
 from __future__ import annotations
 
@@ -11,37 +11,36 @@ from benchmarks.load.outcome import Outcome
 
 @dataclass(frozen=True, slots=True)
 class Pair:
-    """Two runs, one straight after the other."""
+    """The results of back-to-back runs on shardnet and on anvil."""
 
     shardnet: Outcome
     anvil: Outcome
 
     @property
     def ratio(self) -> float | None:
-        """Transactions mined per second by shardnet, as a multiple of anvil's; None where anvil mined nothing."""
+        """The throughput of shardnet divided by that of anvil, or None if anvil mined nothing."""
         return self.shardnet.mined_per_second / self.anvil.mined_per_second if self.anvil.mined_per_second else None
 
 
 @dataclass(frozen=True, slots=True)
 class Comparison:
-    """All pairs of a run."""
+    """The results of all pairs of shardnet and anvil runs."""
 
     pairs: tuple[Pair, ...]
 
     @property
     def median_ratio(self) -> float | None:
-        """Of the pairs that have one."""
+        """The median throughput ratio of shardnet to anvil, or None if anvil never mined anything."""
         ratios = [pair.ratio for pair in self.pairs if pair.ratio is not None]
         return median(ratios) if ratios else None
 
     def as_json(self) -> dict[str, object]:
-        """For programs."""
         pairs = [{"ratio": _rounded(pair.ratio), "shardnet": pair.shardnet.as_json(), "anvil": pair.anvil.as_json()} for pair in self.pairs]
         return {"median_ratio": _rounded(self.median_ratio), "pairs": pairs}
 
 
 def compare(shardnet: Callable[[], Outcome], anvil: Callable[[], Outcome], pairs: int) -> Comparison:
-    """Measures pairs of runs. Each pair begins with the side that the one before ended with."""
+    """Measure pairs of shardnet and anvil runs, alternating which goes first."""
     found = []
     for number in range(pairs):
         if number % 2:

@@ -1,4 +1,4 @@
-"""What a run shows: a progress bar while it goes on, then a table."""
+"""Output of a load run: a progress bar, then a table of results."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ REFRESHES_PER_SECOND = 4
 
 
 class Display:
-    """A progress bar on the standard error. Without a terminal it shows nothing."""
+    """A progress bar on standard error. It shows nothing if that is not a terminal."""
 
     def __init__(self, progress: Progress, transactions: int) -> None:
         self._progress, self._transactions = progress, transactions
@@ -26,7 +26,7 @@ class Display:
     @classmethod
     @contextmanager
     def showing(cls, transactions: int) -> Iterator[Display]:
-        """A display that disappears with the block."""
+        """Show a progress bar for the duration of the `with` block."""
         columns, console = (TextColumn("{task.description}"), BarColumn(), MofNCompleteColumn(), TimeElapsedColumn()), Console(stderr=True)
         progress = Progress(
             *columns, console=console, transient=True, refresh_per_second=REFRESHES_PER_SECOND, disable=not console.is_terminal
@@ -35,7 +35,7 @@ class Display:
             yield cls(progress, transactions)
 
     def tell(self, step: str, done: int | None) -> None:
-        """Shows the step that a run is at, and how many transactions are through with it."""
+        """Show the current step and the number of transactions that have completed it."""
         if step != self._step or self._task is None:
             if self._task is not None:
                 self._progress.remove_task(self._task)
@@ -48,7 +48,7 @@ def _span(p50: float | None, p95: float | None) -> str | None:
 
 
 def _rows(outcome: Outcome) -> dict[str, str | None]:
-    """Text by label; None where there is nothing to tell."""
+    """Return the text of each row of the result table by label. Rows without data are None."""
     unhappy = {
         "failed in a block": outcome.failed_transactions, "refused": outcome.refused_transactions, "lost": outcome.lost_transactions,
     }  # fmt: skip
@@ -68,7 +68,7 @@ def _rows(outcome: Outcome) -> dict[str, str | None]:
 
 
 def make_table(title: str, outcome: Outcome | Comparison) -> Table:
-    """The figures of one run or of several pairs."""
+    """Build the result table for a single run or for a comparison with anvil."""
     return _table_of_run(title, outcome) if isinstance(outcome, Outcome) else _table_of_pairs(title, outcome)
 
 

@@ -1,4 +1,4 @@
-"""The processes that sign and send. Signing uses every core, and sending shares no interpreter lock with what watches the chain."""
+"""Worker processes that sign and send. Signing uses every core, and sending does not share the GIL with the block watcher."""
 
 from __future__ import annotations
 
@@ -27,34 +27,34 @@ STOP_SECONDS_MAX = 5.0
 
 @dataclass(frozen=True, slots=True)
 class Order:
-    """One run of the signed transactions."""
+    """A command that tells a worker process to send its signed transactions once."""
 
     urls: tuple[str, ...]
-    """Address for each lane."""
+    """The JSON-RPC URL for each lane."""
     pace: Pace
 
 
 @dataclass(frozen=True, slots=True)
 class _Shared:
-    """Memory that all processes see. Each number has one writer."""
+    """Counters in memory shared by all worker processes. Each has a single writer."""
 
     accepted: Any
-    """By lane."""
+    """Number of accepted transactions per lane."""
     mined: Any
-    """By lane."""
+    """Number of mined transactions per lane."""
     is_stopped: Any
 
 
 def make_lanes(shards: int, connections: int) -> tuple[Lane, ...]:
-    """The connections to all shards."""
+    """Return one lane for each of the `connections` connections to each shard."""
     return tuple(Lane(shard, connection, connections) for shard in range(shards) for connection in range(connections))
 
 
 class Fleet:
-    """Signs a workload once, and sends it as often as it is told to."""
+    """A pool of worker processes that signs a workload once and can send it repeatedly."""
 
     def __init__(self, workload: Workload, lanes: Sequence[Lane], batch_size: int) -> None:
-        """Starts the processes, which begin to sign."""
+        """Start the worker processes, which start signing at once."""
         self.workload, self.lanes, self.batch_size = workload, tuple(lanes), batch_size
         context = multiprocessing.get_context("spawn")
         self._shared = _Shared(context.RawArray(c_uint64, len(lanes)), context.RawArray(c_uint64, len(lanes)), context.RawValue(c_bool))
@@ -73,7 +73,7 @@ class Fleet:
     @classmethod
     @contextmanager
     def signing(cls, workload: Workload, lanes: Sequence[Lane], batch_size: int) -> Iterator[Fleet]:
-        """A fleet whose processes end with the block."""
+        """Run a fleet of signing workers for the duration of the `with` block."""
         fleet = cls(workload, lanes, batch_size)
         try:
             yield fleet
@@ -81,10 +81,7 @@ class Fleet:
             fleet.close()
 
     def hashes(self, signed: Callable[[int], None]) -> list[list[str]]:
-        """Waits until everything is signed. Returns the hashes by lane, in the order they are sent.
-
-        `signed` is given the number of transactions that are ready.
-        """
+        """Wait until signing is done and return each lane's transaction hashes in sending order. `signed` receives progress counts."""
         found: dict[int, list[str]] = {}
         for _, pipe, mine in self._workers:
             for number in mine:
@@ -94,7 +91,7 @@ class Fleet:
         return [found[number] for number in range(len(self.lanes))]
 
     def start(self, urls: Sequence[str], pace: Pace) -> None:
-        """Begins to send."""
+        """Tell the workers to start sending, each lane to its entry in `urls`."""
         self._shared.is_stopped.value = False
         for number in range(len(self.lanes)):
             self._shared.accepted[number] = self._shared.mined[number] = 0
@@ -102,20 +99,20 @@ class Fleet:
             pipe.send(Order(tuple(urls), pace))
 
     def count_mined(self, lane: int, count: int) -> None:
-        """Records that transactions of a lane are in a block, so that it may send more."""
+        """Record that `count` more transactions of a lane were mined, which lets it send more."""
         self._shared.mined[lane] += count
 
     @property
     def accepted(self) -> int:
-        """Number of transactions accepted so far."""
+        """The number of transactions that the network has accepted so far."""
         return sum(self._shared.accepted)
 
     def is_done(self) -> bool:
-        """Whether every lane has sent all it has."""
+        """Return whether all lanes have finished sending."""
         return all(pipe.poll() for _, pipe, _ in self._workers)
 
     def stop(self) -> tuple[list[Sent], float]:
-        """Ends sending if it goes on. Returns what was sent by lane, and the processor time it took in seconds."""
+        """Stop sending. Return each lane's result and the CPU seconds that the workers used."""
         self._shared.is_stopped.value = True
         found: dict[int, Sent] = {}
         cpu_seconds = 0.0
@@ -126,7 +123,7 @@ class Fleet:
         return [found[number] for number in range(len(self.lanes))], cpu_seconds
 
     def close(self) -> None:
-        """Ends the processes."""
+        """Stop the worker processes."""
         self._shared.is_stopped.value = True
         for _, pipe, _ in self._workers:
             pipe.close()
@@ -139,7 +136,7 @@ class Fleet:
 
 @contextmanager
 def _without_interrupts() -> Iterator[None]:
-    """Processes started meanwhile ignore Ctrl-C. They end when this one closes their pipe."""
+    """Make processes started in this block ignore Ctrl-C. They exit when their pipe is closed instead."""
     before = signal.signal(signal.SIGINT, signal.SIG_IGN)
     try:
         yield
@@ -148,7 +145,7 @@ def _without_interrupts() -> Iterator[None]:
 
 
 def _work(pipe: Connection, workload: Workload, lanes: dict[int, Lane], batch_size: int, shared: _Shared) -> None:
-    """What a process of the fleet does: signs its lanes, then sends them each time it is told to."""
+    """Run a worker process: sign its lanes, then send them on each command from the pipe."""
     signed = {}
     try:
         for number, lane in lanes.items():
@@ -161,7 +158,7 @@ def _work(pipe: Connection, workload: Workload, lanes: dict[int, Lane], batch_si
                 sent = list(threads.map(partial(_send, signed, order, shared), lanes))
             pipe.send((sent, time.process_time() - cpu))
     except (EOFError, BrokenPipeError, ConnectionResetError):
-        return  # the process that started this one needs it no more
+        return  # The parent has closed the pipe.
 
 
 def _send(signed: dict[int, Signed], order: Order, shared: _Shared, lane: int) -> Sent:

@@ -1,4 +1,4 @@
-"""Prepares the accounts of a workload before the clock starts: every sender gets coins, and tokens where they are sent."""
+"""Funds the senders of a workload before timing starts, with coins and, if needed, tokens."""
 
 from __future__ import annotations
 
@@ -17,19 +17,15 @@ from shardnet.client.rpc import Client
 
 BATCH_CALLS = 100
 SECONDS_MAX = 120.0
-"""For each shard, until its accounts are ready."""
+"""Time allowed for funding the accounts of one shard."""
 POLL_SECONDS = 0.1
 DEPLOY_GAS = 3_000_000
 SHARE_GAS = 80_000
-"""Of the transfer that gives a sender its tokens."""
+"""Gas limit of the transfer that gives a sender its tokens."""
 
 
 def fund(workload: Workload, target: Target, payer: coincurve.PrivateKey) -> None:
-    """Pays the senders on every shard and deploys the token.
-
-    Raises:
-        UserError: the payer has too little, or the network does not include the transactions in time.
-    """
+    """Fund the senders on every shard, deploying the token if needed. Raise `UserError` on insufficient funds or timeout."""
     target.require_chain_ids()
     for shard in range(workload.shards):
         client = Client(target.url(shard), SECONDS_MAX)
@@ -58,7 +54,7 @@ class _Funding:
             self._deploy(deployer, addresses)
 
     def _needed_wei(self, sender: int) -> int:
-        """Coins that last for all transactions of a sender at the highest fee they offer."""
+        """Return the wei that a sender needs for all its transactions at their maximum fee."""
         dearest = max(
             Action.CROSSING.value if self._workload.cross_percent else 0,
             Action.TRANSFER.value if self._workload.kind is Kind.TRANSFER else Action.ERC20.value,
@@ -75,7 +71,7 @@ class _Funding:
             )
 
     def _deploy(self, deployer: coincurve.PrivateKey, holders: Sequence[bytes]) -> None:
-        """Deploys a token whose whole supply is on this shard, and gives every holder enough of it."""
+        """Deploy a token with its whole supply on this shard, and give every holder enough for the run."""
         token, units = token_address(self._workload), self._workload.transactions * TOKEN_UNITS
         supply = units * len(holders)
         code = artefact("token").creation(("Load", "LOAD", supply, address_of(deployer), self._shard, self._workload.chain_id))
@@ -84,7 +80,7 @@ class _Funding:
             raise UserError(f"the token could not be deployed on {self._client.url}: send --kind transfer there")
 
     def _send(self, key: coincurve.PrivateKey, transactions: Sequence[tuple[int, bytes, int, bytes]]) -> None:
-        """Sends gas limit, receiver, value and data of each, and waits until the last is in a block."""
+        """Send transactions given as (gas limit, receiver, value, data), and wait until the last is mined."""
         address = "0x" + address_of(key).hex()
         nonce = int(self._client.call("eth_getTransactionCount", address, "pending"), 16)
         signed = [

@@ -1,4 +1,4 @@
-"""Fresh networks for a run, each in a temporary folder and on free ports."""
+"""Starts fresh networks for a load run, each in a temporary folder and on free ports."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from benchmarks.load.target import Target
 
 @dataclass(frozen=True, slots=True)
 class Settings:
-    """How a network is made."""
+    """The parameters of a fresh benchmark network."""
 
     nodes: int
     shards: int
@@ -26,11 +26,7 @@ class Settings:
 
 @contextmanager
 def fresh_shardnet(settings: Settings) -> Iterator[Target]:
-    """A shardnet that ends with the block.
-
-    Raises:
-        UserError: it does not start.
-    """
+    """Run a fresh shardnet network for the duration of the `with` block. Raise `UserError` if it does not start."""
     options = {"--block-time": settings.block_seconds, "--gas-limit": settings.gas_limit, "--chain-id-base": settings.chain_id}
     words = tuple(str(word) for option in options.items() for word in option)
     with tempfile.TemporaryDirectory(prefix="shardnet-bench-") as folder:
@@ -40,14 +36,14 @@ def fresh_shardnet(settings: Settings) -> Iterator[Target]:
 
 
 def target_of(cluster: Cluster, chain_id: int = CHAIN_ID_BASE) -> Target:
-    """A local network that runs."""
+    """Return the endpoints of a running local network as a load target."""
     urls = tuple(tuple(cluster.url(node, shard) for node in range(cluster.nodes)) for shard in range(cluster.shards))
     return Target("shardnet", urls, chain_id, is_shardnet=True)
 
 
 @contextmanager
 def fresh_anvil(settings: Settings, program: str) -> Iterator[Target]:
-    """An anvil with the same block time, gas limit and chain id, which ends with the block."""
+    """Run a fresh anvil with the given block time, gas limit and chain id for the duration of the `with` block."""
     with (
         tempfile.TemporaryDirectory(prefix="shardnet-bench-") as folder,
         running_anvil(program, settings.chain_id, settings.block_seconds, settings.gas_limit, Path(folder)) as target,

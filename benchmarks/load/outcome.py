@@ -1,4 +1,4 @@
-"""The figures of a run, from what was sent and what was seen."""
+"""Computes the results of a load run from the sent transactions and the observed blocks."""
 
 from __future__ import annotations
 
@@ -14,39 +14,38 @@ from benchmarks.statistics import percentile
 
 @dataclass(frozen=True, slots=True)
 class Outcome:
-    """What a run came to. Latencies count from sending a transaction; None where there is nothing to count."""
+    """The results of a load run. Latencies are measured from sending, and are None if there are no samples."""
 
     mined_per_second: float
-    """From the first transaction sent to the last one seen in a block."""
+    """Successful transactions per second, from the first one sent to the last one mined."""
     transactions: int
     mined_transactions: int
-    """In a block, and succeeded."""
+    """Number of transactions that were mined and succeeded."""
     failed_transactions: int
-    """In a block, and reverted."""
+    """Number of transactions that were mined but reverted."""
     refused_transactions: int
-    """By the network when they were sent, or not sent."""
+    """Number of transactions that the network rejected or that could not be sent."""
     lost_transactions: int
-    """Accepted, and in no block when nothing moved any more."""
+    """Number of transactions that were accepted but still unmined when progress stopped."""
     seconds_to_last_mined: float
     latest_p50_seconds: float | None
     latest_p95_seconds: float | None
     finalized_p50_seconds: float | None
     finalized_p95_seconds: float | None
     crossing_transactions: int
-    """Transactions to another shard that are in a block."""
+    """Number of cross-shard transactions that were mined on their source shard."""
     credited_transactions: int
     credited_p50_seconds: float | None
     credited_p95_seconds: float | None
     blocks: int
-    """With transactions of the run."""
+    """Number of blocks that contain transactions of the run."""
     fullest_block_transactions: int
     client_cpu_us_per_transaction: float
-    """Processor time of this client while it sent and watched."""
+    """CPU microseconds that this client spent sending and watching, per mined transaction."""
     refusal: str | None
-    """Why the first refused transaction was refused."""
+    """The error message of the first rejected transaction, if any."""
 
     def as_json(self) -> dict[str, object]:
-        """For programs."""
         return {name: round(value, 3) if isinstance(value, float) else value for name, value in asdict(self).items()}
 
 
@@ -54,7 +53,7 @@ def summarize(
     workload: Workload, batch_size: int, places: Mapping[str, Place], sent: Sequence[Sent], shards: Sequence[Seen], receipts: Receipts,
     cpu_seconds: float,
 ) -> Outcome:  # fmt: skip
-    """The figures of a run."""
+    """Compute the throughput, latencies and transaction counts of a load run."""
 
     def sent_at(name: str) -> float:
         place = places[name]

@@ -1,4 +1,4 @@
-"""Loads to look at: contracts that begin on the wrong shard, and users who need them (`shardnet bench load --profile`)."""
+"""Demonstration loads for `shardnet bench load --profile`: users who call contracts that start on the wrong shard."""
 
 from __future__ import annotations
 
@@ -21,40 +21,40 @@ from shardnet.client.rpc import CallRefused, Client
 
 USERS = 24
 TRANSACTIONS, PER_SECOND = 600, 12.0
-"""Where the options name none."""
+"""Defaults of --transactions and --rate for a profile."""
 COINS = 1_000
-"""Wei of one swap."""
+"""Value of one swap in wei."""
 SWAP_GAS, CALLBACK_GAS, MESSAGE_GAS = 120_000, 100_000, 500_000
 
 
 class Profile(StrEnum):
-    """Who needs what."""
+    """A pattern of user traffic to contracts on another shard."""
 
     DEFI = "defi"
-    """A contract of orders calls a pool on another shard. Its users also swap at home."""
+    """An order contract calls a pool on another shard. Its users also swap on their own shard."""
     GAME = "game"
-    """Players send messages to a contract on another shard, in turn with one at home."""
+    """Players alternate between a contract on another shard and one on their own."""
     DROP = "drop"
-    """Everybody wants the same contract, which is on another shard."""
+    """All users call the same contract on another shard."""
 
 
 class Use(StrEnum):
-    """What one transaction does."""
+    """The kind of call that one transaction of a profile makes."""
 
     ORDER = "order"
-    """Calls the pool on the other shard through the contract of orders."""
+    """A call to the pool on the other shard through the order contract."""
     MESSAGE = "message"
-    """Calls the pool on the other shard by a message of the user."""
+    """A cross-shard message from the user directly to the pool on the other shard."""
     SWAP = "swap"
-    """Calls the pool at home."""
+    """A call to the pool on the user's own shard."""
 
 
 TURNS = {Profile.DEFI: (Use.ORDER, Use.SWAP, Use.ORDER, Use.ORDER), Profile.GAME: (Use.MESSAGE, Use.SWAP), Profile.DROP: (Use.MESSAGE,)}
-"""What each user does, again and again."""
+"""The sequence of calls that each user repeats, by profile."""
 
 
 def _has_come(client: Client, pool: bytes) -> bool:
-    """Whether the pool lives on the users' shard by now. What stands there before it comes, or after it has gone, refuses calls."""
+    """Return whether the pool has moved to the users' shard. The placeholder at its address before or after that rejects calls."""
     try:
         return str(client.call("eth_call", {"to": "0x" + pool.hex(), "data": "0x" + call("token()").hex()}, "latest")) != "0x"
     except CallRefused:
@@ -62,12 +62,12 @@ def _has_come(client: Client, pool: bytes) -> bool:
 
 
 def _uses(profile: Profile, stage: Stage, users: Sequence[Account]) -> Iterator[tuple[Account, int, bytes, int, bytes]]:
-    """Transactions without end: account, gas limit, receiver, value and data."""
+    """Yield the profile's transactions forever, as (account, gas limit, receiver, value, data)."""
     outbox, turn, client = OUTBOX_CONTRACT, 0, users[0].client
     while True:
         use, has_come = TURNS[profile][turn % len(TURNS[profile])], _has_come(client, stage.pool_away)
         turn += 1
-        # what is not used comes back
+        # The unused part of the fee is refunded.
         fee = 4 * (SWAP_GAS + CALLBACK_GAS) * int(client.call("eth_gasPrice"), 16)
         for user in users:
             swap = call("swap(uint256,address)", 0, user.address)
@@ -88,10 +88,9 @@ def _uses(profile: Profile, stage: Stage, users: Sequence[Account]) -> Iterator[
 def play(
     profile: Profile, target: Target, payer: coincurve.PrivateKey, transactions: int, per_second: float, told: Callable[[int], None]
 ) -> Stage:
-    """Deploys the contracts and sends the load. Returns the contracts. `told` is given the number of transactions sent.
+    """Deploy a profile's contracts, send its load, and return the contracts. `progress` receives the number sent.
 
-    Raises:
-        UserError: the network has one shard, the payer has too few coins, or no blocks are made.
+    Raises `UserError` if the network has only one shard, the payer has too few coins, or no blocks are produced.
     """
     if len(target.urls) < 2:
         raise UserError("a profile needs contracts on the wrong shard: start a network with --shards 2 or more")
@@ -104,7 +103,7 @@ def play(
 
 
 def send_load(profile: Profile, stage: Stage, bank: Account, transactions: int, per_second: float, told: Callable[[int], None]) -> None:
-    """Sends the load of new users, whom `bank` pays. They go to the pool on its shard as soon as it lives there."""
+    """Send a profile's load from new users funded by `bank`. They call the pool locally once it has moved to their shard."""
     users = _new_users(bank, transactions)
     began, sent = time.monotonic(), list[str]()
     for user, gas, to, value, data in islice(_uses(profile, stage, users), transactions):
@@ -112,18 +111,18 @@ def send_load(profile: Profile, stage: Stage, bank: Account, transactions: int, 
         time.sleep(max(0.0, due - time.monotonic()))
         sent.append(user.send(gas, to, value, data))
         told(len(sent))
-    users[0].finish(sent[-USERS:], may_fail=True)  # a pool that is moving refuses them
+    users[0].finish(sent[-USERS:], may_fail=True)  # A pool that is moving rejects calls.
 
 
 def send_burst(profile: Profile, stage: Stage, bank: Account, transactions: int) -> None:
-    """Sends the same load as `send_load` in one batch, so that only the network sets its pace."""
+    """Send a profile's whole load in one batch, so that only the network limits its pace."""
     users = _new_users(bank, transactions)
     signed = [user.signed(gas, to, value, data) for user, gas, to, value, data in islice(_uses(profile, stage, users), transactions)]
     bank.finish(bank.client.batch([("eth_sendRawTransaction", (raw,)) for raw in signed])[-USERS:])
 
 
 def _new_users(bank: Account, transactions: int) -> list[Account]:
-    """Accounts with the coins for so many transactions together."""
+    """Create user accounts and fund them for a total of `transactions` transactions."""
     users = [Account(bank.client, bank.chain_id, coincurve.PrivateKey(keccak256(secrets.token_bytes(32)))) for _ in range(USERS)]
     share = -(-transactions // USERS) * MESSAGE_GAS * MAX_FEE_WEI * 2
     bank.finish([bank.send(21_000, user.address, share, b"") for user in users])

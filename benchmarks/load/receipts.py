@@ -1,4 +1,4 @@
-"""Reads the receipts of a run once it is over: a transaction counts only if it succeeded."""
+"""Reads the receipts after a load run, because only successful transactions count."""
 
 from __future__ import annotations
 
@@ -11,26 +11,26 @@ from shard.contracts import OUTBOX, OUTBOX_CONTRACT
 from shardnet.client.rpc import Client
 
 BLOCK_RECEIPTS_MAX = 10_000
-"""Receipts asked for at once. An answer may have 25 MiB, and a receipt takes up to 2 KiB."""
+"""Largest block whose receipts are fetched in one call. A response may have 25 MiB, and a receipt takes up to 2 KiB."""
 ANVIL_SAMPLE = 20
-"""Receipts read of each block of anvil, which needs longer for all of them than for the whole run."""
+"""Number of receipts sampled per anvil block. Fetching all of them would take longer than the run."""
 BATCH_CALLS = 200
-"""Single receipts in one request, where a block has more."""
+"""Receipts per batch request when a block is too large to fetch them in one call."""
 _OUTBOX = "0x" + OUTBOX.hex()
 _SENT = "0x" + OUTBOX_CONTRACT.topics["Sent"].hex()
 
 
 @dataclass(slots=True)
 class Receipts:
-    """What the receipts of a run say."""
+    """The failed and the cross-shard transactions of a run, according to their receipts."""
 
     failed: set[str] = field(default_factory=set)
-    """Hashes of transactions that are in a block and reverted."""
+    """Hashes of the transactions that were mined but reverted."""
     deliveries: dict[str, str] = field(default_factory=dict)
-    """The crossing transaction by the hash of its delivery on the other shard."""
+    """Maps the hash of each delivery on the destination shard to the hash of the transaction that sent it."""
 
     def add(self, receipts: Iterable[dict[str, Any]]) -> None:
-        """Takes in receipts as JSON-RPC returns them."""
+        """Record the failures and cross-shard messages in these JSON-RPC receipts."""
         for receipt in receipts:
             name = receipt["transactionHash"]
             if receipt["status"] != "0x1":
@@ -41,7 +41,7 @@ class Receipts:
 
 
 def read_receipts(shards: Sequence[Seen], *, is_anvil: bool = False) -> Receipts:
-    """The receipts of all transactions of the run that are in blocks; of anvil, a sample."""
+    """Read the receipts of all mined transactions of a run, or only a sample of them from anvil."""
     found = Receipts()
     for seen in shards:
         client = Client(seen.url, CALL_SECONDS_MAX)
@@ -53,7 +53,7 @@ def read_receipts(shards: Sequence[Seen], *, is_anvil: bool = False) -> Receipts
 
 
 def _receipts_of(client: Client, block: SeenBlock, is_anvil: bool) -> Iterator[dict[str, Any]]:
-    """The receipts of the run's transactions in a block."""
+    """Yield the receipts of the run's transactions in one block."""
     if is_anvil:
         yield from client.batch([("eth_getTransactionReceipt", (name,)) for name in block.ours[:: 1 + len(block.ours) // ANVIL_SAMPLE]])
         return

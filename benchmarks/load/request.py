@@ -1,4 +1,4 @@
-"""What a user asks of `shardnet bench load`, checked before anything starts."""
+"""Validates the options of `shardnet bench load` before anything starts."""
 
 from __future__ import annotations
 
@@ -15,30 +15,30 @@ from primitives.errors import InvalidConfig
 from shardnet.cluster.layout import flag
 
 BATCHES_PER_SECOND = 10
-"""Of a connection whose rate is limited: small batches spread the load evenly."""
+"""Requests per second on a rate-limited connection. Small batches spread the load evenly."""
 OF_FRESH = ("nodes", "block_time", "gas_limit", "against", "pairs")
-"""Options that a running network has no use for."""
+"""Options that apply only to a fresh network, and so conflict with --rpc."""
 
 
 @dataclass(frozen=True, slots=True)
 class Request:
-    """A run, or several with the same transactions."""
+    """The validated options of `shardnet bench load`."""
 
     workload: Workload
     settings: Settings
-    """Of fresh networks."""
+    """Parameters for the fresh networks that the run starts."""
     connections: int
-    """To each shard."""
+    """Number of connections to each shard."""
     batch_size: int
     per_second: float | None
-    """Transactions that are sent; None: as many as are accepted."""
+    """Transactions to send per second, or None to send as fast as they are accepted."""
     payer: coincurve.PrivateKey
     rpc: str | None
-    """Address of a running network."""
+    """URL of the running network to load, or None to start a fresh one."""
 
     @property
     def title(self) -> str:
-        """What is measured, in a few words."""
+        """A short description of the run, for the title of the result table."""
         workload, settings = self.workload, self.settings
         what = {Kind.TRANSFER: "transfers", Kind.ERC20: "ERC-20 transfers", Kind.MIX: "transfers and ERC-20 transfers"}[workload.kind]
         crossing = f", {workload.cross_percent} % to another shard" if workload.cross_percent else ""
@@ -51,11 +51,7 @@ def _count(number: int, name: str) -> str:
 
 
 def make_request(values: Mapping[str, Any], given: Collection[str]) -> Request:
-    """The request that options make; `given` names those that the user wrote.
-
-    Raises:
-        InvalidConfig: options that contradict each other.
-    """
+    """Build a request from option values. `given` names the options that the user set. Raise `InvalidConfig` if they conflict."""
     rpc, cross_percent = values["rpc"], values["cross"]
     shards = values["shards"] or (2 if cross_percent else 1)
     if rpc is not None:
@@ -70,7 +66,7 @@ def make_request(values: Mapping[str, Any], given: Collection[str]) -> Request:
     batch_size = values["batch"]
     if per_second is not None:
         batch_size = max(1, min(batch_size, int(per_second / (connections * shards * BATCHES_PER_SECOND))))
-    # a fresh network knows none of the accounts, so it gets the same ones each time
+    # A fresh network has seen none of the accounts, so it can get the same ones each time.
     seed = b"" if rpc is None else secrets.token_bytes(16)
     workload = Workload(Kind(values["kind"]), values["transactions"], shards, values["senders"], cross_percent, values["chain_id"], seed)
     settings = Settings(values["nodes"], shards, values["block_time"], values["gas_limit"], values["chain_id"])

@@ -1,4 +1,4 @@
-"""One run: pays the senders, sends everything, and waits until the network is through with it."""
+"""Performs one load run: funds the senders, sends all transactions, and waits until the network has processed them."""
 
 from __future__ import annotations
 
@@ -19,25 +19,25 @@ from benchmarks.load.watching import POLL_SECONDS as LOOK_SECONDS
 from benchmarks.load.watching import Place, Seen, Watch
 
 POOL_SHARE = 50_000
-"""Transactions of one shard that may wait at once. Its pool holds 65,536."""
+"""Maximum number of pending transactions per shard. The pool holds 65,536."""
 SENDER_SHARE = 2_000
-"""Of these, from one sender. The pool holds 2,048."""
+"""Maximum number of pending transactions per sender. The pool holds 2,048 per sender."""
 STALL_SECONDS_MAX = 30.0
-"""Without any progress. What has not arrived by then is lost."""
+"""Time without progress after which a run ends and counts the remaining transactions as lost."""
 POLL_SECONDS = 0.05
 
 
 Told = Callable[[str, int | None], None]
-"""Is given the step that a run is at, and how many transactions are through with it; None where they are not counted."""
+"""Callback that receives a run's current step and how many transactions have completed it, or None if they are not counted."""
 
 
 def index_places(hashes: Sequence[Sequence[str]]) -> dict[str, Place]:
-    """The place of every transaction, by its hash."""
+    """Map each transaction hash to its lane and its index in that lane."""
     return {name: Place(lane, index) for lane, names in enumerate(hashes) for index, name in enumerate(names)}
 
 
 def default_pace(fleet: Fleet, per_second: float | None = None) -> Pace:
-    """The pace that neither the pool's limit nor that of a sender stops; `per_second` is for all lanes together."""
+    """Return a per-lane pace that stays within the pool's total and per-sender limits. `per_second` is the total of all lanes."""
     connections, senders = fleet.lanes[0].connections, fleet.workload.senders
     waiting_max = min(POOL_SHARE // connections, SENDER_SHARE * (senders // connections))
     return Pace(waiting_max, None if per_second is None else per_second / len(fleet.lanes))
@@ -47,7 +47,7 @@ def default_pace(fleet: Fleet, per_second: float | None = None) -> Pace:
 def sending(
     fleet: Fleet, target: Target, places: Mapping[str, Place], pace: Pace, look_seconds: float = LOOK_SECONDS
 ) -> Iterator[list[Watch]]:
-    """Watches every shard, and has the fleet send. `Fleet.stop` ends it before the block does."""
+    """Start sending, and watch every shard for the duration of the `with` block. Call `Fleet.stop` inside the block."""
     watches: list[Watch] = []
     try:
         for shard in range(fleet.workload.shards):
@@ -60,11 +60,7 @@ def sending(
 
 
 def run(fleet: Fleet, target: Target, places: Mapping[str, Place], pace: Pace, payer: coincurve.PrivateKey, told: Told) -> Outcome:
-    """Sends the workload of a fleet to a network that has not seen it.
-
-    Raises:
-        UserError: the senders cannot be paid, or the network stops answering.
-    """
+    """Run a fleet's workload on a network that has not seen it. Raise `UserError` if funding fails or the network goes down."""
     told(f"{target.name}: paying the senders", None)
     fund(fleet.workload, target, payer)
     cpu = time.process_time()
@@ -81,7 +77,7 @@ def run(fleet: Fleet, target: Target, places: Mapping[str, Place], pace: Pace, p
 
 
 def _wait(watches: Sequence[Watch], look: Callable[[], tuple[bool, int]]) -> None:
-    """Waits until `look` returns True, or until its number has not grown for too long."""
+    """Call `check`, which returns (done, progress), until it is done or its progress stalls."""
     best, deadline = None, time.monotonic() + STALL_SECONDS_MAX
     while True:
         is_done, progress = look()
@@ -96,15 +92,15 @@ def _wait(watches: Sequence[Watch], look: Callable[[], tuple[bool, int]]) -> Non
 
 
 def _mined(fleet: Fleet, shards: Sequence[Seen], told: Callable[[int], None]) -> tuple[bool, int]:
-    """Whether all that was accepted is in blocks."""
-    is_sent = fleet.is_done()  # before the counts are read
+    """Return whether all transactions are sent and all accepted ones are mined, and a progress counter."""
+    is_sent = fleet.is_done()  # Read this before the counts.
     accepted, mined = fleet.accepted, sum(len(block.ours) for seen in shards for block in seen.blocks)
     told(mined)
     return is_sent and mined >= accepted, accepted + mined
 
 
 def _settled(shards: Sequence[Seen], receipts: Receipts) -> tuple[bool, int]:
-    """Whether all blocks of the run are finalized and all crossings credited."""
+    """Return whether all blocks of the run are finalized and all cross-shard transfers credited, and a progress counter."""
     others = {name for seen in shards for block in seen.blocks for name in block.others}
     lacking = len(receipts.deliveries.keys() - others) + sum(max(0, seen.last_number - seen.finalized_number) for seen in shards)
     return lacking == 0, -lacking

@@ -1,4 +1,4 @@
-"""Sends the signed transactions of a lane, one batch after the other on one connection."""
+"""Sends the signed transactions of one lane, batch by batch over one connection."""
 
 from __future__ import annotations
 
@@ -12,37 +12,37 @@ from benchmarks.connection import Answer, ConnectionFailed, RawConnection
 from benchmarks.load.signing import Signed
 
 BUSY = -32005
-"""Error code of a call that may be sent again: a queue is full, or a rate is exceeded."""
+"""JSON-RPC error code for a full queue or an exceeded rate limit. Such a call may be retried."""
 TRIES_MAX = 20
 RETRY_SECONDS = 0.25
 PAUSE_SECONDS = 0.005
-"""Between two looks at whether the next batch may be sent."""
+"""Interval between checks of whether the next batch may be sent."""
 
 
 @dataclass(frozen=True, slots=True)
 class Pace:
-    """How fast a lane may send."""
+    """The limits on how fast one connection may send."""
 
     waiting_max: int
-    """Transactions that are accepted and in no block yet."""
+    """Number of accepted but unmined transactions above which sending pauses."""
     per_second: float | None = None
-    """None: as fast as they are accepted."""
+    """Transactions to send per second, or None to send as fast as they are accepted."""
 
 
 @dataclass(slots=True)
 class Sent:
-    """What became of a lane's transactions."""
+    """The result of sending one lane's transactions."""
 
     batches_at: list[float] = field(default_factory=list)
-    """When each batch was sent, by the monotonic clock that all processes share."""
+    """The time at which each batch was sent, on the monotonic clock that all processes share."""
     accepted: int = 0
     refused: int = 0
-    """Refused by the network, or not sent because the connection broke."""
+    """Number of transactions that the network rejected or that a broken connection left unsent."""
     refusal: str | None = None
-    """The first reason."""
+    """The error message of the first rejected transaction, if any."""
 
     def refuse(self, count: int, reason: str) -> None:
-        """Counts transactions that were not accepted."""
+        """Count transactions that were not accepted, and keep the first reason."""
         self.refused += count
         self.refusal = self.refusal or reason
 
@@ -50,15 +50,9 @@ class Sent:
 def send_lane(
     url: str, signed: Signed, pace: Pace, mined: Callable[[], int], told: Callable[[int], None], is_stopped: Callable[[], bool]
 ) -> Sent:
-    """Sends every batch of a lane.
+    """Send all batches of a lane to `url` at the given pace, until done or `is_stopped` returns True.
 
-    Args:
-        url: address of the shard.
-        signed: the transactions.
-        pace: how fast they may be sent.
-        mined: returns how many of them are in blocks.
-        told: is given the number accepted so far, after each batch.
-        is_stopped: returns whether to give up.
+    `mined` returns how many of the lane's transactions are mined. `progress` receives the number accepted after each batch.
     """
     sent, size, began = Sent(), len(signed.hashes), time.monotonic()
     try:
@@ -81,7 +75,7 @@ def send_lane(
 
 
 def _submit(connection: RawConnection, batch: bytes, sent: Sent) -> None:
-    """Sends a batch. Calls that a busy server refuses are sent again."""
+    """Send one batch, and retry the calls that the server rejects as busy."""
     for last in (*[False] * (TRIES_MAX - 1), True):
         answer = connection.exchange(batch)
         calls = batch.count(b'"id":')
@@ -101,7 +95,7 @@ def _submit(connection: RawConnection, batch: bytes, sent: Sent) -> None:
 
 
 def _errors(answer: Answer, batch: bytes) -> dict[int, tuple[int, str]]:
-    """Code and message of each call that was refused, by its id. An error without an id refuses the whole batch."""
+    """Return the code and message of each rejected call, by id. An error without an id applies to the whole batch."""
     try:
         entries: Any = json.loads(answer.body)
         if isinstance(entries, list):

@@ -1,4 +1,4 @@
-"""Signs a workload's transactions and writes them out as JSON-RPC batches, ready to be sent."""
+"""Signs a workload's transactions and encodes them as JSON-RPC batches."""
 
 from __future__ import annotations
 
@@ -14,36 +14,36 @@ from shard.contracts import OUTBOX, OUTBOX_CONTRACT
 from shard.contracts.artefacts import artefact
 
 VALUE_WEI = 1_000
-"""Of each transfer and crossing."""
+"""Value of each coin transfer, local or cross-shard."""
 TOKEN_UNITS = 1
-"""Of each ERC-20 transfer."""
+"""Amount of each ERC-20 transfer."""
 
 
 @dataclass(frozen=True, slots=True)
 class Lane:
-    """A connection to one shard. It carries the transactions of its own senders, so their nonces arrive in order."""
+    """One connection to a shard. Each sender uses a single lane, so its nonces arrive in order."""
 
     shard: int
     connection: int
     connections: int
-    """To the same shard."""
+    """Total number of connections to this lane's shard."""
 
     def has(self, sender: int) -> bool:
-        """Whether this connection carries a sender's transactions."""
+        """Return whether this lane carries the transactions of `sender`."""
         return sender % self.connections == self.connection
 
 
 @dataclass(frozen=True, slots=True)
 class Signed:
-    """The transactions of one lane, in the order they are sent."""
+    """The signed transactions of one lane, in sending order."""
 
     hashes: list[bytes]
     batches: list[bytes]
-    """JSON-RPC requests of `batch_size` calls each; the last one may have fewer."""
+    """Encoded JSON-RPC requests of `batch_size` calls each. The last may have fewer."""
 
 
 def sign_lane(workload: Workload, lane: Lane, batch_size: int) -> Signed:
-    """Signs the transactions of a lane."""
+    """Sign the workload's transactions that belong to a lane, and group them into batches."""
     keys = [workload.key(sender) for sender in range(workload.senders)]
     addresses = [address_of(key) for key in keys]
     token = token_address(workload)
@@ -64,7 +64,7 @@ def sign_lane(workload: Workload, lane: Lane, batch_size: int) -> Signed:
 
 
 def _target(planned: Planned, receiver: bytes, token: bytes) -> tuple[bytes, int, bytes]:
-    """Address, value and data of a transaction."""
+    """Return the receiver, value and call data of a planned transaction."""
     if planned.action is Action.TRANSFER:
         return receiver, VALUE_WEI, b""
     if planned.action is Action.ERC20:
@@ -73,7 +73,7 @@ def _target(planned: Planned, receiver: bytes, token: bytes) -> tuple[bytes, int
 
 
 def sign(key: coincurve.PrivateKey, chain_id: int, nonce: int, gas: int, to: bytes, value: int, data: bytes) -> bytes:
-    """An EIP-1559 transaction, signed."""
+    """Return a signed EIP-1559 transaction."""
     fields: list[object] = [chain_id, nonce, TIP_WEI, MAX_FEE_WEI, gas, to, value, data, []]
     signature = key.sign_recoverable(keccak256(b"\x02" + rlp.encode(fields)), hasher=None)
     r, s = int.from_bytes(signature[:32], "big"), int.from_bytes(signature[32:64], "big")
@@ -81,13 +81,13 @@ def sign(key: coincurve.PrivateKey, chain_id: int, nonce: int, gas: int, to: byt
 
 
 def token_address(workload: Workload) -> bytes:
-    """Address of the contract that the deploying account creates first, the same on every shard."""
+    """Return the address of the workload's token, which is the same on every shard."""
     return keccak256(rlp.encode([address_of(workload.key(workload.senders)), 0]))[12:]
 
 
 @cache
 def token_transfer(receiver: bytes, units: int) -> bytes:
-    """Call data of an ERC-20 transfer."""
+    """Return the call data of an ERC-20 transfer."""
     return artefact("token").call("transfer", (receiver, units))
 
 

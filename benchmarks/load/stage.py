@@ -1,4 +1,4 @@
-"""The contracts of a profile: two pools and a contract of orders, all of which the payer can move to other shards."""
+"""Deploys the contracts of a load profile: two pools and an order contract. The payer can move them to other shards."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ from shardnet.client.tracker import NotCompleted
 
 EXAMPLES = Path(__file__).parents[2] / "docs" / "examples"
 HOME, AWAY = 0, 1
-"""The shard of the users, and the one where the contract is that they need."""
+"""The users' shard, and the shard of the contract that they call."""
 SUPPLY, RESERVE = 10**24, 10**18
 LOCAL_GAS, DEPLOY_GAS = 150_000, 2_500_000
 SECONDS_MAX = 120.0
@@ -33,28 +33,24 @@ POLL_SECONDS = 0.2
 
 
 class Account:
-    """Signs and sends on one shard."""
+    """An account that signs and sends transactions on one shard and tracks its own nonce."""
 
     def __init__(self, client: Client, chain_id: int, key: coincurve.PrivateKey) -> None:
         self.client, self.chain_id, self.address, self.key = client, chain_id, address_of(key), key
         self.nonce = int(self.client.call("eth_getTransactionCount", "0x" + self.address.hex(), "pending"), 16)
 
     def signed(self, gas: int, to: bytes, value: int, data: bytes) -> str:
-        """The next transaction."""
+        """Sign a transaction with the account's next nonce and return it as hex."""
         raw = sign(self.key, self.chain_id, self.nonce, gas, to, value, data)
         self.nonce += 1
         return "0x" + raw.hex()
 
     def send(self, gas: int, to: bytes, value: int, data: bytes) -> str:
-        """Sends a transaction. Returns its hash."""
+        """Sign and send a transaction, and return its hash."""
         return str(self.client.call("eth_sendRawTransaction", self.signed(gas, to, value, data)))
 
     def finish(self, hashes: Sequence[str], *, may_fail: bool = False) -> None:
-        """Waits until transactions are in blocks.
-
-        Raises:
-            UserError: one failed, or it takes too long.
-        """
+        """Wait until the transactions are mined. Raise `UserError` on timeout, or if one reverts and `may_fail` is false."""
         deadline = time.monotonic() + SECONDS_MAX
         for name in hashes:
             while (receipt := self.client.call("eth_getTransactionReceipt", name)) is None:
@@ -67,38 +63,37 @@ class Account:
 
 @dataclass(frozen=True, slots=True)
 class Stage:
-    """The contracts that are used."""
+    """The addresses of a load profile's contracts."""
 
     pool_home: bytes
     pool_away: bytes
-    """Begins on the wrong shard."""
+    """Address of the pool that starts on a different shard from its users."""
     orders: bytes
 
 
 def call(signature: str, *arguments: object) -> bytes:
-    """Call data of a function."""
+    """Encode the call data for a function signature and its arguments."""
     kinds = signature[signature.index("(") + 1 : -1]
     return keccak256(signature.encode())[:4] + encode(kinds.split(",") if kinds else [], arguments)
 
 
 def set_up(target: Target, clients: Sequence[Client], payer: coincurve.PrivateKey) -> tuple[Stage, Account]:
-    """Deploys the contracts. Returns them, and the payer on the users' shard. `clients` are of both shards.
+    """Deploy a profile's contracts through `clients`, one per shard. Return them and the payer's account on the users' shard.
 
-    Raises:
-        UserError: the payer has too few coins, or no blocks are made.
+    Raises `UserError` if the payer has too few coins or no blocks are produced.
     """
     tokens = [_token(clients[HOME], target.chain_id, payer, shard) for shard in (HOME, AWAY)]
     home, away = (Account(client, target.chain_id + shard, payer) for shard, client in zip((HOME, AWAY), clients, strict=True))
     orders = _deploy(home, _code("callback/orders.json"))
     pool_home = _pool(home, tokens[HOME])
-    # a contract cannot move to a shard where its creator has made another one with the same nonce
+    # A contract cannot move to a shard where its creator has deployed another one with the same nonce.
     while home.client.call("eth_getCode", "0x" + creation_address(away.address, away.nonce).hex(), "latest") != "0x":
         away.finish([away.send(21_000, away.address, 0, b"")])
     return Stage(pool_home, _pool(away, tokens[AWAY]), orders), home
 
 
 def _token(client: Client, first_chain: int, payer: coincurve.PrivateKey, shard: int) -> bytes:
-    """Deploys a token on all shards, whose whole supply the payer has on one."""
+    """Deploy a token on all shards, with the payer holding its whole supply on `shard`. Return its address."""
     shards = len(client.call("shard_getNetwork")["shards"])
     creation = artefact("token").creation(("Load", "LOAD", SUPPLY, address_of(payer), shard, first_chain))
     try:
@@ -115,7 +110,7 @@ def _deploy(account: Account, creation: bytes) -> bytes:
 
 
 def _pool(account: Account, token: bytes) -> bytes:
-    """Deploys a pool that has all of a token. Returns the pool."""
+    """Deploy a pool, fund it with the token's whole supply, and return its address."""
     pool = _deploy(account, _code("swap/pool.json") + encode(["address"], [token]))
     account.finish([
         account.send(LOCAL_GAS, token, 0, call("approve(address,uint256)", pool, SUPPLY)),

@@ -1,4 +1,4 @@
-"""The network that a run loads: its addresses, and the checks that it is the one that is meant."""
+"""The endpoints of the network under load, and checks that it is the intended network."""
 
 from __future__ import annotations
 
@@ -13,27 +13,23 @@ METHOD_UNKNOWN = -32601
 
 @dataclass(frozen=True, slots=True)
 class Target:
-    """A network that runs."""
+    """A running network to send load to."""
 
     name: str
     urls: tuple[tuple[str, ...], ...]
-    """By shard, the addresses that take its transactions."""
+    """The JSON-RPC URLs that accept transactions, for each shard."""
     chain_id: int
-    """Of shard 0; shard s has this + s."""
+    """Chain id of shard 0. Shard s has this id plus s."""
     is_shardnet: bool
-    """Whether its blocks become final and its shards exchange coins."""
+    """Whether the target is a shardnet network, with finality and cross-shard transfers."""
 
     def url(self, shard: int, connection: int = 0) -> str:
-        """The address for a connection. Connections take turns at the nodes, and shards begin at different ones."""
+        """Return the URL for a connection to a shard. Connections rotate over the nodes, and each shard starts at a different node."""
         urls = self.urls[shard]
         return urls[(shard + connection) % len(urls)]
 
     def require_chain_ids(self) -> None:
-        """Refuses a network with other chain ids than those the transactions are signed for.
-
-        Raises:
-            UserError: names the address and its chain id.
-        """
+        """Raise `UserError` if an endpoint's chain id differs from the one that the transactions are signed for."""
         for shard, urls in enumerate(self.urls):
             for url in urls:
                 client = Client(url)
@@ -44,15 +40,9 @@ class Target:
 
 
 def running_network(url: str, chain_id: int, shards: int) -> Target:
-    """The network that answers at an address.
+    """Discover the first `shards` shards of the network at `url`, which may also be any other Ethereum node.
 
-    Args:
-        url: JSON-RPC address of any shard of a shardnet, or of another Ethereum node.
-        chain_id: which shard 0 must have.
-        shards: how many of its shards are loaded.
-
-    Raises:
-        InvalidConfig: it is another network, or has fewer shards.
+    Raises `InvalidConfig` if shard 0 does not have `chain_id`, or if the network has fewer shards.
     """
     client, is_shardnet = Client(url), True
     try:

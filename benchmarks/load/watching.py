@@ -1,4 +1,4 @@
-"""Watches the blocks of a shard: which transactions of the run they hold, when they were seen, and how far finality has come."""
+"""Polls a shard during a load run, and records when each block is mined and finalized."""
 
 from __future__ import annotations
 
@@ -13,53 +13,53 @@ from shardnet.client.rpc import BUSY_CODES, CallRefused, Client
 
 POLL_SECONDS = 0.05
 CALL_SECONDS_MAX = 60.0
-"""A server under full load may take long to answer."""
+"""Timeout of one JSON-RPC call. It is long because the server is under full load."""
 
 
 @dataclass(frozen=True, slots=True)
 class Place:
-    """Where in the run a transaction belongs."""
+    """The position of a transaction in a load run."""
 
     lane: int
     index: int
-    """In the order of the lane."""
+    """The transaction's index in its lane's sending order."""
 
 
 @dataclass(frozen=True, slots=True)
 class SeenBlock:
-    """A block, with the moment at which it was seen."""
+    """A block observed during a load run."""
 
     number: int
     at: float
-    """By the monotonic clock."""
+    """The time at which the block was first seen, on the monotonic clock."""
     gas_used: int
     ours: tuple[str, ...]
-    """Hashes of the transactions of the run."""
+    """Hashes of the block's transactions that belong to the load run."""
     others: tuple[str, ...]
-    """All other hashes. Those of deliveries from other shards are among them."""
+    """Hashes of the block's other transactions, including deliveries from other shards."""
 
 
 @dataclass(slots=True)
 class Seen:
-    """What was seen of one shard."""
+    """The blocks and finality observed on one shard during a load run."""
 
     url: str
     blocks: list[SeenBlock] = field(default_factory=list)
     finalized: list[tuple[float, int]] = field(default_factory=list)
-    """Each newly finalized number, with the moment at which it was seen."""
+    """The time and block number of each observed advance of finality."""
 
     @property
     def finalized_number(self) -> int:
-        """The newest finalized block; -1 before one was seen."""
+        """The number of the latest finalized block, or -1 if none was seen yet."""
         return self.finalized[-1][1] if self.finalized else -1
 
     @property
     def last_number(self) -> int:
-        """The newest block with transactions of the run; -1 without one."""
+        """The number of the last block with transactions of the run, or -1 if there is none."""
         return max((block.number for block in self.blocks if block.ours), default=-1)
 
     def finalized_blocks(self) -> Iterator[tuple[SeenBlock, float]]:
-        """Each block that was finalized, with the moment at which this was seen."""
+        """Yield each finalized block with the time at which its finality was first seen."""
         for block in self.blocks:
             at = next((at for at, number in self.finalized if number >= block.number), None)
             if at is not None:
@@ -67,20 +67,16 @@ class Seen:
 
 
 class Watch:
-    """Follows one shard in a thread of its own, from its newest block on."""
+    """Polls one shard for new blocks in a background thread."""
 
     def __init__(
         self, url: str, places: Mapping[str, Place], count_mined: Callable[[int, int], None], has_finality: bool,
         poll_seconds: float = POLL_SECONDS,
     ) -> None:  # fmt: skip
-        """Reads where the shard stands, and begins.
+        """Start watching the shard at `url` from its current head.
 
-        Args:
-            url: address of the shard.
-            places: of each transaction of the run, by its hash.
-            count_mined: is given a lane and how many more of its transactions are in blocks.
-            has_finality: whether the network finalizes blocks after they are the latest.
-            poll_seconds: between two looks, each of which costs the node a little.
+        `places` locates the run's transactions by hash. `count_mined` receives a lane and its number of newly mined transactions.
+        `has_finality` enables polling the finalized block too. Each poll adds a little load to the node.
         """
         self.seen = Seen(url)
         self.error: UserError | None = None
@@ -91,7 +87,7 @@ class Watch:
         self._thread.start()
 
     def stop(self) -> None:
-        """Ends watching."""
+        """Stop the polling thread and close its connection."""
         self._stop.set()
         self._thread.join()
         self._client.close()
@@ -102,13 +98,13 @@ class Watch:
                 self._look()
             except UserError as error:
                 if not (isinstance(error, CallRefused) and error.code in BUSY_CODES):
-                    self.error = error  # raised by the thread that measures
+                    self.error = error  # The measuring thread raises it.
                     return
 
     def _look(self) -> None:
         calls: list[tuple[str, tuple[object, ...]]] = [("eth_blockNumber", ())]
         if self._has_finality:
-            # a short answer, however many transactions the block has
+            # This response is small, however many transactions the block has.
             calls.append(("eth_feeHistory", ("0x1", "finalized", ())))
         head, *finalized = self._client.batch(calls)
         at = time.monotonic()

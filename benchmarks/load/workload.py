@@ -1,4 +1,4 @@
-"""Which transactions a run sends. The same workload is the same bytes, on whichever network they are sent."""
+"""Plans the transactions of a load run. The same workload gives the same bytes on any network."""
 
 from __future__ import annotations
 
@@ -12,76 +12,73 @@ from primitives.hashing import keccak256
 
 TIP_WEI = 10**9
 MAX_FEE_WEI = 10**12
-"""Per gas. The base fee starts at 1 gwei and rises by an eighth per full block, so it stays below this for 58 full blocks."""
+"""Maximum fee per gas. The base fee starts at 1 gwei and rises by an eighth per full block, so this lasts for 58 full blocks."""
 SENDERS_MAX = 1_000
-"""On each shard. The accounts are paid by one sender, of whom a pool holds 2,048 transactions."""
+"""Maximum number of senders per shard. One account funds them all, and the pool holds 2,048 transactions per account."""
 
 
 class Kind(StrEnum):
-    """What the transactions do that stay on their shard."""
+    """The type of the workload's transactions that stay on their shard."""
 
     TRANSFER = "transfer"
     ERC20 = "erc20"
     MIX = "mix"
-    """Transfers and ERC-20 transfers in turn."""
+    """Alternating coin transfers and ERC-20 transfers."""
 
 
 class Action(Enum):
-    """What one transaction does; the value is its gas limit."""
+    """The type of one transaction. The enum value is its gas limit."""
 
     TRANSFER = 21_000
     ERC20 = 60_000
     CROSSING = 150_000
-    """Sends coins to another shard."""
+    """A coin transfer to another shard."""
 
 
 @dataclass(frozen=True, slots=True)
 class Planned:
-    """A transaction before it is signed."""
+    """A transaction of the workload before it is signed."""
 
     sender: int
     nonce: int
     action: Action
     receiver: int
-    """Another sender's number."""
+    """Index of the receiving account, which is another of the senders."""
     to_shard: int
 
 
 @dataclass(frozen=True, slots=True)
 class Workload:
-    """The transactions of a run. Every shard has the same senders and sends as many transactions, up to one."""
+    """The transactions of a load run. All shards have the same senders, and their transaction counts differ by at most one."""
 
     kind: Kind
     transactions: int
-    """Of all shards together."""
+    """Total number of transactions on all shards."""
     shards: int
     senders: int
-    """On each shard."""
+    """Number of sending accounts on each shard."""
     cross_percent: int
-    """Share of the transactions that send coins to another shard."""
+    """Percentage of the transactions that send coins to another shard."""
     chain_id: int
-    """Of shard 0; shard s has this + s."""
+    """Chain id of shard 0. Shard s has this id plus s."""
     seed: bytes
-    """The accounts follow from it, so a network that has seen it needs another one."""
+    """Seed from which the senders' keys are derived. A second run on the same network needs a new one."""
 
     def key(self, sender: int) -> coincurve.PrivateKey:
-        """The secret key of a sender; number `senders` is the account that deploys the token."""
+        """Return the secret key of a sender. The index after the last sender is the account that deploys the token."""
         return coincurve.PrivateKey(keccak256(b"shardnet.load" + self.seed + sender.to_bytes(4, "big")))
 
     def count(self, shard: int) -> int:
-        """Number of transactions that a shard is sent."""
+        """Return the number of transactions sent to a shard."""
         return self.transactions // self.shards + (shard < self.transactions % self.shards)
 
     def count_of(self, sender: int, shard: int) -> int:
-        """Number of transactions that a sender sends on a shard."""
+        """Return the number of transactions that one sender sends on a shard."""
         full, rest = divmod(self.count(shard), self.senders)
         return full + ((sender - full) % self.senders < rest)
 
     def planned(self, shard: int) -> Iterator[Planned]:
-        """The transactions of a shard in their order.
-
-        In each round every sender sends once. The round moves the first sender on, so that each takes its turn at every action.
-        """
+        """Yield a shard's transactions in order. Each sender sends once per round, and the order rotates so that all do every action."""
         crossings = 0
         for number in range(self.count(shard)):
             nonce, place = divmod(number, self.senders)
@@ -101,5 +98,5 @@ class Workload:
 
 
 def address_of(key: coincurve.PrivateKey) -> bytes:
-    """The account of a secret key."""
+    """Return the account address of a secret key."""
     return keccak256(key.public_key.format(compressed=False)[1:])[12:]

@@ -20,11 +20,11 @@ from shardnet.cli.main import CONTEXT_SETTINGS
 from shardnet.cli.options import as_json
 
 SETUPS = {4: 1, 8: 2, 16: 4}
-"""Shards by number of nodes: four nodes for each shard."""
+"""Number of shards for each network size, at four nodes per shard."""
 CLIENT_SHARE = 0.3
-"""Of one processor, for what sends the transfers."""
+"""Fraction of one CPU reserved for the client that sends the transfers."""
 DELTA_BLOCK_SHARE = 4
-"""The assumed delay is the block time divided by this: a node with a tenth of a processor answers slowly."""
+"""The block time divided by this is the assumed message delay. A node with a tenth of a CPU responds slowly."""
 
 
 @click.command(epilog="Example: shardnet bench scaling --up-to 8", context_settings=CONTEXT_SETTINGS)
@@ -78,7 +78,7 @@ def scaling(up_to: str, share: float, block_time: float, seconds: float, rate: f
 
 
 def measure_all(sampled: Sequence[Setup], everyone: Sequence[Setup], plan: Plan, *, with_full_load: bool) -> list[Result]:
-    """Measures one network after the other."""
+    """Start and measure each network in turn, and return their results."""
     results = []
     with ExitStack() as stack:
         shares = stack.enter_context(Shares.of(plan.share)) if with_full_load else None
@@ -91,7 +91,7 @@ def measure_all(sampled: Sequence[Setup], everyone: Sequence[Setup], plan: Plan,
 
 
 def make_table(rows: Sequence[Row], plan: Plan) -> Table:
-    """The figures, with a mark where an aim is missed."""
+    """Build the result table, marking the figures that miss their target."""
     limit = "" if rows[0].per_second is None else f", {plan.share:.0%} of a processor per node"
     table = Table(
         title=f"Blocks of {plan.block_seconds:g} s{limit}",

@@ -1,4 +1,4 @@
-"""What the figures of several networks say together."""
+"""Compares the results of networks of different sizes and committee modes."""
 
 from __future__ import annotations
 
@@ -8,34 +8,33 @@ from dataclasses import dataclass
 from benchmarks.scaling.measure import Result
 
 GROWTH_LEAST = 1.7
-"""Transfers per second, as a multiple of those with half the nodes and shards."""
+"""Target for the factor by which throughput grows when nodes and shards double."""
 COST_MOST = {8: 0.6, 16: 0.35}
-"""By nodes: processor time per node with sampled committees, as a part of that with all validators on all shards."""
+"""Target, by number of nodes, for CPU time per node with sampled committees relative to all validators on all shards."""
 
 
 @dataclass(frozen=True, slots=True)
 class Row:
-    """A size of the network. None where there is nothing to compare with, or nothing was measured."""
+    """The scaling results for one network size. A field is None if it was not measured or has nothing to compare with."""
 
     nodes: int
     shards: int
     per_second: float | None
-    """Transfers."""
+    """Transfers per second at full load."""
     growth: float | None
     used_share: float | None
     sampled_seconds: float
-    """Processor time per node at the equal load."""
+    """CPU seconds per node with sampled committees, at the fixed comparison load."""
     everyone_seconds: float | None
     is_load_met: bool
-    """Whether all networks of this size mined the equal load in time. If not, their processor times cannot be compared."""
+    """Whether all networks of this size kept up with the comparison load. If not, their CPU times are not comparable."""
 
     @property
     def cost(self) -> float | None:
-        """Processor time per node with sampled committees, as a part of that without."""
+        """The CPU time per node with sampled committees, divided by that with all validators on all shards."""
         return None if self.everyone_seconds is None else self.sampled_seconds / self.everyone_seconds
 
     def as_json(self) -> dict[str, object]:
-        """For programs."""
         return {
             "nodes": self.nodes, "shards": self.shards, "transfers_per_second": _rounded(self.per_second, 1),
             "growth": _rounded(self.growth, 3), "used_share": _rounded(self.used_share, 4),
@@ -50,11 +49,11 @@ def _rounded(value: float | None, digits: int) -> float | None:
 
 
 LOAD_MET_LEAST = 0.9
-"""Part of the equal load that was in blocks in time. Counting ends in the middle of a block time."""
+"""Fraction of the comparison load that a network must mine to count as keeping up. Counting ends between two blocks."""
 
 
 def compare(results: Sequence[Result], equal_rate: float) -> list[Row]:
-    """A row for each size, smallest first."""
+    """Combine the results into one row per network size, smallest first."""
     rows: list[Row] = []
     everyone = {result.setup.nodes: result for result in results if result.setup.committees == "everyone"}
     for result in results:

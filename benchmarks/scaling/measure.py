@@ -1,4 +1,4 @@
-"""What is measured on each network: transfers per second with limited nodes, and processor time at a given load."""
+"""Measures one network: CPU time at a fixed load, and throughput with CPU-limited nodes."""
 
 from __future__ import annotations
 
@@ -24,43 +24,43 @@ from primitives.dev_accounts import FAUCET_ACCOUNT
 
 SENDERS, CONNECTIONS, BATCH = 100, 4, 25
 LOOK_SECONDS = 0.5
-"""Between two questions for new blocks. Asking more often would use up the share of the node that answers."""
+"""Interval between polls for new blocks. Polling more often would use up the CPU share of the polled node."""
 FULL_RAMP_BLOCKS, EQUAL_RAMP_BLOCKS = 5, 2
-"""Block times before counting begins, at full and at equal load. By then a block holds what it can."""
+"""Warm-up in block times before counting starts, at full load and at the comparison load. By then block sizes are steady."""
 FULL_LENGTH_FACTOR = 4
-"""The full load is counted so many times as long. Overloaded nodes need up to three block times for a block, and its size varies widely."""
+"""Factor by which the full-load measurement is longer. Overloaded nodes need up to three block times per block, and sizes vary."""
 RATE_MAX = 6_000
-"""Transfers per second that a shard takes at most, if its nodes have a whole processor each. More are not signed."""
+"""Upper bound on a shard's transfers per second with a whole CPU per node. It determines how many transfers are signed."""
 WAITING_BLOCKS = 1.5
-"""Block times for which transfers may wait, at the highest rate that is expected."""
+"""Size of the allowed backlog, in block times' worth of transfers at the highest expected rate."""
 
 
 @dataclass(frozen=True, slots=True)
 class Plan:
-    """How each network is measured."""
+    """The settings used to measure every network of the scaling benchmark."""
 
     share: float
-    """Of one processor, for each node."""
+    """Fraction of one CPU that each node gets."""
     block_seconds: float
     seconds: float
-    """Length of the measurement at the equal load."""
+    """Duration of the CPU time measurement at the comparison load."""
     equal_rate: float
-    """Transfers per second of all shards together while processor time is compared."""
+    """The comparison load: total transfers per second sent to every network while CPU time is measured."""
 
 
 @dataclass(frozen=True, slots=True)
 class Result:
-    """The figures of one network. None where something was not measured."""
+    """The scaling measurements of one network. A field is None if it was not measured."""
 
     setup: Setup
     per_second: float | None
-    """Transfers in blocks, of all shards."""
+    """Transfers mined per second on all shards at full load."""
     used_share: float | None
-    """Of one processor, by the average node meanwhile."""
+    """Fraction of one CPU that the average node used at full load."""
     node_seconds: float
-    """Processor time of the average node at the equal load."""
+    """CPU seconds of the average node at the comparison load."""
     mined_at_equal_load: float
-    """Transfers per second in blocks at the equal load: less than was sent means that the nodes could not keep up."""
+    """Transfers mined per second at the comparison load. A value below the sending rate means that the nodes fell behind."""
 
     def __str__(self) -> str:
         equal = f"{self.node_seconds:.2f} s of processor time per node at {self.mined_at_equal_load:.0f} transfers per second"
@@ -70,7 +70,7 @@ class Result:
 
 
 def rate_of(shards: Sequence[Seen], begin: float, end: float) -> float:
-    """Transfers per second in the blocks of all shards. Counts whole block times between two moments, shard by shard."""
+    """Return the transfers mined per second on all shards, counting only whole block intervals between `begin` and `end`."""
     rate = 0.0
     for seen in shards:
         blocks = [block for block in seen.blocks if begin <= block.at < end]
@@ -80,8 +80,8 @@ def rate_of(shards: Sequence[Seen], begin: float, end: float) -> float:
 
 
 def measure(network: Running, shares: Shares | None, plan: Plan) -> Result:
-    """Measures one network; without `shares` only its processor time at the equal load."""
-    # The equal load comes first. The full load leaves transfers in the pools, whose processor time would count for it.
+    """Measure a network's CPU time at the comparison load and, if `shares` is given, its throughput with CPU-limited nodes."""
+    # Measure CPU time first: the full load leaves transfers in the pools, which would inflate it.
     lanes = CONNECTIONS * network.setup.shards
     mined, equal = _load(network, plan, EQUAL_RAMP_BLOCKS, plan.equal_rate, Pace(POOL_SHARE // CONNECTIONS, plan.equal_rate / lanes))
     per_second = used = None
@@ -97,7 +97,7 @@ def measure(network: Running, shares: Shares | None, plan: Plan) -> Result:
 
 
 def _load(network: Running, plan: Plan, ramp_blocks: int, per_second: float, pace: Pace) -> tuple[float, float]:
-    """Sends so many transfers per second at most. Returns those in blocks, and the processor time of the average node."""
+    """Send up to `per_second` transfers per second. Return the rate that was mined and the average node's CPU seconds."""
     ramp_seconds = ramp_blocks * plan.block_seconds
     with _sending(network, int(per_second * (ramp_seconds + plan.seconds)), pace) as watches:
         time.sleep(ramp_seconds)

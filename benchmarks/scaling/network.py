@@ -1,4 +1,4 @@
-"""The networks that are compared, and what each of their nodes uses."""
+"""Starts the networks of the scaling benchmark and measures each node's CPU time."""
 
 from __future__ import annotations
 
@@ -21,23 +21,23 @@ from shardnet.cluster.layout import Layout, Options, require_options
 from shardnet.cluster.processes import find_nodes
 
 EPOCH_LENGTH = 1_000
-"""Beacon blocks. The committees of a measurement are those of its first minute."""
+"""Beacon blocks per epoch, chosen so that committees do not change during a measurement."""
 NODE_BYTES, EXECUTOR_BYTES = 110_000_000, 50_000_000
-"""Memory of a node's own process and of each shard that it runs."""
+"""Estimated memory of a node's main process, and of each shard executor that it runs."""
 
 
 @dataclass(frozen=True, slots=True)
 class Setup:
-    """A network to measure."""
+    """The size and committee mode of a network to measure."""
 
     nodes: int
     shards: int
     committees: str
-    """`sampled` or `everyone`."""
+    """How shard committees are chosen: `sampled` or `everyone`."""
 
     @property
     def memory_bytes(self) -> int:
-        """What its processes need at least."""
+        """The minimum memory that the network's processes need."""
         seats = self.nodes if self.committees == "sampled" else self.nodes * self.shards
         return self.nodes * NODE_BYTES + seats * EXECUTOR_BYTES
 
@@ -47,7 +47,7 @@ class Setup:
 
 @dataclass(frozen=True, slots=True)
 class Running:
-    """A network that runs."""
+    """A running network of the scaling benchmark."""
 
     setup: Setup
     layout: Layout
@@ -55,7 +55,7 @@ class Running:
     target: Target
 
     def processes(self, node: int) -> list[int]:
-        """Ids of a node's processes: its own, and one for each shard that it runs."""
+        """Return the process ids of a node and of its shard executors."""
         process = find_nodes(self.layout, self.options).get(node)
         if process is None:
             raise UserError(f"node {node} has ended while it was measured: run the benchmark again with --block-time or --share doubled")
@@ -63,11 +63,11 @@ class Running:
         return [process, *(child.pid for child in found.children(recursive=True))]
 
     def groups(self) -> list[partial[list[int]]]:
-        """The processes of each node, as `Shares.apply` wants them."""
+        """Return one function per node that lists its processes, for `Shares.apply`."""
         return [partial(self.processes, node) for node in range(self.setup.nodes)]
 
     def processor_seconds(self) -> list[float]:
-        """Processor time of each node since it started."""
+        """Return the CPU seconds that each node, with its executors, has used since it started."""
         found = []
         for node in range(self.setup.nodes):
             times = [psutil.Process(process).cpu_times() for process in self.processes(node)]
@@ -76,11 +76,7 @@ class Running:
 
 
 def require_memory(setups: Sequence[Setup]) -> None:
-    """Refuses networks that this machine has no room for.
-
-    Raises:
-        UserError: names the free memory.
-    """
+    """Raise `UserError` if the largest network does not fit in the available memory."""
     free, largest = psutil.virtual_memory().available, max(setups, key=lambda setup: setup.memory_bytes)
     if largest.memory_bytes > free:
         raise UserError(
@@ -91,7 +87,7 @@ def require_memory(setups: Sequence[Setup]) -> None:
 
 @contextmanager
 def running(setup: Setup, block_seconds: float, delta_ms: int) -> Iterator[Running]:
-    """A fresh network, in which each node runs only the shards of its own seats. It ends with the block."""
+    """Run a fresh network for the duration of the `with` block. Each node runs only the shards on which it has a seat."""
     with tempfile.TemporaryDirectory(prefix="shardnet-bench-") as folder:
         cluster = Cluster.make(Path(folder), setup.shards, setup.nodes)
         block_time_ms = round(block_seconds * 1000)
@@ -107,7 +103,7 @@ def running(setup: Setup, block_seconds: float, delta_ms: int) -> Iterator[Runni
 
 
 def _target(cluster: Cluster) -> Target:
-    """The nodes that run each shard. Others would only pass its transactions on."""
+    """Return a load target that sends only to the nodes that run each shard. Other nodes would merely forward."""
     hosts: list[list[str]] = [[] for _ in range(cluster.shards)]
     for node in range(cluster.nodes):
         client = Client(cluster.url(node, 0))
@@ -119,5 +115,5 @@ def _target(cluster: Cluster) -> Target:
 
 
 def cores() -> int:
-    """Processors that this process may use."""
+    """Return the number of CPUs that this process may use."""
     return len(os.sched_getaffinity(0))

@@ -1,4 +1,4 @@
-"""Gives groups of processes a share of a processor each, with the kernel's control groups (version 1 or 2)."""
+"""Limits groups of processes to a share of one CPU each, using Linux control groups (version 1 or 2)."""
 
 from __future__ import annotations
 
@@ -12,11 +12,11 @@ from pathlib import Path
 from primitives.errors import UserError
 
 PERIOD_US = 20_000
-"""A group that has used its share waits for the next period. Short ones resemble a slow processor, long ones one that stops and goes."""
+"""Period of the CPU quota. A group that exhausts its quota waits for the next, so a short period resembles a slow CPU."""
 SHARE_LEAST = 0.05
-"""The kernel takes no quota below 1,000 us a period."""
+"""Smallest possible CPU share, because the kernel accepts no quota below 1,000 us per period."""
 WEIGHT_V1, WEIGHT_V2 = 262_144, 10_000
-"""The most that the kernel takes. So other programs hardly delay the nodes."""
+"""The highest scheduling weights that cgroup versions 1 and 2 accept, so that other programs hardly delay the nodes."""
 DELEGATED = "systemd-run --user --scope -p Delegate=yes"
 _MOVES_MAX = 10
 _OWN_LEAF = "shardnet-bench"
@@ -24,15 +24,15 @@ _OWN_LEAF = "shardnet-bench"
 
 @dataclass(frozen=True, slots=True)
 class Place:
-    """A control group in which others can be made."""
+    """A control group in which child groups can be created."""
 
     folder: Path
     is_version_2: bool
     is_own: bool = False
-    """This process is in it. Version 2 then wants it in a group below, before others get shares."""
+    """Whether this process is in the group. Version 2 then requires moving it to a child group before limits can be set."""
 
     def make(self, name: str) -> Path:
-        """A new group for the groups of one benchmark."""
+        """Create and return the parent control group for one benchmark run."""
         if self.is_own and self.is_version_2:
             leaf = self.folder / _OWN_LEAF
             leaf.mkdir(exist_ok=True)
@@ -49,7 +49,7 @@ class Place:
         return group
 
     def limit(self, group: Path, share: float) -> None:
-        """Lets a group use this share of one processor."""
+        """Limit a control group to this share of one CPU."""
         quota = round(share * PERIOD_US)
         if self.is_version_2:
             (group / "cpu.max").write_text(f"{quota} {PERIOD_US}")
@@ -59,12 +59,9 @@ class Place:
 
 
 def find_places(mounts: str, groups: str, own_process: int) -> Iterator[Place]:
-    """Where groups with a share may be made, the best place first.
+    """Yield the control groups in which CPU-limited groups could be created, best first.
 
-    Args:
-        mounts: `/proc/self/mounts`.
-        groups: `/proc/self/cgroup`.
-        own_process: id of this process.
+    `mounts` and `groups` are the contents of /proc/self/mounts and /proc/self/cgroup. `own_process` is this process's id.
     """
     own = {controller: path for _, names, path in (line.split(":", 2) for line in groups.splitlines()) for controller in names.split(",")}
     for line in mounts.splitlines():
@@ -92,7 +89,7 @@ def _members(group: Path) -> list[int]:
 
 
 class Shares:
-    """Groups of processes, each with the same share of a processor until the end."""
+    """Limits several groups of processes to the same CPU share each."""
 
     def __init__(self, place: Place, group: Path, share: float) -> None:
         self._place, self._group, self._share = place, group, share
@@ -100,22 +97,18 @@ class Shares:
     @classmethod
     @contextmanager
     def of(cls, share: float) -> Iterator[Shares]:
-        """Shares that end with the block. Nothing is limited before `apply`.
-
-        Raises:
-            UserError: this machine or this user can make no control groups.
-        """
+        """Create a control group for the duration of the `with` block, or raise `UserError`. Nothing is limited until `apply`."""
         place, group = _make_group(f"shardnet-bench-{os.getpid()}")
         shares = cls(place, group, share)
         try:
             yield shares
         finally:
             shares.lift()
-            with suppress(OSError):  # still in use if a network did not stop
+            with suppress(OSError):  # Still in use if a network did not stop.
                 group.rmdir()
 
     def apply(self, members: Sequence[Callable[[], Sequence[int]]]) -> None:
-        """Limits groups; each is given as a function that returns its processes. Those they start later belong to the same group."""
+        """Limit each group of processes, given as a function that lists them. Children started later join their parent's group."""
         for number, processes in enumerate(members):
             group = self._group / str(number)
             group.mkdir()
@@ -123,7 +116,7 @@ class Shares:
             _move(processes, group)
 
     def lift(self) -> None:
-        """Limits nothing any more."""
+        """Remove all CPU limits."""
         for group in [path for path in self._group.iterdir() if path.is_dir()]:
             _move(partial(_members, group), self._place.folder / self._refuge)
             with suppress(OSError):
@@ -145,7 +138,7 @@ def _make_group(name: str) -> tuple[Place, Path]:
 
 
 def _move(processes: Callable[[], Sequence[int]], group: Path) -> None:
-    """Moves processes to a group, and those that they start meanwhile."""
+    """Move processes into a control group, including any children that they start meanwhile."""
     moved: set[int] = set()
     for _ in range(_MOVES_MAX):
         new = set(processes()) - moved

@@ -1,4 +1,4 @@
-"""`shardnet audit`: what PROTOCOL 4 says must add up."""
+"""`shardnet audit`: checks that all balances add up to the supply that the beacon chain records."""
 
 from __future__ import annotations
 
@@ -15,11 +15,11 @@ from shardnet.client.format import show_coins
 from shardnet.client.rpc import CallRefused, Client
 
 PAGE_ACCOUNTS = 1000
-"""Accounts asked for at once."""
+"""Number of accounts fetched per request."""
 BUSY, BUSY_RETRIES_MAX, BUSY_PAUSE_SECONDS = -32005, 60, 0.5
-"""A node that says it is busy is asked again this often, after this pause."""
+"""JSON-RPC error code of a busy node, the number of retries after it, and the delay between them."""
 SUPPLY_TRIES_MAX = 10
-"""How often supply and crosslinks are asked for until both are of the same beacon block."""
+"""Maximum number of attempts to read the supply and the crosslinks at the same beacon block."""
 _BEACON_TERMS = ("stakes", "unclaimed", "feePool", "treasury")
 
 
@@ -57,7 +57,7 @@ def audit(data_dir: Path, node: int, rpc: str | None, as_json: bool) -> int:
 
 
 def _fetch_supply(client: Client) -> tuple[dict[str, Any], list[dict[str, Any]]]:
-    """Supply and crosslinks as of one and the same beacon block."""
+    """Return the recorded supply and the crosslinks, both from the same beacon block."""
     for _ in range(SUPPLY_TRIES_MAX):
         supply, head = client.batch([("shard_getSupply", ()), ("beacon_getHead", ())])
         if supply["beacon"]["hash"] == head["hash"]:
@@ -66,7 +66,7 @@ def _fetch_supply(client: Client) -> tuple[dict[str, Any], list[dict[str, Any]]]
 
 
 def _page(client: Client, shard: int, height: int, after: str | None) -> dict[str, Any]:
-    """One page; a node that is busy is asked again."""
+    """Fetch one page of a shard's accounts, retrying while the node is busy."""
     for attempt in range(BUSY_RETRIES_MAX + 1):
         try:
             page: dict[str, Any] = client.batch([("shard_getAccountsPage", (hex(height), after, hex(PAGE_ACCOUNTS)))], f"/shard/{shard}")[0]
@@ -80,7 +80,7 @@ def _page(client: Client, shard: int, height: int, after: str | None) -> dict[st
 
 
 def _sum_accounts(client: Client, shard: int, height: int, show_progress: bool) -> tuple[int, int]:
-    """How many accounts a shard had after a block, and the wei they held."""
+    """Return the number of accounts on a shard at block `height`, and their total balance in wei."""
     accounts, total, after = 0, 0, None
     is_terminal = show_progress and sys.stderr.isatty()
     while True:
@@ -92,7 +92,7 @@ def _sum_accounts(client: Client, shard: int, height: int, show_progress: bool) 
         if page["next"] is None:
             break
         if page["next"] == after:
-            raise UserError(f"the accounts of shard {shard} do not continue after {after}: the node is broken, ask another with --node")
+            raise UserError(f"the accounts of shard {shard} do not continue after {after}: the node is faulty, choose another with --node")
         after = page["next"]
     if is_terminal:
         click.echo("\r\033[K", nl=False, err=True)
@@ -104,7 +104,7 @@ def _number(value: int | str) -> int:
 
 
 def _add_up(supply: dict[str, Any]) -> dict[str, int]:
-    """Every term of the invariant, and what exists less what should."""
+    """Return each term of the supply equation in wei, and `imbalance`: the actual supply minus the expected one."""
     terms = {
         "shards": sum(int(value, 16) for value in supply["shards"]),
         "in_flight": sum(int(channel["value"], 16) for channel in supply["inFlight"]),
@@ -120,7 +120,7 @@ def _snake(name: str) -> str:
 
 
 def _texts(values: dict[str, Any]) -> dict[str, Any]:
-    """Wei as text: most readers of JSON hold numbers in 53 bits."""
+    """Convert wei amounts to strings, because most JSON parsers keep only 53 bits of a number."""
     small = ("shard", "block", "accounts", "ok")
     return {name: value if name in small else str(value) for name, value in values.items()}
 
@@ -137,5 +137,5 @@ def _print_report(beacon: dict[str, Any], shards: list[dict[str, Any]], terms: d
     for sign, name in (("=", "genesis"), ("+", "issued"), ("-", "burned")):
         click.echo(f"  {sign} {name:10} {show_coins(terms[name])}")
     click.echo(
-        "everything adds up" if is_sound else f"IT DOES NOT ADD UP: {show_coins(terms['imbalance'])} coins too much", err=not is_sound
+        "everything adds up" if is_sound else f"IT DOES NOT ADD UP: {show_coins(terms['imbalance'])} coins too many", err=not is_sound
     )

@@ -1,4 +1,4 @@
-"""`shardnet balance`."""
+"""`shardnet balance`: shows an account's balance on every shard."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ def balance(address: str, tag: str, data_dir: Path, node: int, rpc: str | None, 
     entries = [{name: _number(entry[key]) for name, key in _FIELDS.items()} for entry in response["shards"]]
     total = int(response["total"], 16)
     if as_json:
-        # Wei as text: most readers of JSON hold numbers in 53 bits.
+        # Wei amounts are strings, because most JSON parsers keep only 53 bits of a number.
         texts = [None if entry["wei"] is None else str(entry["wei"]) for entry in entries]
         shown = [{**entry, "wei": text} for entry, text in zip(entries, texts, strict=True)]
         print_json({"address": address, "shards": shown, "total": str(total)})

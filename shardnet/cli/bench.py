@@ -1,4 +1,4 @@
-"""`shardnet bench`."""
+"""`shardnet bench`: runs the `benchmarks` package of the source tree."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from shardnet.cli.options import as_json
 
 @click.command(
     epilog="Example: shardnet bench load --nodes 4   (shardnet bench load --help lists its options)",
-    # what follows the name belongs to the benchmark, --help included
+    # Everything after NAME goes to the benchmark, including --help.
     context_settings={"ignore_unknown_options": True, "allow_interspersed_args": False},
 )
 @click.argument("name", required=False)
@@ -31,5 +31,5 @@ def bench(name: str | None, arguments: tuple[str, ...], as_json: bool) -> NoRetu
         raise UserError("benchmarks are not part of the installed package: run shardnet bench in a source tree")
     words = [*([name] if name is not None else ["--help"]), *arguments, *(["--json"] if as_json else [])]
     path = os.pathsep.join(filter(None, [str(tree), os.environ.get("PYTHONPATH")]))
-    # in place of this process, so that a signal reaches what has a network to stop
+    # Replace this process, so that signals reach the process that has to stop the network.
     os.execve(sys.executable, [sys.executable, "-m", "benchmarks", *words], {**os.environ, "PYTHONPATH": path})

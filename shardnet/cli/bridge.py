@@ -1,4 +1,4 @@
-"""`shardnet bridge`."""
+"""`shardnet bridge`: deploys, relays and uses a bridge to another chain."""
 
 from __future__ import annotations
 
@@ -22,10 +22,10 @@ if TYPE_CHECKING:
 
 Command = TypeVar("Command", bound=Callable[..., Any])
 POLL_SECONDS = 1.0
-"""Between two looks at the chains."""
+"""Interval at which the relayer polls both chains."""
 HOLDERS_MAX = 16
 COIN_ORIGIN = "0x" + "00" * 20
-"""What the contracts call coins, where they ask for a token."""
+"""Token address that stands for native coins in the bridge contracts."""
 _KEY = click.option(
     "--from", "key", type=SENDER, default="0", show_default=True, envvar="SHARDNET_KEY", show_envvar=True,
     help="Secret key, or number of a test account.",
@@ -44,16 +44,16 @@ def _settings(folder: Path) -> Settings:
     try:
         return msgspec.json.decode(_file(folder).read_bytes(), type=Settings)
     except (OSError, msgspec.MsgspecError) as error:
-        raise UserError(f"{folder} has no bridge: make one with {own_command('bridge up --to URL', folder)}") from error
+        raise UserError(f"{folder} has no bridge: create one with {own_command('bridge up --to URL', folder)}") from error
 
 
 def _sides(settings: Settings, folder: Path, node: int, url: str | None) -> tuple[Side, Side]:
-    """This network's side, and the other."""
+    """Return the two ends of the bridge: the one on this network, then the one on the other chain."""
     from shardnet.apps.bridge.chain import Chain
     from shardnet.apps.bridge.side import Side
     from shardnet.client.rpc import Client
 
-    other = Client(settings.url, option="--to", hint=lambda: "see that the node of the other chain runs")
+    other = Client(settings.url, option="--to", hint=lambda: "check that the node of the other chain is running")
     click.get_current_context().call_on_close(other.close)
     here, there = Chain(open_client(folder, node, url), settings.shard), Chain(other)
     return Side(here, there.id, settings), Side(there, here.id, settings)
@@ -72,11 +72,11 @@ def bridge() -> None:
 
 @bridge.command(epilog="Example: shardnet bridge up --to http://127.0.0.1:20100")
 @click.option("--to", "url", metavar="URL", required=True, help="JSON-RPC address of the other chain.")
-@click.option("--shard", type=SHARD, default=0, show_default=True, help="Shard of this network that the bridge leads to.")
-@click.option("--name", default="", help="Tells bridges between the same chains apart.")
-@click.option("--owner", type=ADDRESS, help="Account that made the bridge, if this relayer has another key.")
-@click.option("--holder", "holders", type=ADDRESS, multiple=True, help="Account that vouches for a chain that is no shardnet network.")
-@click.option("--needed", type=click.IntRange(1, HOLDERS_MAX), help="Holders that have to agree; all by default.")
+@click.option("--shard", type=SHARD, default=0, show_default=True, help="Shard of this network that the bridge connects to.")
+@click.option("--name", default="", help="Name that distinguishes several bridges between the same chains.")
+@click.option("--owner", type=ADDRESS, help="Account that deployed the bridge, if this relayer has another key.")
+@click.option("--holder", "holders", type=ADDRESS, multiple=True, help="Account that vouches for a chain that is not a shardnet network.")
+@click.option("--needed", type=click.IntRange(1, HOLDERS_MAX), help="Number of holders that must agree.  [default: all]")
 @_KEY
 @on_network
 @catch_malformed_responses()
@@ -84,9 +84,9 @@ def up(
     url: str, shard: int, name: str, owner: str | None, holders: tuple[str, ...], needed: int | None, key: str, data_dir: Path, node: int,
     rpc: str | None, as_json: bool,
 ) -> None:  # fmt: skip
-    """Make a bridge if it is not there, and relay messages until Ctrl-C.
+    """Deploy the bridge if it does not exist, and relay messages until Ctrl-C.
 
-    The account needs coins on both chains. Anybody can run another relayer.
+    The account needs coins on both chains. Anyone can run another relayer.
     """
     import msgspec
     from eth_account import Account
@@ -140,7 +140,7 @@ def _relay(roads: tuple[Route, ...], key: str, as_json: bool) -> None:
                         _report(as_json, sentence)
                         last = ""
             except UserError as error:
-                # a chain that is away comes back, and what lacks is found on the chains then
+                # Keep polling: once the chain is reachable again, the pending messages are read from the chains.
                 if str(error) != last:
                     last = str(error)
                     _report(as_json, f"waiting: {last}")
@@ -186,16 +186,16 @@ def send(
 @on_network
 @catch_malformed_responses()
 def retry(number: int, back: bool, key: str, data_dir: Path, node: int, rpc: str | None, as_json: bool) -> None:
-    """Repeat the call of a message that failed.
+    """Retry the call of a message that failed.
 
-    bridge send and bridge up print the number. Anybody can repeat a call.
+    bridge send and bridge up print the message's NUMBER. Anyone can retry a call.
     """
     from shardnet.apps.bridge.side import GATEWAY
 
     home, away = _sides(_settings(data_dir), data_dir, node, rpc)
     source, destination = (away, home) if back else (home, away)
     if number > (source.read("sent") or 0):
-        raise InvalidConfig("", f"{source.chain.name} has not sent so many messages: bridge send and bridge up print the number")
+        raise InvalidConfig("", f"{source.chain.name} has not sent that many messages: bridge send and bridge up print the number")
     [message] = source.messages(number, number)
     call = message.sender, message.recipient, message.payload
     receipt = destination.chain.transact(key, GATEWAY, destination.gateway, "retry", number, call)
@@ -206,7 +206,7 @@ def retry(number: int, back: bool, key: str, data_dir: Path, node: int, rpc: str
 @on_network
 @catch_malformed_responses()
 def status(data_dir: Path, node: int, rpc: str | None, as_json: bool) -> None:
-    """Show what waits, whom the bridge trusts, and whether its coins add up."""
+    """Show pending messages, whom the bridge trusts, and the coins locked and minted."""
     from shardnet.apps.bridge.side import LOCKBOX, MODEL
 
     home, away = _sides(_settings(data_dir), data_dir, node, rpc)
@@ -229,7 +229,7 @@ def status(data_dir: Path, node: int, rpc: str | None, as_json: bool) -> None:
         click.echo(each["trust"])
         waiting = each["sent"] - each["received"]
         since = f", the oldest for {each['oldest']} s" if waiting else ""
-        click.echo(f"  {counted(each['received'], 'messages')} arrived, {waiting} wait{since}")
+        click.echo(f"  {counted(each['received'], 'messages')} arrived, {waiting} pending{since}")
         if each["warning"] is not None:
             click.echo(f"  warning: {each['warning']}")
     locked, minted = show_coins(summary["locked"]), show_coins(summary["minted"])

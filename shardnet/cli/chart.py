@@ -1,4 +1,4 @@
-"""Charts as SVG: a panel for each measure, with a line for each thing compared."""
+"""Draws SVG line charts: one panel per measure, and one line per compared case."""
 
 from __future__ import annotations
 
@@ -8,11 +8,11 @@ from html import escape
 
 WIDTH, PANEL_HEIGHT = 960, 260
 LEFT, RIGHT, TOP, BOTTOM = 64, 16, 40, 32
-"""Space around the lines of a panel."""
+"""Margins around the plot area of a panel, in pixels."""
 HEAD, NAMES_HEIGHT = 44, 20
-"""The title, and a row of names."""
+"""Heights of the chart's title and of one legend row, in pixels."""
 COLOURS = ("#0072b2", "#d55e00", "#009e73", "#cc79a7", "#e69f00", "#56b4e9", "#8c6bb1", "#7f7f7f")
-"""After Okabe and Ito: people who see few colours can tell them apart."""
+"""Line colours that colour-blind readers can distinguish, based on the Okabe-Ito palette."""
 STYLE = """
 text { font: 13px system-ui, sans-serif; fill: #333 } .title { font-size: 17px; font-weight: 600 } .panel { font-weight: 600 }
 .grid { stroke: #ddd } .zero { stroke: #888 } .line { fill: none; stroke-width: 2 } .paper { fill: #fff }
@@ -20,11 +20,11 @@ text { font: 13px system-ui, sans-serif; fill: #333 } .title { font-size: 17px; 
 """
 
 Lines = Mapping[str, Sequence[float]]
-"""Values by name, evenly spread over the time."""
+"""Data series by name. The values of a series are evenly spaced in time."""
 
 
 def draw_chart(title: str, panels: Mapping[str, Lines], years: int) -> str:
-    """An SVG picture with two panels in a row."""
+    """Return an SVG chart with two panels per row."""
     names = list(dict.fromkeys(name for lines in panels.values() for name in lines))
     colours = dict(zip(names, COLOURS, strict=False))
     width = WIDTH // 2
@@ -41,7 +41,7 @@ def draw_chart(title: str, panels: Mapping[str, Lines], years: int) -> str:
 
 
 def _legend(colours: Mapping[str, str]) -> tuple[str, int]:
-    """The names with their colours, and the rows they take."""
+    """Return the legend as SVG, and its number of rows."""
     parts, x, row = [], 16, 0
     for name, colour in colours.items():
         width = 48 + 8 * len(name)
@@ -82,7 +82,7 @@ def _panel(label: str, lines: Lines, colours: Mapping[str, str], width: int, yea
 
 
 def _ticks(low: float, high: float) -> list[float]:
-    """Round values around all that is drawn, about five."""
+    """Return about five round axis values that cover the range from `low` to `high`."""
     span = max(high - low, 1e-9)
     rough = span / 5
     size = 10 ** math.floor(math.log10(rough))

@@ -1,4 +1,4 @@
-"""What `shardnet up` shows: a live table on a terminal, plain lines elsewhere, JSON for programs."""
+"""Output of `shardnet up`: a live table on a terminal, plain lines elsewhere, or JSON."""
 
 from __future__ import annotations
 
@@ -20,13 +20,13 @@ if TYPE_CHECKING:
     from rich.table import Table
 
 TABLE_SECONDS = 1.0
-"""Between two tables."""
+"""Refresh interval of the live status table."""
 LINE_SECONDS = 10.0
-"""Between two plain lines of a running network."""
+"""Interval between status lines when the output is not a terminal."""
 
 
 def describe(layout: Layout, options: Options) -> dict[str, Any]:
-    """Everything a person or program needs to use a network."""
+    """Return the endpoints and test accounts of a network as JSON data."""
     return {
         "data_dir": str(layout.folder),
         "nodes": [
@@ -53,7 +53,7 @@ def describe(layout: Layout, options: Options) -> dict[str, Any]:
 
 
 def print_addresses(layout: Layout, options: Options) -> None:
-    """The same for a person."""
+    """Print the endpoints and test accounts of a network."""
     network = describe(layout, options)
     click.echo()
     for node in network["nodes"]:
@@ -75,14 +75,14 @@ def print_addresses(layout: Layout, options: Options) -> None:
 
 
 def ready_after(options: Options, seconds: float, stop: str) -> str:
-    """How long a start took, and what stops the nodes."""
+    """Return the message that says how long the start took and how to stop the nodes."""
     if options.only is None:
         return f"ready after {seconds:.1f} s; {stop} stops the network"
-    return f"started after {seconds:.1f} s, the chains grow once enough machines have started; {stop} stops the nodes of this one"
+    return f"started after {seconds:.1f} s, the chains grow once enough machines have started; {stop} stops this machine's nodes"
 
 
 class JsonDisplay:
-    """One JSON object for each event."""
+    """Prints one JSON object per supervisor event."""
 
     poll_seconds = None
 
@@ -90,21 +90,21 @@ class JsonDisplay:
         self._layout, self._options = layout, options
 
     def polled(self, statuses: Statuses) -> None:
-        """No event."""
+        """Ignore status polls: they are not JSON events."""
 
     def ready(self, seconds: float) -> None:
-        """The network, once."""
+        """Print the `ready` event with the network's endpoints and accounts."""
         print_json({"event": "ready", "seconds": round(seconds, 2)} | describe(self._layout, self._options))
         sys.stdout.flush()
 
     def note(self, sentence: str) -> None:
-        """Something that happened."""
+        """Print a message as a `note` event."""
         print_json({"event": "note", "message": sentence})
         sys.stdout.flush()
 
 
 class LineDisplay:
-    """Plain lines, a few of them."""
+    """Prints occasional plain status lines, for output that is not a terminal."""
 
     poll_seconds = LINE_SECONDS
 
@@ -113,7 +113,7 @@ class LineDisplay:
         self._is_ready = False
 
     def polled(self, statuses: Statuses) -> None:
-        """A line a node, once the network runs."""
+        """Print one status line per node, once the network is ready."""
         if not self._is_ready:
             return
         for status in statuses:
@@ -124,13 +124,12 @@ class LineDisplay:
             click.echo(f"no answer from node {', '.join(down)}")
 
     def ready(self, seconds: float) -> None:
-        """The addresses."""
+        """Print the network's endpoints and the startup time."""
         self._is_ready = True
         print_addresses(self._layout, self._options)
         click.echo(ready_after(self._options, seconds, "Ctrl-C"))
 
     def note(self, sentence: str) -> None:
-        """Something that happened."""
         click.echo(sentence)
 
 
@@ -139,7 +138,7 @@ def _line(status: NodeStatus) -> list[str]:
 
 
 class TableDisplay:
-    """A table that stays at the foot of the terminal."""
+    """Shows a live status table at the bottom of the terminal."""
 
     poll_seconds = TABLE_SECONDS
 
@@ -158,29 +157,29 @@ class TableDisplay:
         return live
 
     def polled(self, statuses: Statuses) -> None:
-        """The table anew."""
+        """Redraw the status table."""
         self._live.update(make_table(self._options.here, statuses, self._placeholder), refresh=True)
 
     def ready(self, seconds: float) -> None:
-        """The addresses, above the table."""
+        """Print the network's endpoints above the status table."""
         self._placeholder = "no answer"
         self._live.stop()
         print_addresses(self._layout, self._options)
         click.echo(ready_after(self._options, seconds, "Ctrl-C"))
-        # a display that is started again takes its old height for lines of its own, and would write over the addresses
+        # Create a new display: a restarted one would reclaim its old height and overwrite the endpoints.
         self._live = self._open()
 
     def note(self, sentence: str) -> None:
-        """Something that happened, above the table."""
+        """Print a message above the status table."""
         self._live.console.print(sentence, markup=False)
 
     def close(self) -> None:
-        """Leaves the last table where it is."""
+        """Stop updating the status table and leave it on the screen."""
         self._live.stop()
 
 
 def make_table(names: Sequence[object], statuses: Statuses, placeholder: str = "no answer") -> Table:
-    """How every node and chain stands; `silent` is said of nodes that do not answer."""
+    """Build the status table of all nodes and chains. `placeholder` is shown for nodes that do not respond."""
     from rich.table import Column, Table
 
     table = Table(Column("node", no_wrap=True), "chain", "head", "safe", "finalized", "base fee", "pending", "peers")
@@ -203,7 +202,7 @@ def make_table(names: Sequence[object], statuses: Statuses, placeholder: str = "
 
 
 def choose_display(layout: Layout, options: Options, as_json: bool) -> SupervisorObserver:
-    """What fits where the output goes."""
+    """Return the display that suits the output: JSON, a live table or plain lines."""
     if as_json:
         return JsonDisplay(layout, options)
     return TableDisplay(layout, options) if sys.stdout.isatty() else LineDisplay(layout, options)

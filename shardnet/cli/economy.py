@@ -1,4 +1,4 @@
-"""`shardnet economy`."""
+"""`shardnet economy`: shows the coin flows of past epochs and simulates economic policies."""
 
 from __future__ import annotations
 
@@ -30,9 +30,9 @@ FILE = click.Path(dir_okay=False, path_type=Path)
 @as_json
 @click.pass_context
 def economy(context: click.Context, epochs: int, data_dir: Path, node: int, rpc: str | None, as_json: bool) -> int:
-    """Show where the coins of past epochs went. Without a network, economy simulate tries out years.
+    """Show where the coins of past epochs went. To try out policies without a network, use economy simulate.
 
-    For each term of the supply, opening + flows = closing. The exit code is 1 if one does not add up.
+    For each term of the supply, opening + flows = closing. The exit code is 1 if a term does not add up.
     """
     if context.invoked_subcommand is not None:
         return 0
@@ -49,13 +49,13 @@ def economy(context: click.Context, epochs: int, data_dir: Path, node: int, rpc:
     help="TOML file with a table for each policy. Without it, the default policy runs.",
 )
 @click.option("--years", type=click.IntRange(1, 100), default=10, show_default=True, help="Years to simulate, with one epoch per day.")
-@click.option("--csv", "table", type=FILE, metavar="FILE", help="Also write twelve rows per year and policy.")
+@click.option("--csv", "table", type=FILE, metavar="FILE", help="Also write a CSV file with twelve rows per year and policy.")
 @click.option("--chart", type=FILE, metavar="FILE", help="Also draw the policies as SVG.")
 @as_json
 def simulate(policy: Path | None, years: int, table: Path | None, chart: Path | None, as_json: bool) -> None:
-    """Run years of policies without a network, and compare them.
+    """Simulate economic policies over years, without a network, and compare them.
 
-    It runs the same rules that end an epoch on the beacon chain.
+    The simulation uses the same end-of-epoch rules as the beacon chain.
     """
     from consensus.economy.years import simulate
     from shardnet.cli.policies import read_policies
@@ -77,7 +77,7 @@ def simulate(policy: Path | None, years: int, table: Path | None, chart: Path | 
 
 
 Measure = Callable[["Row", "Row"], float]
-"""Of the first row and another one."""
+"""Computes a chart value from the first row of a simulation and the current row."""
 MEASURES: dict[str, Measure] = {
     "Supply, change in %": lambda first, row: 100 * (row.supply / first.supply - 1),
     "Staked, % of all coins": lambda first, row: 100 * (row.owners + row.delegators) / row.supply,
@@ -88,12 +88,12 @@ COIN_FIELDS = ("supply", "issued", "burned", "owners", "delegators", "treasury",
 
 
 def _as_data(row: Row) -> dict[str, object]:
-    """For programs: wei as text, because many read numbers as floating-point."""
+    """Convert a simulation row to JSON data. Wei amounts become strings, because many parsers read numbers as floats."""
     return {name: str(value) if name in COIN_FIELDS else value for name, value in asdict(row).items()}
 
 
 def _as_csv(cases: Mapping[str, Sequence[Row]]) -> str:
-    """Amounts in whole coins."""
+    """Format the simulation results as CSV, with amounts in whole coins."""
     written = io.StringIO()
     writer = csv.writer(written, lineterminator="\n")
     writer.writerow(("policy", "epoch", *COIN_FIELDS, "yield_percent"))
@@ -113,7 +113,7 @@ def _as_chart(cases: Mapping[str, Sequence[Row]], years: int) -> str:
 
 
 def _as_text(cases: Mapping[str, Sequence[Row]], years: int) -> str:
-    """A column for each policy."""
+    """Format the simulation results as a table with one column per policy."""
     from consensus.economy.years import ROWS_PER_YEAR
 
     lines = [["", *cases]]

@@ -1,4 +1,4 @@
-"""The accounts of epochs, as `shardnet economy` shows them."""
+"""Prints and verifies the coin flows of past epochs for `shardnet economy`."""
 
 from __future__ import annotations
 
@@ -14,12 +14,12 @@ from shardnet.client.rpc import Client
 
 
 def show_accounts(client: Client, epochs: int, as_json: bool) -> int:
-    """Prints the newest epochs that are over. Returns the exit code."""
+    """Print the coin flows of the last completed epochs. Return exit code 1 if they do not add up, else 0."""
     found = client.call("beacon_getEconomyHistory", None, hex(epochs))
     if not found:
-        raise UserError("no epoch is over yet: try again in a minute")
+        raise UserError("no epoch has ended yet: try again in a minute")
     wrong = {int(accounts["epoch"], 16): _wrong_terms(accounts) for accounts in found}
-    # each epoch begins with what the one before has ended with
+    # Each epoch must open with the closing balances of the previous one.
     for before, after in itertools.pairwise(found):
         wrong[int(after["epoch"], 16)] += [name for name, value in after["opening"].items() if value != before["closing"][name]]
     is_sound = not any(wrong.values())
@@ -32,7 +32,7 @@ def show_accounts(client: Client, epochs: int, as_json: bool) -> int:
 
 
 def _wrong_terms(accounts: dict[str, Any]) -> list[str]:
-    """Terms whose flows do not lead from the opening to the closing value, added up here again."""
+    """Return the supply terms for which opening balance plus flows differs from the closing balance."""
     terms = {name: int(value, 16) for name, value in accounts["opening"].items()}
     for flow in accounts["flows"]:
         for name, sign in ((flow["from"], -1), (flow["to"], 1)):
@@ -58,5 +58,5 @@ def _print(accounts: dict[str, Any], wrong: list[str]) -> None:
 
 
 def _words(name: str) -> str:
-    """A name of JSON as words."""
+    """Convert a camelCase JSON key to lower-case words."""
     return "".join(f" {letter.lower()}" if letter.isupper() else letter for letter in name)

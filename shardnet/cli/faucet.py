@@ -1,4 +1,4 @@
-"""`shardnet faucet`."""
+"""`shardnet faucet`: sends test coins to an address."""
 
 from __future__ import annotations
 

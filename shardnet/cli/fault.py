@@ -1,4 +1,4 @@
-"""`shardnet fault`."""
+"""`shardnet fault`: disrupts the messages between two shards."""
 
 from __future__ import annotations
 
@@ -24,17 +24,17 @@ _CHANNEL = re.compile("([0-9]{1,4}):([0-9]{1,4})")
 @click.option("--channel", required=True, metavar="A:B", help="Messages from shard A to shard B.")
 @click.option("--node", "nodes", type=int, multiple=True, help="Affect only this node. May be repeated.  [default: all]")
 @click.option("--match", metavar="WHAT", help="Affect only pages with these receipts: nonce=7, nonce=5-9 or id=0x...")
-@click.option("--delay", type=Duration(), default=None, help="Delay, only for the kind delay.  [default: 500ms]")
+@click.option("--delay", type=Duration(), default=None, help="Length of the delay, for fault delay only.  [default: 500ms]")
 @for_seconds
 @data_dir
 @as_json
 def fault(
     kind: str, channel: str, nodes: tuple[int, ...], match: str | None, delay: float | None, seconds: float, data_dir: Path, as_json: bool
 ) -> None:
-    """Disturb the receipts that one shard sends to another, for a while.
+    """Temporarily disrupt the messages that one shard sends to another. For development networks only.
 
-    It is on the way between shards, at nodes of a network for development: from a node's own executor, into gossip, and in
-    answers to peers. It ends by itself, or at Ctrl-C; what did not come is fetched then.
+    The fault applies to pages of receipts that a node gets from its own executor, gossips, or returns to peers. It ends after the time
+    given with --for, or at Ctrl-C. The nodes then fetch what they missed.
     """
     layout, options = require_devnet(data_dir)
     order = parse_channel(channel, options.shards) | parse_match(match) | {"kind": kind}
@@ -43,30 +43,22 @@ def fault(
         if delay is not None and delay > DELAY_SECONDS_MAX:
             raise InvalidConfig("--delay", f"must be at most {DELAY_SECONDS_MAX:g}s: for longer, use shardnet fault hold")
     elif delay is not None:
-        raise InvalidConfig("--delay", f"this belongs to shardnet fault delay: leave it out with {kind}")
+        raise InvalidConfig("--delay", f"this applies only to shardnet fault delay: leave it out with {kind}")
     for node in nodes:
         require_node(layout, options, node)
     run_fault(ChannelFault(layout, options, sorted(set(nodes)) or list(range(options.nodes)), order), seconds, as_json)
 
 
 def parse_channel(text: str, shards: int) -> dict[str, object]:
-    """Source and destination of a channel written as `0:1`.
-
-    Raises:
-        InvalidConfig: it is no channel of the network.
-    """
+    """Parse a channel such as `0:1` into source and destination. Raise `InvalidConfig` if the network has no such channel."""
     found = _CHANNEL.fullmatch(text)
     if found is None or max(int(found[1]), int(found[2])) >= shards or int(found[1]) == int(found[2]):
-        raise InvalidConfig("--channel", f"{text!r} is no channel: write A:B with two different shards of 0 to {shards - 1}")
+        raise InvalidConfig("--channel", f"{text!r} is not a channel: write A:B with two different shards from 0 to {shards - 1}")
     return {"source": int(found[1]), "destination": int(found[2])}
 
 
 def parse_match(text: str | None) -> dict[str, object]:
-    """Which pages: `nonce=7`, `nonce=5-9` (both included) or `id=0x...`; None is all.
-
-    Raises:
-        InvalidConfig: it is none of these.
-    """
+    """Parse the --match filter: `nonce=7`, `nonce=5-9` (inclusive), `id=0x...`, or None for all. Raise `InvalidConfig` otherwise."""
     if text is None:
         return {}
     if found := _NONCES.fullmatch(text):
@@ -75,4 +67,6 @@ def parse_match(text: str | None) -> dict[str, object]:
             return {"first_nonce": first, "last_nonce": last}
     elif found := _RECEIPT.fullmatch(text):
         return {"receipt": found[1].lower()}
-    raise InvalidConfig("--match", f"{text} names no receipts: write nonce=7, nonce=5-9, or id= and the 64 hex digits of a receipt's id")
+    raise InvalidConfig(
+        "--match", f"{text} is not a valid filter: write nonce=7, nonce=5-9, or id= and the 64 hex digits of a receipt's id"
+    )

@@ -1,4 +1,4 @@
-"""`shardnet genesis`."""
+"""`shardnet genesis`: writes the files of a new network without starting it."""
 
 from __future__ import annotations
 
@@ -20,9 +20,9 @@ from shardnet.cluster.layout import Layout, Options, new_options
 
 
 @click.command(epilog="Example: shardnet genesis --out network --hosts node-0,node-1,node-2,node-3 --listen-host 0.0.0.0")
-@click.option("--out", type=click.Path(file_okay=False, path_type=Path), help="Folder to write to, without a genesis file.")
+@click.option("--out", type=click.Path(file_okay=False, path_type=Path), help="Folder to write to. It must not contain a genesis file.")
 @network_options
-@click.option("--hosts", metavar="A,B,...", help="Host name or address of each node, separated by commas. A host may have several.")
+@click.option("--hosts", metavar="A,B,...", help="Host name or address of each node, separated by commas. A host may run several nodes.")
 @click.option("--listen-host", show_default="127.0.0.1", help="Address that each node listens on.")
 @click.option(
     "--kubernetes",
@@ -35,7 +35,7 @@ from shardnet.cluster.layout import Layout, Options, new_options
 def genesis(out: Path | None, kubernetes: Path | None, hosts: str | None, image: str, as_json: bool, **values: Any) -> None:
     """Write the genesis file, and the configuration and keys of each node.
 
-    With --hosts, also write a folder for each machine with its own nodes alone.
+    With --hosts, also write one folder per machine that holds only that machine's nodes.
     """
     given, names = given_options(values), None if hosts is None else parse_hosts(hosts)
     options = new_options(given if names is None else {"nodes": len(names)} | given)
@@ -67,7 +67,7 @@ def _write_manifests(folder: Path, options: Options, image: str, as_json: bool) 
 
 
 def _odds(options: Options) -> dict[str, object]:
-    """For programs: the chances of a bad committee with 1, 2, ... byzantine validators. Empty unless committees are sampled."""
+    """Return the JSON field with the odds of a compromised committee. It is empty unless committees are sampled."""
     if not options.is_sampled:
         return {}
     from shardnet.cluster.odds import chances_of_bad_committee

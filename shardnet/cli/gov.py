@@ -1,4 +1,4 @@
-"""`shardnet gov`."""
+"""`shardnet gov`: lists, opens and votes on governance proposals."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ def gov() -> None:
 @rpc
 @as_json
 def list_proposals(data_dir: Path, node: int, rpc: str | None, as_json: bool) -> None:
-    """Show the parameters in force and the proposals."""
+    """Show the current parameters and the proposals."""
     client = open_client(data_dir, node, rpc)
     found, stakes = client.call("beacon_getProposals"), client.call("beacon_getStakes")
     if as_json:
@@ -58,9 +58,9 @@ def _as_text(proposal: dict[str, Any]) -> str:
 @gov.command(epilog="Example: shardnet gov propose --validator 0 --parameter burn_bp --value 8000")
 @_VALIDATOR
 @click.option("--parameter", type=click.Choice(PARAMETERS), help="Parameter to change.")
-@click.option("--value", type=click.IntRange(0), help="Its new value, in basis points: 10,000 are a whole.")
+@click.option("--value", type=click.IntRange(0), help="Its new value, in basis points: 10,000 is 100 %.")
 @click.option("--pay", type=COINS, help="Coins to pay from the treasury, in place of a parameter.")
-@click.option("--to", type=ADDRESS, help="Address that is paid.")
+@click.option("--to", type=ADDRESS, help="Address that receives the payment.")
 @click.option("--shard", type=SHARD, default=0, show_default=True, help="Shard of that address.")
 @KEYS
 @_TIMEOUT
@@ -72,7 +72,7 @@ def propose(
     validator: int, parameter: str | None, value: int | None, pay: int | None, to: str | None, shard: int, keys: Path | None,
     timeout: float, data_dir: Path, node: int, rpc: str | None, as_json: bool,
 ) -> None:  # fmt: skip
-    """Open a proposal. Its author votes for it."""
+    """Open a proposal. The proposing validator votes for it."""
     if parameter is not None and value is not None and pay is None:
         fields: dict[str, Any] = {"target": PARAMETERS.index(parameter), "value": value}
     elif pay is not None and to is not None and parameter is None:
@@ -85,12 +85,12 @@ def propose(
 
 
 def _proposed(client: Client, steps: Iterable[Step], validator: int, pay: int | None) -> Iterator[Step]:
-    """The steps of a proposal, the last one with its number. A warning follows if the treasury could not pay it now."""
+    """Yield the steps of a proposal, adding its number to the last. Warn if the treasury could not afford the payment now."""
     for done in steps:
         if done.name != "done":
             yield done
     numbers = [int(one["number"], 16) for one in client.call("beacon_getProposals") if int(one["validator"], 16) == validator]
-    # a validator has one proposal at most, and none if another has replaced it already
+    # A validator has at most one proposal, and none if it has already been replaced.
     yield Step(done.name, f"opened proposal {numbers[0]}", done.details | {"proposal": numbers[0]}) if numbers else done
     if pay is not None:
         treasury = int(client.call("beacon_getEconomy")["closing"]["treasury"], 16)

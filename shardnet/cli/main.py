@@ -1,9 +1,8 @@
-"""Entry of the `shardnet` command; each command's module is imported when it is used, so that all start quickly."""
+"""Entry point of the `shardnet` command. Imports each subcommand on demand, so that startup is fast."""
 
 from __future__ import annotations
 
-# The interpreter's own part of `signal`, which takes no time to import: Ctrl-C from here to the end of this module ends the
-# process as it ends others, with no word of where it was.
+# `_signal` is built in and imports instantly. While this module loads, Ctrl-C exits without a traceback.
 import _signal  # type: ignore[import-not-found]
 
 _is_interruptible = _signal.getsignal(_signal.SIGINT) is _signal.default_int_handler
@@ -12,7 +11,7 @@ if _is_interruptible:
 
 import os
 
-# eth_hash looks for its backend when it is first imported, and each process must find the fast one.
+# eth_hash picks its backend on first import, and every process must get the fast one.
 os.environ.setdefault("ETH_HASH_BACKEND", "pysha3")
 
 import importlib
@@ -27,7 +26,7 @@ from primitives.errors import UserError
 from shardnet.client.hints import NAME, own_command
 
 _COMMANDS = {
-    "up": ("shardnet.cli.up", "Start a local network, or continue one."),
+    "up": ("shardnet.cli.up", "Start or resume a local network."),
     "down": ("shardnet.cli.network", "Stop the network in a folder."),
     "status": ("shardnet.cli.status", "Show the state of each node and chain."),
     "logs": ("shardnet.cli.network", "Show the logs of the nodes."),
@@ -43,17 +42,17 @@ _COMMANDS = {
     "placement": ("shardnet.cli.placement", "Show the load of shards, and where contracts should live."),
     "stake": ("shardnet.cli.stake", "Delegate coins to validators, and manage validators."),
     "gov": ("shardnet.cli.gov", "Vote on parameters of the economy and on payments from the treasury."),
-    "economy": ("shardnet.cli.economy", "Show the accounts of epochs, or simulate years."),
+    "economy": ("shardnet.cli.economy", "Show the coin flows of past epochs, or simulate policies."),
     "scenario": ("shardnet.cli.scenario", "Play revenue models, and check that the money adds up."),
     "audit": ("shardnet.cli.audit", "Check that all balances add up to the recorded supply."),
     "verify-receipt": ("shardnet.cli.verify_receipt", "Check offline that a message between shards is final."),
-    "chaos": ("shardnet.cli.chaos", "Cause failures in a local network for a while."),
-    "fault": ("shardnet.cli.fault", "Disturb the messages between two shards for a while."),
-    "simulate": ("shardnet.cli.simulate", "Run a simulated network. A seed repeats a run."),
+    "chaos": ("shardnet.cli.chaos", "Inject temporary failures into a local network."),
+    "fault": ("shardnet.cli.fault", "Temporarily disrupt the messages between two shards."),
+    "simulate": ("shardnet.cli.simulate", "Run a simulated network. The same seed repeats the run."),
     "bench": ("shardnet.cli.bench", "Run a benchmark of the source tree."),
 }
 CONTEXT_SETTINGS: dict[str, object] = {"help_option_names": ["-h", "--help"], "max_content_width": 120}
-"""Of every command, those of the benchmarks included."""
+"""Click settings shared by all commands, including the benchmarks."""
 
 
 class _LazyGroup(click.Group):
@@ -85,17 +84,17 @@ def cli() -> None:
 
 
 def main(arguments: Sequence[str] | None = None) -> NoReturn:
-    """Runs the command line and exits."""
+    """Run the `shardnet` command line and exit."""
     run_and_exit(cli, NAME, sys.argv[1:] if arguments is None else arguments)
 
 
 def run_and_exit(command: click.Command, name: str, arguments: Sequence[str]) -> NoReturn:
-    """Runs a command and exits: 0 success, 1 a command that failed, 2 a wrong setting, option or a refused start."""
+    """Run a click command and exit with 0 on success, 1 on failure, or 2 for invalid options or a refused start."""
     try:
         code = _run(command, name, arguments)
         sys.stdout.flush()
     except BrokenPipeError:
-        # Whoever read the output has seen enough; the interpreter must not try to flush the rest.
+        # The reader closed the pipe. Keep the interpreter from flushing the remaining output.
         os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
         code = 1
     sys.exit(code)
@@ -103,7 +102,7 @@ def run_and_exit(command: click.Command, name: str, arguments: Sequence[str]) ->
 
 def _run(command: click.Command, name: str, arguments: Sequence[str]) -> int:
     try:
-        # A command's number is its exit code; what it says is on the screen by then.
+        # A command that returns an integer has printed its own output, and the integer is its exit code.
         code = command.main(args=list(arguments), prog_name=name, standalone_mode=False)
     except click.exceptions.NoArgsIsHelpError as error:
         error.show()
@@ -111,7 +110,7 @@ def _run(command: click.Command, name: str, arguments: Sequence[str]) -> int:
     except click.ClickException as error:
         return _report_error(arguments, _usage_message(error), error.exit_code)
     except (click.Abort, KeyboardInterrupt):
-        return _report_error(arguments, "stopped before it was done", 1)
+        return _report_error(arguments, "interrupted before it finished", 1)
     except UserError as error:
         return _report_error(arguments, str(error), error.exit_code)
     except BrokenPipeError:
@@ -119,12 +118,12 @@ def _run(command: click.Command, name: str, arguments: Sequence[str]) -> int:
     except OSError as error:
         if error.filename is None:
             raise
-        return _report_error(arguments, f"{error.filename}: {error.strerror}; choose another place, or make this one usable", 1)
+        return _report_error(arguments, f"{error.filename}: {error.strerror}; choose another path, or make this one accessible", 1)
     return code if isinstance(code, int) else 0
 
 
 def _usage_message(error: click.ClickException) -> str:
-    """What is wrong with the command line, and which command tells more."""
+    """Format a click error as one line that points to the relevant --help."""
     text = " ".join(error.format_message().split()).rstrip(".")
     context = error.ctx if isinstance(error, click.UsageError) else None
     words = "" if context is None else " ".join([*context.command_path.split()[1:], "--help"])
@@ -132,7 +131,7 @@ def _usage_message(error: click.ClickException) -> str:
 
 
 def _report_error(arguments: Sequence[str], message: str, code: int) -> int:
-    """The exit code, after the sentence; for programs it is JSON too."""
+    """Print an error message, also as JSON if --json was given, and return the exit code `code`."""
     click.echo(f"error: {message}", err=True)
     if "--json" in arguments:
         click.echo(json.dumps({"error": message}))

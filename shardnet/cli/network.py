@@ -1,4 +1,4 @@
-"""`shardnet down` and `logs`."""
+"""`shardnet down` and `shardnet logs`: stop a local network and show its logs."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from shardnet.cluster.processes import find_nodes, terminate
 from shardnet.cluster.supervisor import find_supervisor
 
 STOP_TIMEOUT_SECONDS = 30.0
-"""For a supervisor to stop its nodes and itself. It ends nodes by force after 9 s, and needs longer only on a busy machine."""
+"""Time allowed for the supervisor to exit. It kills its nodes after 9 s, so only a busy machine needs longer."""
 _WATCH_SECONDS = 0.1
 
 
@@ -27,7 +27,7 @@ _WATCH_SECONDS = 0.1
 @data_dir
 @as_json
 def down(data_dir: Path, as_json: bool) -> None:
-    """Stop the network in a folder. Its chains stay."""
+    """Stop the network in a folder. Its data is kept."""
     layout = Layout(data_dir)
     options = require_options(layout)
     supervisor = find_supervisor(layout)
@@ -37,7 +37,7 @@ def down(data_dir: Path, as_json: bool) -> None:
         while find_supervisor(layout) is not None:
             if time.monotonic() > deadline:
                 again = own_command("down", data_dir)
-                raise UserError(f"process {supervisor} does not stop: end it with kill -9 {supervisor}, then run {again} again")
+                raise UserError(f"process {supervisor} does not stop: kill it with kill -9 {supervisor}, then run {again} again")
             time.sleep(_WATCH_SECONDS)
     nodes = find_nodes(layout, options)
     forced = terminate(nodes.values())
@@ -63,7 +63,7 @@ def logs(data_dir: Path, node: int | None, lines: int, follow: bool, as_json: bo
     chosen = [index for index in (options.here if node is None else [node]) if has_log(layout, index)]
     if not chosen:
         raise StartupRefused(f"no node of {data_dir} has a log yet: {how_to_start(layout)}")
-    # opened before the last lines are read: nothing that is said in between is missed
+    # Open the follower before reading the last lines, so that no line is missed in between.
     with closing(LogFollower(layout, chosen if follow else [])) as follower:
         for line in read_lines(layout, chosen, lines):
             _print_line(line.node, line.text, as_json, is_alone=node is not None)

@@ -1,4 +1,4 @@
-"""`shardnet node`."""
+"""`shardnet node`: runs one node in the foreground."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ from shardnet.cli.options import as_json
 def node(config: Path | None, peers: tuple[str, ...], shards: str | None, as_json: bool, **flags: object) -> None:
     """Run one node in the foreground until SIGTERM or SIGINT. Options override the file. --json logs in JSON.
 
-    Without --config it is an observer: it joins at the peers it is given, follows the network and serves JSON-RPC.
+    Without --config, the node is an observer: it connects to the given peers, follows the network and serves JSON-RPC.
     """
     from node.config import PeerConfig, load_config
 

@@ -1,4 +1,4 @@
-"""Options that several commands share, and the forms their values take."""
+"""Options, option types and helpers shared by several commands."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ from shardnet.cluster.ownership import fetch_genesis_root, require_same_network
 
 Command = TypeVar("Command", bound=Callable[..., Any])
 
-as_json = click.option("--json", "as_json", is_flag=True, help="Print JSON for programs.")
+as_json = click.option("--json", "as_json", is_flag=True, help="Print JSON.")
 data_dir = click.option(
     "--data-dir",
     type=click.Path(file_okay=False, path_type=Path),
@@ -28,11 +28,11 @@ data_dir = click.option(
     show_default=True,
     help="Folder of the network.",
 )
-node_choice = click.option("--node", type=click.IntRange(0), default=0, show_default=True, help="Node to ask.")
+node_choice = click.option("--node", type=click.IntRange(0), default=0, show_default=True, help="Node to send requests to.")
 rpc = click.option("--rpc", metavar="URL", help="JSON-RPC address of any shard, in place of a node of the folder.")
 
 _COIN_DIGITS_MAX = 200
-"""Of a number of coins; the library's own 28 would round what is sent."""
+"""Decimal precision for converting coins to wei. The default of 28 digits would round the amount."""
 _NETWORK = (
     click.option("--nodes", type=int, show_default="4", help="Number of nodes."),
     click.option("--validators-per-node", type=int, show_default="1", help="Number of validators per node."),
@@ -53,21 +53,21 @@ _NETWORK = (
 
 
 def on_network(command: Command) -> Command:
-    """Adds what names the node to ask, and --json."""
+    """Add the options that select a node (--data-dir, --node, --rpc) and --json to a command."""
     for option in reversed((data_dir, node_choice, rpc, as_json)):
         command = option(command)
     return command
 
 
 def network_options(command: Command) -> Command:
-    """Adds what a network is made with; what is not given arrives as None."""
+    """Add the options that define a new network to a command. Omitted options arrive as None."""
     for option in reversed(_NETWORK):
         command = option(command)
     return command
 
 
 def given_options(values: dict[str, Any]) -> dict[str, Any]:
-    """Fields of `Options` that were given."""
+    """Return the network options that the user gave, as fields of `Options`."""
     for name in ("block_time", "idle_block_time"):
         seconds = values.pop(name)
         values[name + "_ms"] = None if seconds is None else round(seconds * 1000)
@@ -75,10 +75,9 @@ def given_options(values: dict[str, Any]) -> dict[str, Any]:
 
 
 def open_client(folder: Path, node: int, url: str | None) -> Client:
-    """A client of the node to ask.
+    """Open a JSON-RPC client for `url`, or else for a node of the network in `folder`.
 
-    Raises:
-        UserError: there is no such network, node or address, or another network answers at the node's port.
+    Raises `UserError` if the network, node or URL is invalid, or if another network is using the node's port.
     """
     if url is not None:
         return _close_on_exit(Client(url, place=CommandTarget(folder, node, url)))
@@ -94,32 +93,28 @@ def open_client(folder: Path, node: int, url: str | None) -> Client:
 
 
 def require_node(layout: Layout, options: Options, node: int, option: str = "--node") -> None:
-    """Refuses a number that no node in the folder has.
-
-    Raises:
-        BadParameter: names the nodes that are there.
-    """
+    """Raise `click.BadParameter` if the network's folder has no node with this number."""
     if node not in options.here:
         nodes = f"nodes 0 to {options.nodes - 1}" if options.only is None else f"only node {', '.join(map(str, options.here))}"
         raise click.BadParameter(f"the network in {layout.folder} has {nodes}", param_hint=f"'{option}'")
 
 
 def _close_on_exit(client: Client) -> Client:
-    """The client, whose connection ends with the command."""
+    """Register the client to be closed when the command ends, and return it."""
     click.get_current_context().call_on_close(client.close)
     return client
 
 
 def _unreachable_hint(layout: Layout, options: Options, node: int) -> str:
-    # not before it is needed: most commands look for no processes
+    # Imported late: most commands never search for processes.
     from shardnet.cluster.processes import explain_unresponsive, find_nodes
 
-    others = "; another node is asked with --node" if len(options.here) > 1 else ""
+    others = "; choose another node with --node" if len(options.here) > 1 else ""
     return explain_unresponsive(layout, find_nodes(layout, options), node) + others
 
 
 class Coins(click.ParamType[int]):
-    """A decimal number of coins; becomes wei."""
+    """Option type for a decimal number of coins. Converts it to wei."""
 
     name = "coins"
 
@@ -127,7 +122,6 @@ class Coins(click.ParamType[int]):
         self._allows_zero = allows_zero
 
     def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> int:
-        """Wei."""
         if isinstance(value, int):
             return value
         try:
@@ -139,21 +133,20 @@ class Coins(click.ParamType[int]):
         if not coins.is_finite() or coins < 0 or coins.adjusted() > 20:
             self.fail(f"{value} coins cannot be sent: write 0, or a number below 1e21 like 1.5", param, ctx)
         if coins and coins.adjusted() < -18:
-            self.fail(f"{value} coins cannot be sent: the least part of a coin is 1e-18", param, ctx)
+            self.fail(f"{value} coins cannot be sent: the smallest unit of a coin is 1e-18", param, ctx)
         with localcontext(prec=_COIN_DIGITS_MAX):
             wei = coins * COIN
         if wei != wei.to_integral_value():
-            self.fail(f"{value} coins cannot be sent: the least part of a coin is 1e-18", param, ctx)
+            self.fail(f"{value} coins cannot be sent: the smallest unit of a coin is 1e-18", param, ctx)
         return int(wei)
 
 
 class AddressType(click.ParamType[str]):
-    """An account's address, or the index of a test account; becomes the address in lower case."""
+    """Option type for an address or the number of a test account. Converts it to a lower-case address."""
 
     name = "address"
 
     def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> str:
-        """`0x` and forty hexadecimal digits."""
         text = str(value)
         if text.isdecimal() and len(text) <= 2 and int(text) < len(TEST_ACCOUNTS):
             return TEST_ACCOUNTS[int(text)].address.lower()
@@ -166,36 +159,34 @@ class AddressType(click.ParamType[str]):
         if not is_address:
             self.fail(f"{value!r} is not an address: write 0x and 40 hex digits, or the number of a test account, 0 to 9", param, ctx)
         if text[2:] not in (text[2:].lower(), text[2:].upper()) and text != with_checksum(text):
-            self.fail(f"{value!r} has a letter in the wrong case (EIP-55): look for a typing error, or write it in lower case", param, ctx)
+            self.fail(f"{value!r} has a letter in the wrong case (EIP-55): check it for a typo, or write it in lower case", param, ctx)
         return text.lower()
 
 
 class ContractType(AddressType):
-    """A contract's address: none of the test accounts is one."""
+    """Option type for a contract address. Test account numbers are not accepted."""
 
     name = "contract"
 
     def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> str:
-        """`0x` and forty hexadecimal digits."""
         if not str(value).startswith("0x"):
             self.fail(f"{value!r} is not the address of a contract: write 0x and 40 hex digits", param, ctx)
         return super().convert(value, param, ctx)
 
 
 def with_checksum(address: str) -> str:
-    """An address with the upper-case letters that EIP-55 gives it."""
+    """Return the address with its EIP-55 checksum capitalisation."""
     digits = address[2:].lower()
     marks = keccak256(digits.encode()).hex()
     return "0x" + "".join(digit.upper() if int(mark, 16) >= 8 else digit for digit, mark in zip(digits, marks, strict=False))
 
 
 class SenderType(click.ParamType[str]):
-    """A secret key, or the index of a test account; becomes the key."""
+    """Option type for a secret key or the number of a test account. Converts it to a hexadecimal key."""
 
     name = "key|index"
 
     def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> str:
-        """`0x` and 64 hexadecimal digits."""
         from coincurve import PrivateKey
 
         text = str(value)
@@ -205,11 +196,11 @@ class SenderType(click.ParamType[str]):
             return TEST_ACCOUNTS[int(text)].key
         try:
             key = bytes.fromhex(text.removeprefix("0x"))
-            PrivateKey(key)  # it refuses numbers that are no key
+            PrivateKey(key)  # Raises if the number is not a valid key.
         except ValueError:
             key = b""
         if len(key) != 32:
-            # a key with a typing error is still a secret
+            # Do not echo the value: a mistyped key is still a secret.
             shown = text if text.isdecimal() and len(text) < 10 else "this"
             self.fail(f"{shown} is neither a secret key (0x and 64 hex digits) nor the number of a test account, 0 to 9", param, ctx)
         return "0x" + key.hex()
@@ -221,5 +212,5 @@ SHARD = click.IntRange(0, SHARDS_MAX - 1)
 
 
 def print_json(value: object) -> None:
-    """One JSON value on a line of its own."""
+    """Print a value as one line of JSON."""
     click.echo(json.dumps(value))

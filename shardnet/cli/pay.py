@@ -1,4 +1,4 @@
-"""`shardnet pay`."""
+"""`shardnet pay`: opens, uses and closes payment channels."""
 
 from __future__ import annotations
 
@@ -23,21 +23,20 @@ if TYPE_CHECKING:
 
 Command = TypeVar("Command", bound=Callable[..., Any])
 STOP_TIMEOUT_SECONDS = 5.0
-"""For a transaction that is on its way when the command ends. It goes on without it."""
+"""Time to wait at exit for each thread, which may be tracking a transaction. The transaction completes regardless."""
 _KEY = click.option("--from", "key", type=SENDER, required=True, help="Secret key, or number of a test account.")
 _PORT = click.option("--port", type=click.IntRange(0, 65_535), default=8700, show_default=True, help="Port for other parties; 0: any.")
 _HOST = click.option("--host", default="127.0.0.1", show_default=True, help="Address to listen on.")
 _SHARD = click.option("--shard", type=SHARD, default=0, show_default=True, help="Shard where the account has its coins.")
-_TOWER = click.option("--tower", metavar="URL", default="", help="Watchtower that acts while this command does not run.")
+_TOWER = click.option("--tower", metavar="URL", default="", help="Watchtower that protects the payments while this command is not running.")
 
 
 class ChannelId(click.ParamType[bytes]):
-    """The id of a payment channel."""
+    """Option type for the 32-byte id of a payment channel."""
 
     name = "id"
 
     def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> bytes:
-        """32 bytes."""
         try:
             found = value if isinstance(value, bytes) else bytes.fromhex(str(value).removeprefix("0x"))
         except ValueError:
@@ -51,7 +50,7 @@ _ID = ChannelId()
 
 
 class _Account:
-    """An account's payment channels, and the network they are on."""
+    """An account's stored payment channels, with access to their contract on each shard."""
 
     def __init__(self, key: str, shard: int, folder: Path, node: int, url: str | None, **settings: Any) -> None:
         import coincurve
@@ -69,7 +68,7 @@ class _Account:
             with self._locked:
                 return make(shard)
 
-        homes(shard)  # refuses one that is not there
+        homes(shard)  # Raises if the shard does not exist.
         self.key, self.homes, self.shards = key, homes, int(client.call("shard_getNetwork")["shardCount"], 16)
         self.store = Store(folder / "payments" / f"{address_of(secret.public_key).hex()}.sqlite")
         self.party: Party = Party(secret, shard, self.store, homes, **settings)
@@ -78,7 +77,7 @@ class _Account:
 
 @contextmanager
 def _serving(account: _Account, host: str, port: int, handlers: Any, party: Party | None, report: Callable[[str], None]) -> Iterator[str]:
-    """Answers others and guards their money meanwhile. Gives the address."""
+    """Run the payment server and the watchtower in background threads. Yield the server's URL."""
     from shardnet.apps.payments.watchtower import Watchtower
     from shardnet.apps.payments.wire import Server
 
@@ -110,7 +109,7 @@ def _serve(account: _Account, host: str, port: int, handlers: Any, party: Party 
 
 @click.group(epilog="Example: shardnet pay open http://127.0.0.1:8700 --from 0 --deposit 10")
 def pay() -> None:
-    """Pay through payment channels: thousands of payments, and two transactions.
+    """Pay through payment channels: thousands of payments for two transactions.
 
     Two parties deposit coins in a contract and pay each other with signed vouchers. The chain sees only the result.
     """
@@ -124,7 +123,7 @@ def pay() -> None:
 @_TOWER
 @on_network
 def serve(key: str, shard: int, host: str, port: int, tower: str, data_dir: Path, node: int, rpc: str | None, as_json: bool) -> None:
-    """Take payments for an account until Ctrl-C, and claim them if a payer cheats."""
+    """Accept payments for an account until Ctrl-C, and claim them on chain if a payer cheats."""
     account = _Account(key, shard, data_dir, node, rpc, tower=tower)
     _serve(account, host, port, lambda _: account.party.handlers, account.party, as_json, "taking payments")
 
@@ -137,7 +136,7 @@ def serve(key: str, shard: int, host: str, port: int, tower: str, data_dir: Path
 @_TOWER
 @on_network
 def hub(key: str, shard: int, host: str, port: int, tower: str, data_dir: Path, node: int, rpc: str | None, as_json: bool) -> None:
-    """Take payments and forward them to parties that this account has payment channels with."""
+    """Accept payments and forward them to parties that have payment channels with this account."""
     account = _Account(key, shard, data_dir, node, rpc, tower=tower, forwards=True)
     _serve(account, host, port, lambda _: account.party.handlers, account.party, as_json, "forwarding payments")
 
@@ -148,7 +147,7 @@ def hub(key: str, shard: int, host: str, port: int, tower: str, data_dir: Path, 
 @_PORT
 @on_network
 def watch(key: str, host: str, port: int, data_dir: Path, node: int, rpc: str | None, as_json: bool) -> None:
-    """Run a watchtower: claim for payees that are offline. The contract pays only them."""
+    """Run a watchtower, which claims payments for offline payees. The contract pays only the payee."""
     account = _Account(key, 0, data_dir, node, rpc)
     _serve(account, host, port, lambda guard: guard.handlers, None, as_json, "watching")
 
@@ -158,8 +157,8 @@ def watch(key: str, host: str, port: int, data_dir: Path, node: int, rpc: str | 
 @_KEY
 @click.option("--deposit", type=COINS, required=True, help="Coins, like 10.")
 @_SHARD
-@click.option("--home", type=SHARD, default=0, show_default=True, help="Shard that keeps the deposits.")
-@click.option("--period", type=int, help="Seconds in which both sides can answer when it closes.  [default: 600 for a new one]")
+@click.option("--home", type=SHARD, default=0, show_default=True, help="Shard that holds the deposits.")
+@click.option("--period", type=int, help="Dispute period in seconds when the channel closes.  [default: 600 for a new one]")
 @on_network
 def open_channel(
     url: str, key: str, deposit: int, shard: int, home: int, period: int | None, data_dir: Path, node: int, rpc: str | None,
@@ -181,7 +180,7 @@ def open_channel(
         if deposit:
             yield from place.deposit(key, channel.terms, channel.me, deposit, shard)
         is_ready = lambda: place.state(channel.terms.id, "finalized").deposits[channel.me] >= before + deposit or None  # noqa: E731
-        wait_for_value(is_ready, "the deposit is in no final block", TRANSACTION_TIMEOUT_SECONDS)
+        wait_for_value(is_ready, "the deposit is not in a final block", TRANSACTION_TIMEOUT_SECONDS)
         account.party.refresh(channel.terms.id)
         name = "0x" + channel.terms.id.hex()
         yield Step("open", f"{show_coins(before + deposit)} coins are ready in payment channel {name}", {"channel": name})
@@ -219,7 +218,7 @@ def send(
 @_KEY
 @on_network
 def list_channels(key: str, data_dir: Path, node: int, rpc: str | None, as_json: bool) -> None:
-    """Show the payment channels of an account, and money that waits in them."""
+    """Show the payment channels of an account, and any coins that they still owe it."""
     account = _Account(key, 0, data_dir, node, rpc)
     found = [each if each.is_over else account.party.refresh(each.terms.id) for each in account.store.channels()]
     waiting = [account.homes(each.terms.home).owed(each.terms.parties[each.me], each.terms.shards[each.me]) for each in found]
@@ -238,10 +237,10 @@ def list_channels(key: str, data_dir: Path, node: int, rpc: str | None, as_json:
 @pay.command(epilog="Example: shardnet pay close 0x…id… --from 0")
 @click.argument("channel", type=_ID)
 @_KEY
-@click.option("--silent", is_flag=True, help="Do not tell the other party. If it claims nothing in the period, its payments return.")
+@click.option("--silent", is_flag=True, help="Do not notify the other party. Payments that it does not claim in time are refunded.")
 @on_network
 def close(channel: bytes, key: str, silent: bool, data_dir: Path, node: int, rpc: str | None, as_json: bool) -> None:
-    """Pay both parties what they have, and end a payment channel."""
+    """Close a payment channel and pay out both parties' balances."""
     from shardnet.apps.payments.home import TRANSACTION_TIMEOUT_SECONDS
     from shardnet.apps.payments.watchtower import Watchtower
 
@@ -255,7 +254,7 @@ def close(channel: bytes, key: str, silent: bool, data_dir: Path, node: int, rpc
             try:
                 yield from home.finish(key, known.terms, amounts, signatures)
             except NotCompleted as error:
-                if not home.state(channel).is_over:  # else the other party was faster
+                if not home.state(channel).is_over:  # Otherwise the other party closed it first.
                     raise NotCompleted(f"{error}; if somebody added coins meanwhile, use pay close again in a minute") from error
         elif not home.state(channel).until:
             yield from home.close(key, found.terms, found.me, account.party.key)

@@ -1,4 +1,4 @@
-"""`shardnet placement`."""
+"""`shardnet placement`: shows shard load, gives placement advice and moves contracts."""
 
 from __future__ import annotations
 
@@ -17,20 +17,19 @@ from shardnet.client.rpc import Client
 from shardnet.cluster.layout import SHARDS_MAX
 
 LIMITS = {"gas": "gas", "inbound": "inbound receipts", "calls": "inbound calls"}
-"""Names of the limits of a block for people."""
+"""Display names of the block limits."""
 TITLES = ("shard", "load", "fullest limit", "crossing", "split")
 
 
 class PlacementType(click.ParamType[tuple[str, int]]):
-    """A contract and the shard where it would be."""
+    """Option type for `CONTRACT=SHARD`. Converts it to an address and a shard number."""
 
     name = "contract=shard"
 
     def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> tuple[str, int]:
-        """Address and shard."""
         address, found, shard = str(value).partition("=")
         if not found or not shard.isdecimal() or int(shard) >= SHARDS_MAX:
-            self.fail(f"{value!r} names no place: write the contract's address, = and the number of a shard", param, ctx)
+            self.fail(f"{value!r} is not CONTRACT=SHARD: write the contract's address, = and a shard number", param, ctx)
         return CONTRACT.convert(address, param, ctx), int(shard)
 
 
@@ -89,7 +88,7 @@ def _pair(pair: Any) -> str:
 def advise(data_dir: Path, node: int, rpc: str | None, as_json: bool) -> None:
     """List contracts that would do better on another shard. Nothing is moved.
 
-    To follow the advice, use placement apply with its number, or deploy the contract anew on the shard named.
+    To follow the advice, run placement apply with its number, or redeploy the contract on the suggested shard.
     """
     response = open_client(data_dir, node, rpc).call("shard_advisePlacement")
     if as_json:
@@ -177,7 +176,7 @@ def apply(
     advice: int | None, moves: tuple[tuple[str, int], ...], assets: tuple[str, ...], only_assets: bool, key: str, epochs: int,
     timeout: float, data_dir: Path, node: int, rpc: str | None, as_json: bool,
 ) -> None:  # fmt: skip
-    """Move contracts to another shard, as advice NUMBER says, and show the load before and after."""
+    """Move contracts to another shard, following advice NUMBER or --move, and show the load before and after."""
     from shardnet.cli.placement_apply import ContractMove, await_epochs
 
     if (advice is None) != bool(moves):
@@ -186,7 +185,7 @@ def apply(
     group, target = _select_move(client, advice, moves)
     before = client.call("shard_getLoad")
     steps = ContractMove(client, key, timeout).steps(group, target, assets, finds_tokens=not only_assets)
-    first = next(steps)  # what cannot move is refused before any figures
+    first = next(steps)  # If the move is rejected, fail before printing any figures.
     _print_load(before, "before", as_json)
     print_steps(chain((first,), steps), client.place, as_json)
     await_epochs(client, epochs)
@@ -194,7 +193,7 @@ def apply(
 
 
 def _select_move(client: Client, advice: int | None, moves: Sequence[tuple[str, int]]) -> tuple[list[str], int]:
-    """Contracts and their new shard."""
+    """Return the contracts to move and their target shard, from an advice number or the --move options."""
     if advice is None:
         if len({shard for _, shard in moves}) > 1:
             raise click.BadParameter("contracts of one move go to one shard: move the others with another command", param_hint="'--move'")
@@ -217,27 +216,27 @@ def _print_load(load: dict[str, Any], title: str, as_json: bool) -> None:
 
 
 def number(value: str) -> int:
-    """A quantity of JSON-RPC."""
+    """Parse a hexadecimal JSON-RPC quantity."""
     return int(value, 16)
 
 
 def percent(part: float, whole: float) -> str:
-    """A share for people; none of nothing."""
+    """Format `part` as a percentage of `whole`, or as 0 % if `whole` is zero."""
     return f"{100 * part / whole:.0f} %" if whole else "0 %"
 
 
 def shares(gas: Sequence[str]) -> list[float]:
-    """Percentages that add up to a hundred."""
+    """Convert hexadecimal gas amounts to percentages of their sum."""
     counts = [number(one) for one in gas]
     return [100 * count / (sum(counts) or 1) for count in counts]
 
 
 def short(address: str) -> str:
-    """An address that fits a line."""
+    """Abbreviate an address to its first and last four digits."""
     return f"{address[:6]}…{address[-4:]}"
 
 
 def aligned(rows: Sequence[Sequence[str]]) -> list[str]:
-    """Lines whose columns begin at the same place."""
+    """Format table rows as lines with left-aligned columns."""
     widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
     return ["  ".join(cell.ljust(width) for cell, width in zip(row, widths, strict=True)).rstrip() for row in rows]

@@ -1,4 +1,4 @@
-"""`shardnet placement apply`: requests a move, brings it on, and follows it to its end."""
+"""Implements `shardnet placement apply`: requests a contract move, sends its follow-up transactions and tracks it."""
 
 from __future__ import annotations
 
@@ -13,31 +13,31 @@ from shardnet.client.sender import POLL_SECONDS
 from shardnet.client.tracker import NotCompleted, Step, TransactionRequest, TransactionTracker
 
 RETRY_SECONDS = 1.0
-"""After a transaction was refused, because tokens or storage have not come yet."""
+"""Delay before resending a transaction that was rejected because tokens or storage have not arrived yet."""
 TOKEN_SETTINGS_BYTES = 224
-"""The immutables of token.vy, which follow its code."""
+"""Size of the immutables that follow the runtime code of the standard token contract."""
 STEP_TEXTS = {
     "requested": "requested on shard {shard} in block {block}", "closed": "closed on shard {shard} in block {block}",
     "left": "left shard {shard} in block {block}", "arrived": "arrived on shard {shard} in block {block}",
     "opened": "open on shard {shard} in block {block}", "cancelled": "cancelled on shard {shard} in block {block}",
 }  # fmt: skip
 REFUSALS = {
-    "AlreadyMoving": "it is moving already, with other contracts or to another shard: wait until that move has ended",
-    "Resting": "it has moved a short while ago, and stays for 10 epochs",
+    "AlreadyMoving": "it is already moving, with other contracts or to another shard: wait until that move has ended",
+    "Resting": "it moved recently, and must stay on a shard for 10 epochs",
     "NotPermitted": "only the owner can move it, so sign with the owner's key. A contract without owner() and mayMove() cannot move",
     "OwnerStays": "its owner is a contract, which has to move along: name both with --move",
     "OwnsStake": "it owns stake, which cannot move: let it undelegate first",
-    "NoContract": "it is no contract there: check the address",
+    "NoContract": "there is no contract at this address: check the address",
     "NotInvited": "its creator has not invited it to the new shard",
     "AddressTaken": "another contract has its address there, or it left that shard for another one: return the way it came",
     "NoToken": "a token that it takes along is not on the new shard",
-    "DepositShort": "the deposit is too small: the node may be of another version",
+    "DepositShort": "the deposit is too small: the node may run another version",
 }
-"""Why Mover refuses a request or a group, by the name of its error."""
+"""User-facing explanation for each error of the Mover contract, by error name."""
 
 
 class ContractMove:
-    """One move that a user wants."""
+    """Drives the move of a group of contracts to another shard, signing with the user's key."""
 
     def __init__(self, client: Client, key: str, timeout_seconds: float) -> None:
         from eth_account import Account
@@ -46,13 +46,13 @@ class ContractMove:
         self._address = str(Account.from_key(key).address).lower()
 
     def steps(self, group: Sequence[str], target: int, assets: Sequence[str], *, finds_tokens: bool = True) -> Iterator[Step]:
-        """Each step when it has happened. A move that an earlier command has requested continues.
+        """Request the move, or resume a pending one, and yield each step as it completes.
 
-        With `finds_tokens`, the standard tokens that the contracts use move along, besides `assets`.
+        With `finds_tokens`, the standard tokens that the contracts use move along, in addition to `assets`.
 
         Raises:
-            UserError: another account has to sign, or the user has to decide about a token.
-            NotDone: the move was refused or cancelled, or takes longer than the command waits.
+            UserError: another account must sign, or the user must decide whether to trust a token.
+            NotCompleted: the move was rejected, was cancelled or timed out.
         """
         moves = " ".join(f"--move {contract}={target}" for contract in group)
         resume_command = self._client.place.command(f"placement apply {moves} --from KEY")
@@ -74,7 +74,7 @@ class ContractMove:
         )
 
     def _find_pending_move(self, group: Sequence[str], target: int) -> str | None:
-        """The id of a move of these contracts to this shard that has not ended."""
+        """Return the id of an unfinished move of these contracts to shard `target`, or None."""
         from shard.contracts import MOVER, MOVER_CONTRACT
 
         topics = ["0x" + MOVER_CONTRACT.topics["Requested"].hex(), None, f"0x{target:064x}"]
@@ -83,7 +83,7 @@ class ContractMove:
             try:
                 logs = self._client.batch([("eth_getLogs", (log_filter,))], f"/shard/{shard}")[0]
             except CallRefused:
-                continue  # the node does not know this shard's logs
+                continue  # The node does not have this shard's logs.
             newest = next((log["topics"][1] for log in reversed(logs) if group[0][2:] in log["data"]), None)
             move = None if newest is None else self._client.call("shard_getMove", newest)
             if move is not None and move["state"] not in ("opened", "cancelled") and set(group) <= set(move["group"]):
@@ -91,7 +91,7 @@ class ContractMove:
         return None
 
     def _tokens_of(self, group: Sequence[str], target: int, given: Sequence[str]) -> list[str]:
-        """Tokens that the contracts have, use, and can take along."""
+        """Return the tokens that the contracts hold and use, and that can move with them."""
         from shard.contracts.artefacts import artefact
 
         interface, found = artefact("token"), dict[str, None]()
@@ -101,21 +101,24 @@ class ContractMove:
                 for token, shard in ends.items():
                     if token in (*group, *given, *found) or contract not in ends or ends[contract] != shard:
                         continue
-                    # NFTs have no `allowance`
+                    # Calling `allowance` filters out NFTs.
                     functions = {"balanceOf": (contract,), "quoteTo": (target,), "allowance": (contract, contract)}
                     calls = [interface.call(name, arguments) for name, arguments in functions.items()]
                     request = [("eth_call", ({"to": token, "data": "0x" + call.hex()}, "latest")) for call in calls]
                     try:
                         balance, quote, _ = self._client.batch(request, f"/shard/{shard}")
                     except CallRefused:
-                        continue  # it is no token, or lives on one shard only
+                        continue  # Not a token, or deployed on one shard only.
                     if len(balance) == len(quote) == 66 and int(balance, 16):
                         self._check_standard(token, shard, target)
                         found[token] = None
         return list(found)
 
     def _check_standard(self, token: str, source: int, target: int) -> None:
-        """Anybody can make a contract a neighbour of the group. A listed token sets its own fee, and can keep the group closed."""
+        """Raise `UserError` unless `token` has the standard token code on both shards.
+
+        Anyone can make a contract look related to the group. A listed token sets its own fee and can keep the group closed.
+        """
         from shard.contracts.artefacts import artefact
 
         request, path = ("eth_getCode", (token, "latest")), f"/shard/{source}"
@@ -125,7 +128,7 @@ class ContractMove:
         (standard,) = self._client.batch([("eth_call", ({"data": "0x" + creation.hex()}, "latest"))], path)
         if here != there or here[: -2 * TOKEN_SETTINGS_BYTES] != standard[: -2 * TOKEN_SETTINGS_BYTES]:
             raise UserError(
-                f"{token} answers like a token of these contracts, but is not the standard token on both shards: if you trust it, add "
+                f"{token} looks like a token that these contracts use, but is not the standard token on both shards: if you trust it, add "
                 f"--asset {token}. Otherwise add --only-assets, and name each token to take along with --asset"
             )
 
@@ -133,13 +136,13 @@ class ContractMove:
         contract, unsigned = invitation["contract"], invitation["transaction"]
         if unsigned is None:
             raise UserError(
-                f"nobody knows who created {contract}: its creator must call Mover.invite on the new shard (docs/guide/placement.md)"
+                f"the creator of {contract} is unknown: its creator must call Mover.invite on the new shard (docs/guide/placement.md)"
             )
         if unsigned["from"] != self._address:
             raise UserError(f"{contract} was created by {unsigned['from']}, who has to invite it: sign with that account's key")
 
     def follow(self, move_id: str, resume_command: str) -> Iterator[Step]:
-        """The steps of a move that was requested, which is brought on; raises as `steps` does. The command `again` continues it."""
+        """Drive a requested move to its end and yield each step. Raise `NotCompleted` on cancellation or timeout."""
         reported, sent, refusal = 0, set[str](), ""
         while True:
             try:
@@ -183,11 +186,7 @@ class ContractMove:
         return not first or int(self._client.batch([("eth_blockNumber", ())], f"/shard/{int(unsigned['shard'], 16)}")[0], 16) + 1 >= first
 
     def _send(self, unsigned: Any) -> Any:
-        """Signs a transaction, sends it and waits for its receipt.
-
-        Raises:
-            NotDone: it was refused, or is in no block in time.
-        """
+        """Sign and send a transaction, and return its receipt. Raise `NotCompleted` if it is rejected or not mined in time."""
         shard, value = int(unsigned["shard"], 16), int(unsigned["value"], 16)
         through = SourceTransaction(bytes.fromhex(unsigned["to"][2:]), value, bytes.fromhex(unsigned["data"][2:]))
         wanted = TransactionRequest(self._key, unsigned["to"], value, shard, shard, b"", "included", through=through)
@@ -204,7 +203,7 @@ class ContractMove:
 
 
 def await_epochs(client: Client, count: int) -> None:
-    """Waits for so many new epochs."""
+    """Wait until `count` new epochs have started."""
 
     def epoch() -> int:
         return int(client.call("beacon_getHead")["epoch"], 16)
@@ -215,7 +214,7 @@ def await_epochs(client: Client, count: int) -> None:
 
 
 def _reason(refused: CallRefused) -> str:
-    """What Mover's error means."""
+    """Translate a revert of the Mover contract into an explanation for the user."""
     from primitives.hashing import keccak256
     from shard.contracts import MOVER_CONTRACT
 

@@ -1,4 +1,4 @@
-"""Reads the recorded load of a network, and replays it for other places."""
+"""Implements `shardnet placement simulate`: replays a network's recorded load with contracts on other shards."""
 
 from __future__ import annotations
 
@@ -15,20 +15,19 @@ from shard.placement.replay import Outcome, RecordedLoad, join_blocks, replay
 from shardnet.client.rpc import Client
 
 SHARED_MAX = 64
-"""Called contracts, the busiest first, that are looked for on every shard."""
+"""Number of most-called contracts that are checked for having a copy on every shard."""
 _decode = msgspec.msgpack.Decoder(BlockLoad).decode
 
 
 @dataclass(frozen=True, slots=True)
 class ReplayResult:
-    """The same load for the present places and for others."""
+    """The recorded load, and its outcome under the current and the proposed contract placement."""
 
     recorded: RecordedLoad
     now: Outcome
     moved: Outcome
 
     def as_json(self) -> dict[str, object]:
-        """For programs."""
         return {
             "blocks": sum(self.recorded.blocks), "transactions": self.recorded.total, "leftOut": self.recorded.left_out,
             "now": _as_json(self.now), "moved": _as_json(self.moved),
@@ -46,11 +45,7 @@ def _as_json(outcome: Outcome) -> dict[str, object]:
 
 
 def replay_moves(client: Client, moves: Sequence[tuple[str, int]], epochs: int) -> ReplayResult:
-    """Replays the newest epochs with contracts on other shards.
-
-    Raises:
-        UserError: a contract or shard does not exist, or nothing is recorded.
-    """
+    """Replay the last epochs as if `moves` had been applied. Raise `UserError` for an invalid move or if no load is recorded."""
     parameters, head = client.batch([("beacon_getParameters", ()), ("beacon_getHead", ())])
     shards, length = int(parameters["shardCount"], 16), int(parameters["epochLength"], 16)
     gas = int(parameters["gasLimit"], 16)
@@ -74,9 +69,9 @@ def _place(client: Client, contract: str, target: int, shards: int) -> dict[byte
     found = [home for home in locations if home["to"] is None]
     homes = [int(home["shard"], 16) for home in found]
     if locations and not homes:
-        raise UserError(f"{contract} is on its way between two shards: wait until it is open")
+        raise UserError(f"{contract} is moving between two shards: wait until it is open")
     if not homes:
-        raise UserError(f"{contract} is no contract on any shard: check the address")
+        raise UserError(f"{contract} is not a contract on any shard: check the address")
     if len(homes) == shards > 1 and len({home["codeHash"] for home in found}) == 1:
         raise UserError(f"{contract} is on every shard already: choose a contract that is not")
     if homes == [target]:
@@ -93,7 +88,7 @@ def _read(client: Client, shard: int) -> Iterator[BlockLoad]:
 
 
 def _shared(client: Client, recorded: RecordedLoad, shards: int) -> frozenset[bytes]:
-    """Addresses where all shards have the same code."""
+    """Return the most-called addresses that have the same code on all shards."""
     called: dict[bytes, int] = {}
     for _, _, calls in recorded.transactions:
         for _, contract, count, _ in calls:

@@ -1,4 +1,4 @@
-"""Files of economies that `shardnet economy simulate` compares."""
+"""Reads the TOML file of policies that `shardnet economy simulate` compares."""
 
 from __future__ import annotations
 
@@ -20,11 +20,11 @@ FILE_BYTES_MAX = 65_536
 
 Percent = Annotated[float, Field(ge=0, le=90)]
 Point = tuple[Annotated[float, Field(ge=0, le=1000)], Percent]
-"""A yield, and the part of all coins that is staked at it."""
+"""A point of the staking curve: a yield, and the share of all coins staked at that yield, both in percent."""
 
 
 def _as_points(value: object) -> object:
-    """TOML has no tuples."""
+    """Convert the curve's points from lists to tuples, which TOML lacks."""
     return [tuple(point) if isinstance(point, list) else point for point in value] if isinstance(value, list) else value
 
 
@@ -32,7 +32,7 @@ Curve = Annotated[list[Point], BeforeValidator(_as_points), Field(min_length=2, 
 
 
 class Case(Policy):
-    """A table of the file: the parameters that votes can change, and what users do."""
+    """One table of the policy file: the governable parameters, plus assumptions about supply, fees and staking."""
 
     coins: Annotated[int, Field(ge=1_000_000, le=10**11)] = 100_000_000
     fees: Annotated[int, Field(ge=0, le=10**9)] = 5000
@@ -45,7 +45,7 @@ class Case(Policy):
         return self
 
     def scenario(self) -> Scenario:
-        """What the simulation runs."""
+        """Convert this policy table to the input of the economy simulation."""
         policy = Policy(**{name: getattr(self, name) for name in Policy.model_fields})
         curve = tuple(self.staked) if isinstance(self.staked, list) else ()
         first = curve[0][1] if curve else float(self.staked)  # type: ignore[arg-type]
@@ -53,11 +53,7 @@ class Case(Policy):
 
 
 def read_policies(path: Path | None) -> dict[str, Scenario]:
-    """The economies of a file by name; without one, the default.
-
-    Raises:
-        InvalidConfig: names the table and field, and what is wrong.
-    """
+    """Read the policies in a TOML file by name, or return the default policy if `path` is None. Raise `InvalidConfig` if invalid."""
     if path is None:
         return {"default": Case().scenario()}
     if path.stat().st_size > FILE_BYTES_MAX:
@@ -73,7 +69,7 @@ def read_policies(path: Path | None) -> dict[str, Scenario]:
 
 def _scenario(path: Path, name: str, values: Any) -> Scenario:
     if not isinstance(values, dict):
-        raise InvalidConfig(OPTION, f"{path}: {name} stands outside of a table: write a line like [default] above it")
+        raise InvalidConfig(OPTION, f"{path}: {name} is outside a table: write a line like [default] above it")
     try:
         return Case(**values).scenario()
     except ValidationError as error:
@@ -81,7 +77,7 @@ def _scenario(path: Path, name: str, values: Any) -> Scenario:
         place = ".".join(str(part) for part in first["loc"][:1])
         if first["type"] == "extra_forbidden":
             known = ", ".join(Case.model_fields)
-            raise InvalidConfig(OPTION, f"{path}, [{name}]: {place} is unknown; there are {known}") from error
+            raise InvalidConfig(OPTION, f"{path}, [{name}]: {place} is unknown; the valid keys are {known}") from error
         text = str(first["msg"]).removeprefix("Value error, ")
         text = f"{place}: {text}" if place else text
-        raise InvalidConfig(OPTION, f"{path}, [{name}]: {text} (shares ending in _bp are in basis points: {BP} are a whole)") from error
+        raise InvalidConfig(OPTION, f"{path}, [{name}]: {text} (shares ending in _bp are in basis points: {BP} is 100 %)") from error

@@ -1,4 +1,4 @@
-"""`shardnet rollup`."""
+"""`shardnet rollup`: runs, watches and uses an optimistic rollup."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 Command = TypeVar("Command", bound=Callable[..., Any])
 POLL_SECONDS = 0.5
 SEQUENCER = "http://127.0.0.1:8600"
-SEQUENCER_HINT = "see that rollup start runs, and give the URL that it prints as --sequencer"
+SEQUENCER_HINT = "check that rollup start is running, and give the URL that it prints as --sequencer"
 _KEY = click.option("--from", "key", type=SENDER, default="0", show_default=True, help="Secret key, or number of a test account.")
 _ON = click.option("--on", "shard", type=SHARD, default=0, show_default=True, help="Shard that the rollup settles on.")
 _ROLLUP = click.argument("contract", metavar="ROLLUP", type=CONTRACT)
@@ -53,9 +53,9 @@ def _settlement(contract: str, shard: int, folder: Path, node: int, url: str | N
 
 @click.group(epilog="Example: shardnet rollup start --on 0")
 def rollup() -> None:
-    """Run a rollup: a chain of its own that is cheaper than a shard, and settles on one.
+    """Run a rollup: a separate chain that is cheaper than a shard and settles on one.
 
-    One sequencer makes its blocks and posts them to a contract. Whoever proves that it lies gets half of its bond.
+    One sequencer builds its blocks and posts them to a contract. Anyone who proves a batch false gets half of the bond.
     """
 
 
@@ -64,17 +64,17 @@ def rollup() -> None:
 @click.option("--host", default="127.0.0.1", show_default=True, help="Address to listen on.")
 @click.option("--port", type=click.IntRange(0, 65_535), default=8600, show_default=True, help="JSON-RPC port; 0: any.")
 @click.option("--window", type=click.IntRange(1, 10**8), default=120, show_default=True, help="Seconds in which a batch can be challenged.")
-@click.option("--window-blocks", type=click.IntRange(1, 10**8), default=60, show_default=True, help="Blocks that it takes at least.")
-@click.option("--bond", type=COINS, default="10", show_default=True, help="Coins that a false batch costs.")
+@click.option("--window-blocks", type=click.IntRange(1, 10**8), default=60, show_default=True, help="Minimum blocks in that window.")
+@click.option("--bond", type=COINS, default="10", show_default=True, help="Coins that the sequencer loses for a false batch.")
 @click.option("--lie-at", type=click.IntRange(1), help="Post a false output for the block with this number.")
 @_on_shard
 def start(
     key: str, host: str, port: int, window: int, window_blocks: int, bond: int, lie_at: int | None, shard: int, data_dir: Path, node: int,
     rpc: str | None, as_json: bool,
 ) -> None:  # fmt: skip
-    """Make the blocks of a rollup until Ctrl-C, or go on with one that was stopped.
+    """Run the sequencer of a new or stopped rollup until Ctrl-C.
 
-    The account of --from posts them, and gets the fees. It has one rollup on each shard with the same window and bond.
+    The --from account posts the blocks and earns the fees. The same account, shard, window and bond resume the same rollup.
     """
     import trio
 
@@ -116,7 +116,7 @@ def start(
 @_KEY
 @_on_shard
 def watch(contract: str, key: str, shard: int, data_dir: Path, node: int, rpc: str | None, as_json: bool) -> None:
-    """Execute all that is posted until Ctrl-C, and challenge what is false. --from gets the rewards."""
+    """Re-execute all posted blocks until Ctrl-C, and challenge false ones. The --from account gets the rewards."""
     from shard.database import LevelDatabase
     from shardnet.apps.rollup.follower import Follower, follow
     from shardnet.apps.rollup.ledger import Ledger
@@ -136,7 +136,7 @@ def watch(contract: str, key: str, shard: int, data_dir: Path, node: int, rpc: s
             report(f"cannot follow the rollup now: {error}")
             is_busy = False
         if follower.safe > safe:
-            report(f"all blocks up to {follower.safe} are true")
+            report(f"all blocks up to {follower.safe} are valid")
         safe = follower.safe
         if not is_busy:
             time.sleep(POLL_SECONDS)
@@ -151,7 +151,7 @@ def watch(contract: str, key: str, shard: int, data_dir: Path, node: int, rpc: s
 def deposit(
     contract: str, key: str, amount: int, to: str | None, shard: int, data_dir: Path, node: int, rpc: str | None, as_json: bool
 ) -> None:
-    """Move coins from the shard to the rollup. Its sequencer has to take them in within ten minutes."""
+    """Move coins from the shard to the rollup. The sequencer must include the deposit within ten minutes."""
     settlement = _settlement(contract, shard, data_dir, node, rpc)
 
     def steps() -> Iterator[Step]:
@@ -169,7 +169,7 @@ def deposit(
 
 
 def _last(settlement: Settlement) -> tuple[int, int] | None:
-    """Number of the newest posted block, and how many deposits are taken in."""
+    """Return the number of the last posted block and the count of deposits included so far, or None if nothing is posted."""
     newest = settlement.newest()
     return None if newest is None else (newest.last.number, newest.last.taken)
 
@@ -209,7 +209,7 @@ def withdraw(
         while settlement.state().paid <= nonce:
             time.sleep(POLL_SECONDS)
         if int(settlement.read("owed", receiver), 16):
-            # Its code may need more gas than it gets together with others.
+            # The receiver's code may need more gas than a batched payout gives it.
             try:
                 yield from settlement.call(key, "retry", receiver)
             except NotCompleted as refused:
@@ -224,7 +224,7 @@ def withdraw(
 @_ROLLUP
 @_on_shard
 def status(contract: str, shard: int, data_dir: Path, node: int, rpc: str | None, as_json: bool) -> None:
-    """Show what is posted, what can still be challenged, and what waits."""
+    """Show the posted batches, those that can still be challenged, and pending deposits."""
     settlement = _settlement(contract, shard, data_dir, node, rpc)
     terms, state, last = settlement.terms, settlement.state(), _last(settlement) or (0, 0)
     coins = int(settlement.rpc.call("eth_getBalance", contract, "latest"), 16)
@@ -239,5 +239,5 @@ def status(contract: str, shard: int, data_dir: Path, node: int, rpc: str | None
     click.echo(f"chain id {terms.chain_id}, sequencer {found['sequencer']}, bond {terms.bond / COIN:g} coins")
     posted = f"posted up to block {last[0]} in {counted(state.batches, 'batches')}"
     click.echo(f"{posted}; {found['open']} of them can be challenged or wait for settlement")
-    click.echo(f"{counted(state.deposits, 'deposits')}, {found['waiting']} not taken in yet; {counted(state.paid, 'withdrawals')} paid")
+    click.echo(f"{counted(state.deposits, 'deposits')}, {found['waiting']} not included yet; {counted(state.paid, 'withdrawals')} paid")
     click.echo(f"{show_coins(coins)} coins in the contract, {show_coins(int(str(found['bonds'])))} of them bonds")

@@ -1,4 +1,4 @@
-"""`shardnet scenario`: revenue models that are played on a running network."""
+"""`shardnet scenario`: runs example revenue models on a live network."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from shardnet.cli.send import timeout_option
 
 ALL = "all"
 LOAD_MAX = 16
-"""As `shardnet.apps.scenarios.playing` has it, which takes long to import."""
+"""Maximum of --load. Copied from `shardnet.apps.scenarios`, which is slow to import."""
 
 
 @click.group(epilog="Example: shardnet scenario run art")
@@ -36,8 +36,8 @@ def list_scenarios(as_json: bool) -> None:
 
 @scenario.command(epilog="Example: shardnet scenario run art")
 @click.argument("name")
-@click.option("--load", type=click.IntRange(1, LOAD_MAX), help="Play it so many times on each shard, all at once.  [default: once]")
-@click.option("--seed", type=click.IntRange(0, 2**32 - 1), default=1, show_default=True, help="What is drawn by lot follows from it.")
+@click.option("--load", type=click.IntRange(1, LOAD_MAX), help="Number of concurrent plays on each shard.  [default: once]")
+@click.option("--seed", type=click.IntRange(0, 2**32 - 1), default=1, show_default=True, help="Seed of all random choices.")
 @click.option(
     "--from", "key", type=SENDER, default="faucet", show_default=True,
     help="Account that pays the actors: faucet, the number of a test account, or a secret key.",
@@ -54,7 +54,7 @@ def run(
 ) -> int:  # fmt: skip
     """Play the scenario NAME, or all of them.
 
-    The last line tells whether everybody has what the payments say. If not, the exit code is 1.
+    The last line says whether all balances match the payments. If not, the exit code is 1.
     """
     from shardnet.apps.scenarios.chain import WrongNetwork
     from shardnet.apps.scenarios.packs import NAMES
@@ -64,7 +64,7 @@ def run(
     if name not in (*NAMES, ALL):
         raise click.BadParameter(f"there is no scenario {name!r}: choose one of {', '.join(NAMES)}, or all", param_hint="'NAME'")
 
-    headings: list[str] = []  # held back until the scenario prints something, because it may be left out
+    headings: list[str] = []  # Printed with the scenario's first output, because the scenario may be skipped.
 
     def announce() -> None:
         if headings:

@@ -1,4 +1,4 @@
-"""`shardnet send`."""
+"""`shardnet send`: sends a transaction or a cross-shard message and tracks it."""
 
 from __future__ import annotations
 
@@ -23,12 +23,11 @@ timeout_option = click.option("--timeout", type=click.FloatRange(0.1, 86_400), d
 
 
 class DataType(click.ParamType[bytes]):
-    """Bytes in hexadecimal."""
+    """Option type for hexadecimal bytes."""
 
     name = "hex"
 
     def convert(self, value: object, param: click.Parameter | None, ctx: click.Context | None) -> bytes:
-        """The bytes."""
         if isinstance(value, bytes):
             return value
         try:
@@ -47,7 +46,7 @@ class DataType(click.ParamType[bytes]):
 @click.option("--gas", type=click.IntRange(0, 2**63 - 1), help="Gas limit of a call on another shard.")
 @click.option("--refund-to", type=ADDRESS, help="Address that gets refunds of a call on another shard.  [default: the sender]")
 @click.option("--callback-gas", type=click.IntRange(0, 2**63 - 1), help="Gas for a callback with the result to the sending contract.")
-@click.option("--nonce", type=click.IntRange(0, 2**64 - 2), help="Nonce, to replace a waiting transaction.  [default: the next one]")
+@click.option("--nonce", type=click.IntRange(0, 2**64 - 2), help="Nonce, to replace a pending transaction.  [default: the next one]")
 @wait_option
 @timeout_option
 @data_dir
@@ -60,22 +59,22 @@ def send(
 ) -> None:  # fmt: skip
     """Send a transaction and print each step until the one named with --wait.
 
-    With --to-shard and --gas it calls TO on that shard. It attaches twice the required fee, and the rest comes back. With --callback-gas
-    the result is also returned to the sender. This is meant for contracts; excess fee goes to TO.
+    With --to-shard and --gas, call TO on that shard. Twice the required fee is attached, and the rest is refunded. With --callback-gas, the
+    result is also returned to the sender. This is meant for contracts; excess fee goes to TO.
     """
     target = shard if to_shard is None else to_shard
     of_calls = {"--gas": gas, "--refund-to": refund_to, "--callback-gas": callback_gas}
     named = [option for option, given in of_calls.items() if given is not None]
     if target == shard and named:
         hint = f"'{named[0]}'"
-        raise click.BadParameter("this belongs to a call on another shard: add --to-shard, or leave this out", param_hint=hint)
+        raise click.BadParameter("this applies only to a call on another shard: add --to-shard, or leave this out", param_hint=hint)
     call = _call_of(key, value, data, gas, refund_to, callback_gas) if target != shard else None
     client = open_client(data_dir, node, rpc)
     follow(client, TransactionRequest(key, to, value, shard, target, data, wait, call, nonce), timeout, as_json)
 
 
 def _call_of(key: str, value: int, data: bytes, gas: int | None, refund_to: str | None, callback_gas: int | None) -> Call | None:
-    """The call on another shard that the options ask for; None for a transfer."""
+    """Return the cross-shard call that the options describe, or None for a plain transfer."""
     from eth_account import Account
 
     if gas is not None:
@@ -92,5 +91,5 @@ def _call_of(key: str, value: int, data: bytes, gas: int | None, refund_to: str 
 
 
 def follow(client: Client, wanted: TransactionRequest, seconds_max: float, as_json: bool) -> None:
-    """Prints each step of a transaction when it has happened; raises as `Journey.steps` does."""
+    """Send a transaction and print each step as it completes. Raise `NotCompleted` if it fails or times out."""
     print_steps(TransactionTracker(client, wanted, seconds_max).steps(), client.place, as_json)

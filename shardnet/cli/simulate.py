@@ -1,4 +1,4 @@
-"""`shardnet simulate`."""
+"""`shardnet simulate`: runs a deterministic simulation of a network."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""`shardnet stake`."""
+"""`shardnet stake`: delegates coins and manages validators."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from shardnet.client.tracker import Step
 
 Command = TypeVar("Command", bound=Callable[..., Any])
 Fields = tuple[str, dict[str, Any]]
-"""The kind of an instruction, and what it needs."""
+"""The kind of a validator instruction, and its field values."""
 _KEY = click.option("--from", "key", type=SENDER, required=True, help="Secret key, or number of a test account.")
 _VALIDATOR = click.option("--validator", type=click.IntRange(0, 2**32 - 1), required=True, help="Number of the validator.")
 _SHARD = click.option("--shard", type=SHARD, default=0, show_default=True, help="Shard of the account.")
@@ -109,7 +109,7 @@ def delegate(
 def undelegate(
     key: str, validator: int, percent: float, shard: int, timeout: float, data_dir: Path, node: int, rpc: str | None, as_json: bool
 ) -> None:
-    """Take delegated coins back, and wait until they are paid. They can still be slashed until then."""
+    """Withdraw delegated coins and wait until they are paid. Until then they can still be slashed."""
     staking, account = StakingClient(open_client(data_dir, node, rpc), shard, timeout), _address(key)
     mine = [entry for entry in staking.client.call("beacon_getDelegations", account)
             if (int(entry["shard"], 16), int(entry["validator"], 16)) == (shard, validator)]  # fmt: skip
@@ -146,7 +146,7 @@ def deposit(
     key: str, value: int, commission: float, keys: Path, shard: int, timeout: float, data_dir: Path, node: int, rpc: str | None,
     as_json: bool,
 ) -> None:  # fmt: skip
-    """Register a validator with a new key. To run it, name the file as validator_keys of a node."""
+    """Register a validator with a new key. To run it, set a node's validator_keys to the key file."""
     import secrets
 
     from primitives.bls import CURVE_ORDER, SecretKey
@@ -160,7 +160,7 @@ def deposit(
     proof, rate = signer.sign(deposit_message(signer.public_key, shard, owner)), round(commission * 100)
 
     def steps() -> Iterator[Step]:
-        # before anything is sent: the coins would be lost with the key
+        # Save the key before sending anything: losing it would lose the coins.
         keys.touch(mode=0o600)
         entry: dict[str, object] = {"public_key": "0x" + signer.public_key.hex(), "secret_key": "0x" + secret.hex()}
         keys.write_text(json.dumps([entry | {"index": None}], indent=2) + "\n")
@@ -181,7 +181,7 @@ def deposit(
 def top_up(
     key: str, validator: int, value: int, shard: int, timeout: float, data_dir: Path, node: int, rpc: str | None, as_json: bool
 ) -> None:
-    """Add coins of the owner to a validator's stake."""
+    """Add the owner's coins to a validator's stake."""
     staking = StakingClient(open_client(data_dir, node, rpc), shard, timeout)
     staking.require_active(validator)
     _run(staking, _owner_call(staking, staking.call(key, "topUp", validator, value=value + staking.call_fee), "added"), as_json)
@@ -198,7 +198,7 @@ def leave(
     validator: int, key: str | None, shard: int, keys: Path | None, timeout: float, data_dir: Path, node: int, rpc: str | None,
     as_json: bool,
 ) -> None:  # fmt: skip
-    """Take out the whole stake of a validator. Its node can stop once the coins are paid."""
+    """Withdraw a validator's whole stake. Its node can stop once the coins are paid."""
     staking = StakingClient(open_client(data_dir, node, rpc), shard, timeout)
     steps: Iterable[Step] = (
         staking.instruct(validator_key(data_dir, validator, keys), validator, "LEAVE") if key is None
@@ -208,7 +208,7 @@ def leave(
 
 
 def _instruction(name: str, example: str, *options: Callable[[Any], Any]) -> Callable[[Callable[..., Fields]], click.Command]:
-    """A command that the validator's key signs; the function gives the kind of instruction and its fields."""
+    """Return a decorator that turns a function returning `Fields` into a command that sends this validator instruction."""
 
     def wrap(fields: Callable[..., Fields]) -> click.Command:
         def run(
@@ -229,7 +229,7 @@ def _instruction(name: str, example: str, *options: Callable[[Any], Any]) -> Cal
 
 @_instruction("reduce", "--validator 3 --value 100", click.option("--value", type=COINS, required=True, help="Coins, like 100."))
 def reduce(value: int) -> Fields:
-    """Take out a part of a validator's own stake. The bond has to stay."""
+    """Withdraw part of a validator's own stake. At least the bond must remain."""
     return "REDUCE", {"value": value}
 
 
@@ -238,12 +238,12 @@ def reduce(value: int) -> Fields:
     click.option("--percent", type=click.FloatRange(0, 100), required=True, help="Percent of the rewards of delegators."),
 )  # fmt: skip
 def commission(percent: float) -> Fields:
-    """Change a validator's commission. A higher one applies once delegators who leave now are out."""
+    """Change a validator's commission. An increase applies only after delegators have had time to leave."""
     return "COMMISSION", {"value": round(percent * 100)}
 
 
 def _owner_call(staking: StakingClient, steps: Iterable[Step], what: str) -> Generator[Step, None, Step]:
-    """A call of an owner, up to the beacon chain's answer."""
+    """Yield the steps of a validator owner's transaction, then wait for the beacon chain's outcome and yield and return it."""
     sent = ""
     for step in steps:
         sent = str(step.details["hash"]) if step.name == "sent" else sent

@@ -1,4 +1,4 @@
-"""Calls of the contract Staking and instructions of validators, each followed to its end."""
+"""Sends Staking contract calls and validator instructions for `shardnet stake` and `shardnet gov`, and tracks them."""
 
 from __future__ import annotations
 
@@ -20,35 +20,35 @@ from shardnet.client.tracker import ADVICE, NotCompleted, Step, TransactionReque
 Found = TypeVar("Found")
 REFUSALS = {
     "fee_short": "it did not pay the fee of a call: attach more coins",
-    "bond_short": "it is less than the bond: shardnet stake list shows how much that is",
+    "bond_short": "the stake is less than the bond: shardnet stake list shows the bond",
     "known_key": "this key is registered already: use another",
     "bad_proof": "the key did not sign for this owner and shard",
     "commission_too_high": "the commission is too high: choose a lower one",
-    "registry_full": "there are 1,024 validators, and no more fit",
+    "registry_full": "the limit of 1,024 validators is reached",
     "not_the_owner": "this account does not own the validator: sign with its owner's key",
     "has_left": "the validator has left or was slashed, or is the last one",
     "needs_the_key": "the validator's own key has to sign that: use shardnet stake leave without --from",
-    "refused": "something else came first: look at the validator again with shardnet stake list",
+    "refused": "another operation came first: check the validator with shardnet stake list",
 }
 
 
 KEYS = click.option("--keys", type=click.Path(dir_okay=False, path_type=Path), help="File with the key, if no node in the folder has it.")
-"""Of commands that the validator's key signs."""
+"""The --keys option of commands that sign with a validator's key."""
 
 
 class StakingClient:
-    """One command's view of the network."""
+    """Sends staking operations from one shard and waits for the beacon chain to process them."""
 
     def __init__(self, client: Client, shard: int, timeout_seconds: float) -> None:
         self.client, self.shard, self._timeout_seconds = client, shard, timeout_seconds
 
     @property
     def call_fee(self) -> int:
-        """Wei that a call of an owner to the beacon chain costs."""
+        """The fee in wei for a validator owner's call to the beacon chain."""
         return int(self.client.call("beacon_getStakes")["callFee"], 16)
 
     def call(self, key: str, method: str, *arguments: object, value: int = 0) -> Iterator[Step]:
-        """Calls Staking; the last step is `included`."""
+        """Call a method of the Staking contract and yield the transaction's steps, ending with `included`."""
         from shard.contracts import STAKING_CONTRACT
 
         through = SourceTransaction(STAKING, value, STAKING_CONTRACT.encode_call(method, *arguments))
@@ -56,24 +56,20 @@ class StakingClient:
         return TransactionTracker(self.client, wanted, self._timeout_seconds).steps()
 
     def validator(self, index: int) -> Any:
-        """A validator as `beacon_getStakes` has it.
-
-        Raises:
-            InvalidConfig: there is none with this number.
-        """
+        """Return a validator's entry from `beacon_getStakes`. Raise `InvalidConfig` if there is no such validator."""
         known = self.client.call("beacon_getStakes")["validators"]
         if index >= len(known):
             raise InvalidConfig("--validator", f"there is no validator {index}: shardnet stake list shows them")
         return known[index]
 
     def require_active(self, index: int) -> None:
-        """Raises `InvalidConfig` for a validator whose new stake the beacon chain would send back."""
+        """Raise `InvalidConfig` if the validator is leaving or slashed, because the beacon chain would refund new stake."""
         found = self.validator(index)
         if found["leaving"] or found["slashed"]:
             raise InvalidConfig("--validator", f"validator {index} has left or was slashed: choose another one of shardnet stake list")
 
     def tickets(self, account: str, validator: int) -> dict[int, bool]:
-        """Whether each open ticket of an account can be settled, by order. The contract also has those for unknown validators."""
+        """Return an account's open staking tickets as {order number: ready to settle}. Works for unknown validators too."""
         from eth_abi import decode
 
         from shard.contracts import STAKING_CONTRACT
@@ -81,15 +77,11 @@ class StakingClient:
         call = {"to": "0x" + STAKING.hex(), "data": "0x" + STAKING_CONTRACT.encode_call("positionOf", account, validator).hex()}
         response = bytes.fromhex(self.client.batch([("eth_call", (call, "latest"))], f"/shard/{self.shard}")[0][2:])
         if not response:
-            return {}  # networks of version 1 have no such contract
+            return {}  # Version 1 networks have no Staking contract.
         return {order: is_ready for order, _, _, is_ready in decode(["uint256", "(uint32,uint256,uint256,bool)[]"], response)[1]}
 
     def settle_newest(self, key: str, account: str, validator: int) -> Iterator[Step]:
-        """Waits for the account's newest ticket, and turns it into shares or coins.
-
-        Raises:
-            NotDone: it takes longer than the command waits.
-        """
+        """Wait until the account's newest ticket is ready, then settle it into shares or coins. Raise `NotCompleted` on timeout."""
         order = max(self.tickets(account, validator), default=0)
 
         def ready() -> bool:
@@ -112,11 +104,7 @@ class StakingClient:
                 yield Step("settled", f"settled order {order}", {"order": order} | step.details)
 
     def wait(self, poll: Callable[[], Found], why: str) -> Found:
-        """The first answer that is not empty.
-
-        Raises:
-            NotDone: there is none in time; `why` says what to do.
-        """
+        """Call `poll` until it returns a truthy value, and return that. On timeout, raise `NotCompleted` with the message `why`."""
         deadline = time.monotonic() + self._timeout_seconds
         while not (found := poll()):
             if time.monotonic() > deadline:
@@ -125,22 +113,18 @@ class StakingClient:
         return found
 
     def await_outcome(self, operation: str, what: str) -> Step:
-        """Waits for the beacon chain's answer to a call of an owner, or an instruction.
-
-        Raises:
-            NotDone: it was refused, or not answered in time.
-        """
+        """Wait until the beacon chain has processed a staking operation. Raise `NotCompleted` on rejection or timeout."""
         poll = lambda: self.client.call("beacon_getStakingOperation", operation)  # noqa: E731
-        response = self.wait(poll, f"the beacon chain has not answered yet: ask it later with beacon_getStakingOperation and {operation}")
+        response = self.wait(poll, f"the beacon chain has not answered yet: check later with beacon_getStakingOperation and {operation}")
         if not response["done"]:
             raise NotCompleted(
-                f"the beacon chain refused it, and its coins return: {REFUSALS.get(response['outcome'], response['outcome'])}"
+                f"the beacon chain rejected it and refunds its coins: {REFUSALS.get(response['outcome'], response['outcome'])}"
             )
         validator = int(response["validator"], 16)
         return Step("done", f"{what}: validator {validator}", {"validator": validator, "operation": operation})
 
     def sent_message_id(self, transaction_hash: str) -> str:
-        """Id of the message that a transaction sent to the beacon chain."""
+        """Return the id of the message that a transaction sent to the beacon chain."""
         from shard.contracts import OUTBOX_CONTRACT
 
         receipt = self.client.batch([("eth_getTransactionReceipt", (transaction_hash,))], f"/shard/{self.shard}")[0]
@@ -148,7 +132,7 @@ class StakingClient:
         return str(next(log["topics"][1] for log in receipt["logs"] if log["topics"][0] == topic))
 
     def instruct(self, secret_key: bytes, validator: int, kind: str, **values: Any) -> Iterator[Step]:
-        """Signs an instruction with the validator's key, sends it, and waits for its answer."""
+        """Sign an instruction with the validator's key, send it, and wait for its outcome."""
         from shardnet.client.instructions import sign_instruction
 
         signed = sign_instruction(secret_key, self.client.call("beacon_getParameters"), self.validator(validator), kind, **values)
@@ -158,16 +142,12 @@ class StakingClient:
 
 
 def validator_key(folder: Path, validator: int, keys: Path | None = None) -> bytes:
-    """The secret key of a validator: from a key file, or from the nodes of the network in a folder.
-
-    Raises:
-        InvalidConfig: it is not there.
-    """
+    """Read a validator's secret key from the file `keys`, or else from the nodes in `folder`. Raise `InvalidConfig` if not found."""
     for path in sorted(folder.glob("node-*/validator-keys.json")) if keys is None else [keys]:
         try:
             found = [bytes.fromhex(entry["secret_key"][2:]) for entry in json.loads(path.read_text()) if entry["index"] == validator]
         except (OSError, ValueError, KeyError, TypeError) as error:
-            raise InvalidConfig("--keys", f"{path} is no file of validator keys: name the one that shardnet stake deposit wrote") from error
+            raise InvalidConfig("--keys", f"{path} is not a validator key file: name the one that shardnet stake deposit wrote") from error
         if found:
             return found[0]
     if keys is not None:
@@ -176,18 +156,18 @@ def validator_key(folder: Path, validator: int, keys: Path | None = None) -> byt
 
 
 def release_epochs(client: Client) -> dict[tuple[int, int, int], int]:
-    """Epochs after which coins that are taken back are released, by shard, validator and order."""
+    """Return the epoch after which each pending undelegation is released, keyed by shard, validator and order number."""
     lots = client.call("beacon_getStakes")["unbonding"]
     return {(int(lot["shard"], 16), int(lot["validator"], 16), int(lot["order"], 16)): int(lot["epoch"], 16) for lot in lots}
 
 
 def approximate_coins(wei: str) -> str:
-    """Coins to two digits, of a hexadecimal number. JSON has all of them."""
+    """Format a hexadecimal wei amount as coins with two decimals."""
     return f"{int(wei, 16) / COIN:,.2f}"
 
 
 def shares_text(entry: dict[str, Any], released: Mapping[tuple[int, int, int], int]) -> str:
-    """A delegation in a line."""
+    """Format a delegation and its open tickets as one line."""
     shard, validator = int(entry["shard"], 16), int(entry["validator"], 16)
     text = f"shard {shard}, validator {validator}: {approximate_coins(entry['value'])} coins"
     for ticket in entry["tickets"]:

@@ -1,4 +1,4 @@
-"""`shardnet status`."""
+"""`shardnet status`: shows the state of each node and chain."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ def status(data_dir: Path, observers: tuple[str, ...], rpc: str | None, as_json:
     """Show the blocks, epoch, view, peers, pending transactions and process of each node."""
     if rpc is not None:
         if observers:
-            raise click.UsageError("--rpc shows one node alone: leave out --observer")
+            raise click.UsageError("--rpc shows only one node: leave out --observer")
         return _show_one(rpc, as_json)
     layout = Layout(data_dir)
     options = require_options(layout)
@@ -67,10 +67,10 @@ def status(data_dir: Path, observers: tuple[str, ...], rpc: str | None, as_json:
 
 
 def _show_one(url: str, as_json: bool) -> int:
-    """Shows the node at an address; the exit code."""
+    """Print the status of the node at `url` and return the exit code."""
     node = fetch_status_at(url, "--rpc")
     health = None if node is None else fetch_health_at(url)
-    error = f"{url} does not answer as a node does: start the node, or correct the address"
+    error = f"{url} does not respond as a shardnet node: start the node, or correct the address"
     if as_json:
         entry = {"rpc": url, "answers": node is not None} | _status_fields(node) | _health_fields(health)
         print_json({"nodes": [entry]} | ({} if node is not None else {"error": error}))
@@ -85,7 +85,7 @@ def _show_one(url: str, as_json: bool) -> int:
 
 
 def _report_stopped(data_dir: Path, pids: Mapping[int, int], as_json: bool) -> int:
-    """The exit code; for programs the one document says it all."""
+    """Report that no node responds and return the exit code. With --json, the error is already part of the printed document."""
     if not as_json:
         click.echo(f"error: {_stopped(data_dir, pids)}", err=True)
     return UserError.exit_code
@@ -131,7 +131,7 @@ def _print_health(name: str, health: dict[str, Any] | None) -> None:
         first, last = one["nonces"]
         click.echo(f"{name}  is missing receipts {first} to {last} of channel {one['channel']}, for {one['seconds']:g} s")
     for one in known["joining"]:
-        click.echo(f"{name}  is joining shard {one['shard']} at block {one['height']}: {one['percent']} % of its state is here")
+        click.echo(f"{name}  is joining shard {one['shard']} at block {one['height']}: {one['percent']} % of its state is downloaded")
     for one in known["faults"]:
         click.echo(f"{name}  active fault: {describe(one)}")
 

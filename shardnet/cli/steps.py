@@ -1,4 +1,4 @@
-"""The steps of what a command sent, on the screen as they happen."""
+"""Prints the progress of a transaction or other operation, step by step."""
 
 from __future__ import annotations
 
@@ -13,11 +13,9 @@ from shardnet.client.tracker import ADVICE, NotCompleted, Step
 
 
 def print_steps(steps: Iterable[Step], place: CommandTarget, as_json: bool) -> list[Step]:
-    """The steps, each printed when it has happened. Advice goes to standard error, and to nobody else.
+    """Print each step as it completes and return the steps. Advice goes to standard error and is not returned.
 
-    Raises:
-        NotDone: the user stopped it when something had been sent: that goes on, and the sentence says so.
-        KeyboardInterrupt: the user stopped it before.
+    If the user presses Ctrl-C after a transaction was sent, raise `NotCompleted` to say that the transaction continues.
     """
     started, sent, printed = time.monotonic(), None, []
     try:
@@ -35,5 +33,5 @@ def print_steps(steps: Iterable[Step], place: CommandTarget, as_json: bool) -> l
     except KeyboardInterrupt:
         if sent is None:
             raise
-        raise NotCompleted(f"stopped watching: {sent} goes on without this command, and {place.status} shows the chains") from None
+        raise NotCompleted(f"stopped watching: {sent} continues without this command, and {place.status} shows the chains") from None
     return printed

@@ -1,4 +1,4 @@
-"""`shardnet token`: tokens, and things that exist once, deployed, sent between shards and added up."""
+"""`shardnet token`: deploys tokens and NFTs, sends them between shards and checks their supply."""
 
 from __future__ import annotations
 
@@ -75,7 +75,7 @@ def deploy(
         addresses += [str(step.details["address"])] if step.name == "deployed" else []
     Token(client, addresses[0]).require_same_code(list(range(shards)))
     if not as_json:
-        click.echo(f"it is {addresses[0]} on every shard; go on with:")
+        click.echo(f"it is {addresses[0]} on every shard; next:")
         moving = f"token send {addresses[0]} --from KEY --to 1 --amount 5 --shard {shard} --to-shard SHARD"
         click.echo("  " + client.place.command(f"token mint {addresses[0]} --from KEY --to 1 --uri URI" if nft else moving))
 
@@ -138,7 +138,7 @@ def send(
     from shardnet.cli.token_contract import Token
 
     if (amount is None) == (number is None):
-        raise click.UsageError("what is to be sent: name --amount of a token, or --id of a thing that exists once")
+        raise click.UsageError("give either --amount for a token or --id for an NFT")
     if amount == 0:
         raise click.BadParameter("nothing would arrive: send more than 0", param_hint="'--amount'")
     if shard == to_shard:
@@ -174,7 +174,7 @@ def send(
 def balance(contract: str, account: str, data_dir: Path, node: int, rpc: str | None, as_json: bool) -> int:
     """Show the tokens of ACCOUNT on every shard, and check the total supply.
 
-    All shards are read at the blocks that one beacon block crosslinks. The exit code is 1 where it does not add up.
+    All shards are read at the blocks that one beacon block crosslinks. The exit code is 1 if the supply does not add up.
     """
     from shardnet.cli.token_contract import Token, in_flight
 
@@ -199,22 +199,22 @@ def balance(contract: str, account: str, data_dir: Path, node: int, rpc: str | N
         click.echo(f"in flight from shard {a} to {b}: {show(amount)}")
     click.echo(f"account: {show(sum(each.balance for each in holdings))}")
     verdict = "as expected" if is_sound else f"but expected {show(everything)}: do not trust this token"
-    click.echo(f"all accounts and flights: {show(total + in_transit)}, {verdict}")
+    click.echo(f"all accounts and transfers in flight: {show(total + in_transit)}, {verdict}")
     return 0 if is_sound else 1
 
 
 def _nft_contract(client: Client, contract: str) -> Token:
-    """A contract of things that exist once; raises UserError if it is none."""
+    """Return the NFT contract at this address. Raise `UserError` if it is not one."""
     from shardnet.cli.token_contract import Token
 
     nfts = Token(client, contract, "nft")
     if not nfts.is_nft():
-        raise UserError(f"{contract} is no NFT contract: use token send with --amount, or deploy with --nft")
+        raise UserError(f"{contract} is not an NFT contract: use token send with --amount, or deploy with --nft")
     return nfts
 
 
 def _expected_supply(client: Client, asset: Token, blocks: list[int]) -> tuple[int, Callable[[int], str]]:
-    """How much of it there should be over all shards, and how that is shown."""
+    """Return the token's expected supply across all shards, and the function that formats its amounts."""
     if not asset.is_nft():
         return asset.read(0, [("supplyEverywhere",)], hex(blocks[0]))[0], show_coins
     nfts = _nft_contract(client, asset.address)
@@ -223,7 +223,7 @@ def _expected_supply(client: Client, asset: Token, blocks: list[int]) -> tuple[i
 
 
 def _shard_count(client: Client, **named: int) -> int:
-    """How many shards there are; raises InvalidConfig if one that an option names is not."""
+    """Return the number of shards. Raise `InvalidConfig` if one of the `named` options refers to a shard that does not exist."""
     count = int(client.call("shard_getNetwork")["shardCount"], 16)
     for option, shard in named.items():
         if shard >= count:

@@ -1,4 +1,4 @@
-"""`shardnet up`."""
+"""`shardnet up`: creates or resumes a local network."""
 
 from __future__ import annotations
 
@@ -45,16 +45,16 @@ def up(
     data_dir: Path, engine: str | None, log_format: str | None, personas: tuple[str, ...], fresh: bool, yes: bool, detach: bool,
     as_json: bool, **values: Any,
 ) -> None:  # fmt: skip
-    """Start a local network with one process per node, or continue the one in the folder."""
+    """Start a local network with one process per node, or resume the one in the folder."""
     if log_format is not None:
-        # every process below this one inherits it, as the engine, a detached supervisor's too
+        # All child processes inherit these variables, including a detached supervisor.
         os.environ["SHARDNET_LOG_FORMAT"] = log_format
     if engine is not None:
         os.environ["SHARDNET_ENGINE"] = engine
     layout, given = Layout(data_dir), given_options(values)
     new_options(given).check()
     if read_hosts(layout) is not None:
-        # a validator that runs twice loses its stake
+        # Running a validator twice gets it slashed.
         raise StartupRefused(f"the nodes in {data_dir} belong on several machines: {how_to_start(layout)}")
     with lock_folder(layout):
         stored = None if fresh else read_options(layout)
@@ -78,13 +78,13 @@ def up(
         if not as_json:
             click.echo(f"starting {counted(len(options.here), 'nodes')} with {counted(options.shards, 'shards')} in {layout.folder}")
             for node in followers:
-                click.echo(f"node {node} starts anew and does not vote, because its validator keys were deleted")
+                click.echo(f"node {node} starts from scratch and does not vote, because its validator keys were deleted")
             for node, name in sorted(misbehaving.items()):
                 click.echo(f"node {node} breaks the rules: {name}")
         if not detach:
             _run(layout, options, as_json)
             return
-    # The detached supervisor takes the folder over.
+    # The lock is released here, so that the detached supervisor can take it.
     seconds = start_detached(layout, lambda sentence: click.echo(sentence, err=True))
     if as_json:
         print_json({"event": "ready", "seconds": round(seconds, 2)} | describe(layout, options))
@@ -105,7 +105,7 @@ def _run(layout: Layout, options: Options, as_json: bool) -> None:
 
 
 def _write(layout: Layout, options: Options, stored: Options | None) -> None:
-    """Writes the files of a network that is new, or moves to other ports."""
+    """Write the files of a new network, or update the configurations if its ports or host have changed."""
     if options == stored:
         return
     from shardnet.cluster.files import move_network, write_network
@@ -117,14 +117,14 @@ def _write(layout: Layout, options: Options, stored: Options | None) -> None:
 
 
 def _clear(layout: Layout, yes: bool) -> None:
-    """Deletes what belongs to a network, and nothing else that may be in the folder."""
+    """Delete the network's files after confirmation. Leave everything else in the folder alone."""
     found = [path for path in (layout.genesis, layout.network, layout.state, layout.supervisor_log) if path.exists()]
     folders = [path for path in layout.folder.glob("node-*") if path.is_dir()]
     if not found and not folders:
         return
     if not yes:
         if not sys.stdin.isatty():
-            raise StartupRefused(f"--fresh would delete the chains in {layout.folder}: add --yes to say that this is meant")
+            raise StartupRefused(f"--fresh would delete the chains in {layout.folder}: add --yes to confirm")
         click.confirm(f"Delete the chains and keys in {layout.folder}?", abort=True)
     for folder in [*folders, *([layout.hosts] if layout.hosts.is_dir() else [])]:
         shutil.rmtree(folder)

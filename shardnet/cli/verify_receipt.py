@@ -1,4 +1,4 @@
-"""`shardnet verify-receipt`: what `shard_getReceiptProof` gave, checked without asking anybody."""
+"""`shardnet verify-receipt`: verifies a proof from `shard_getReceiptProof` offline."""
 
 from __future__ import annotations
 
@@ -20,10 +20,10 @@ from shardnet.client.format import show_coins
 
 STANDARD_INPUT = Path("-")
 PROOF_FILE_BYTES_MAX = 2 * PROOF_BYTES_MAX + 65_536
-"""Of a file: the largest proof in hexadecimal digits, and what JSON puts around it."""
+"""Size limit of a proof file: the largest proof in hexadecimal, plus room for the surrounding JSON."""
 _ERROR_CHARACTERS_MAX = 500
 _TEXT_STARTS = b'{"0 \t\r\n\xef\xff\xfe'
-"""First bytes of text, those of byte-order marks too, which shells of Windows write. A proof in bytes begins with an offset."""
+"""First bytes that mark a proof file as text, including Windows byte-order marks. A binary proof starts with an offset instead."""
 
 
 @click.command("verify-receipt", epilog="Example: shardnet verify-receipt proof.json --genesis genesis.json")
@@ -33,8 +33,8 @@ _TEXT_STARTS = b'{"0 \t\r\n\xef\xff\xfe'
 def verify_receipt(file: Path, genesis: Path, as_json: bool) -> int:
     """Check offline that a message between shards was sent and is final.
 
-    FILE holds what shard_getReceiptProof answered (the result, or the whole answer), or the proof alone: its bytes, or 0x and hexadecimal
-    digits; - is the standard input. Exit code 0: it is valid; 1: it is not; 2: the genesis file or an option is wrong.
+    FILE holds the response of shard_getReceiptProof, its result, or just the proof, in binary or as 0x and hex digits. Use - for standard
+    input. Exit codes: 0 valid, 1 invalid, 2 wrong genesis file or option.
     """
     network = load_genesis(genesis)
     encoded, document = read_proof(file)
@@ -43,11 +43,11 @@ def verify_receipt(file: Path, genesis: Path, as_json: bool) -> int:
         proven = verify_receipt_proof(encoded, network)
     except InvalidProof as error:
         if error.reason is ProofReason.MALFORMED:
-            raise UserError(f"{name} is no proof ({error.message}): save what shard_getReceiptProof answers, as it is") from error
+            raise UserError(f"{name} is not a proof ({error.message}): save the response of shard_getReceiptProof unchanged") from error
         raise UserError(f"{name} proves nothing on the network of {genesis}: {error.message or error.reason.code}") from error
     for field, value in document.items():
         if value != _claims(proven).get(field, value):
-            raise UserError(f"{name} says {field} {value}, and its proof is of {_claims(proven)[field]}")
+            raise UserError(f"{name} says {field} {value}, but its proof has {_claims(proven)[field]}")
     if as_json:
         print_json(_report(proven))
     else:
@@ -56,24 +56,20 @@ def verify_receipt(file: Path, genesis: Path, as_json: bool) -> int:
 
 
 def read_proof(file: Path) -> tuple[bytes, dict[str, Any]]:
-    """The encoded proof that a file holds, and what the file says about it besides.
-
-    Raises:
-        UserError: it holds none.
-    """
+    """Return the encoded proof in a file, and the JSON fields that accompany it. Raise `UserError` if the file holds no proof."""
     name = _name(file)
     with nullcontext(sys.stdin.buffer) if file == STANDARD_INPUT else file.open("rb") as source:
-        # a pipe or a device does not tell its size, and may have no end
+        # Limit the read: a pipe or device has no known size and may never end.
         content = source.read(PROOF_FILE_BYTES_MAX + 1)
     if len(content) > PROOF_FILE_BYTES_MAX:
-        raise UserError(f"{name} is no proof: a proof has at most {PROOF_FILE_BYTES_MAX} bytes")
+        raise UserError(f"{name} is not a proof: a proof has at most {PROOF_FILE_BYTES_MAX} bytes")
     if not content or content[0] not in _TEXT_STARTS:
         return content, {}
     try:
         text = decode_text(content).strip()
         document = text if text.startswith("0x") else json.loads(text)
         if isinstance(document, dict) and "error" in document:
-            raise UserError(f"{name} holds a refusal, no proof: {_error_text(document['error'])}")
+            raise UserError(f"{name} holds an error instead of a proof: {_error_text(document['error'])}")
         if isinstance(document, dict) and "result" in document:
             document = document["result"]
         if isinstance(document, str):
@@ -82,7 +78,7 @@ def read_proof(file: Path) -> tuple[bytes, dict[str, Any]]:
             raise ValueError
         return bytes.fromhex(document["proof"][2:]), {name: value for name, value in document.items() if name != "proof"}
     except (ValueError, KeyError, TypeError, RecursionError) as error:
-        raise UserError(f"{name} holds no proof: save what shard_getReceiptProof answers, as it is") from error
+        raise UserError(f"{name} holds no proof: save the response of shard_getReceiptProof unchanged") from error
 
 
 def _name(file: Path) -> str:
@@ -94,7 +90,7 @@ def _error_text(error: object) -> str:
 
 
 def _claims(proven: SentReceipt) -> dict[str, str]:
-    """What the node says beside a proof, as it must be."""
+    """Return the values that the JSON fields next to a proof must have, according to the proven receipt."""
     receipt = proven.receipt
     return {
         "id": "0x" + proven.id.hex(), "source": hex(receipt.source), "destination": hex(receipt.destination), "nonce": hex(receipt.nonce)

@@ -1,4 +1,4 @@
-"""What a person should know before a network is reachable."""
+"""Warnings about risky or ineffective settings, printed before a network starts."""
 
 from __future__ import annotations
 
@@ -13,17 +13,17 @@ from shardnet.cluster.layout import Options
 
 
 def warn_if_exposed(options: Options) -> None:
-    """Warns when the test accounts, whose keys are public, can be used from other machines."""
+    """Warn if other machines can reach the network, because the keys of the test accounts are public."""
     if not _is_loopback(options.listen_host):
         click.echo(
             f"warning: {options.listen_host} can be reached from outside, and the keys of the test accounts are public: "
-            "whoever reaches the ports can spend what they hold",
+            "anyone who can reach the ports can spend their coins",
             err=True,
         )
 
 
 def warn_if_unreachable(options: Options, hosts: Sequence[str]) -> None:
-    """Warns when nodes on several machines listen where only their own machine reaches them."""
+    """Warn if nodes on several machines listen on a loopback address and so cannot reach each other."""
     if _is_loopback(options.listen_host) and not all(map(_is_loopback, hosts)):
         click.echo(f"warning: other machines cannot reach nodes that listen on {options.listen_host}: add --listen-host 0.0.0.0", err=True)
 
@@ -36,6 +36,6 @@ def _is_loopback(host: str) -> bool:
 
 
 def warn_of_ignored_variables() -> None:
-    """Warns of environment variables that the nodes of a local network do not get."""
+    """Warn about `SHARDNET_*` variables that are not passed on to the nodes."""
     for sentence in explain_ignored(os.environ):
         click.echo(f"warning: {sentence}", err=True)

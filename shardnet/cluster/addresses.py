@@ -1,4 +1,4 @@
-"""Names and addresses of machines, as options name them."""
+"""Validation of host names and IP addresses given in options."""
 
 from __future__ import annotations
 
@@ -7,12 +7,12 @@ import re
 
 _NAME = re.compile(r"\w[\w.-]{0,252}")
 _ADDRESS = re.compile(r"[\w.:%-]{1,253}")
-"""The zone of an IPv6 address may be any text, but it becomes the name of a folder here."""
+"""Characters allowed in an IP address. An IPv6 zone could be any text, but the address is also used as a folder name."""
 _NUMBERS = re.compile(r"[\d.]+")
 
 
 def is_host(text: str) -> bool:
-    """Whether a text can name a machine: a host name, or an IP address. Numbers with dots are no name, so 10.0.0.256 is neither."""
+    """Return whether `text` is a host name or an IP address. Dotted numbers such as 10.0.0.256 do not count as host names."""
     if _NAME.fullmatch(text) and not _NUMBERS.fullmatch(text):
         return True
     try:

@@ -1,4 +1,4 @@
-"""What is done to the pages of receipts of one channel at nodes of a local network (node/faults/bundle_faults.py says what it means)."""
+"""Injects faults into the cross-shard receipts of one channel. The nodes apply them in `node.faults.bundle_faults`."""
 
 from __future__ import annotations
 
@@ -11,23 +11,22 @@ from shardnet.cluster.health import fetch_health
 from shardnet.cluster.layout import Layout, Options
 
 _EFFECTS = {
-    "hold": "are held", "drop": "are dropped", "duplicate": "come twice", "reorder": "change places", "delay": "come later",
-    "corrupt": "come with another amount",
+    "hold": "are held", "drop": "are dropped", "duplicate": "are duplicated", "reorder": "are reordered", "delay": "are delayed",
+    "corrupt": "arrive with a wrong amount",
 }  # fmt: skip
 KINDS = tuple(_EFFECTS)
 
 
 class ChannelFault(OrderedFault):
-    """A fault of one channel at some nodes."""
+    """A fault that makes the given nodes drop, delay or otherwise disrupt the receipts of one channel."""
 
     def __init__(self, layout: Layout, options: Options, nodes: Sequence[int], fault: dict[str, object]) -> None:
-        """`fault` has the fields of an order's fault, but for its time."""
+        """Create the fault. `fault` holds the fields to send to the nodes, except the duration."""
         super().__init__(layout, options)
         self._nodes, self._fault = nodes, fault
 
     @property
     def sentence(self) -> str:
-        """See `Fault`."""
         where = "every node" if len(self._nodes) == self.options.nodes else "node " + ", ".join(map(str, self._nodes))
         return f"pages of receipts of channel {self._channel}{_match_text(self._fault)} {_effect(self._fault)} at {where}"
 
@@ -36,17 +35,15 @@ class ChannelFault(OrderedFault):
         return f"{self._fault['source']}:{self._fault['destination']}"
 
     def orders(self, seconds: float) -> Mapping[int, dict[str, object]]:
-        """See `Ordered`."""
         return {node: {"bundles": [self._fault | {"seconds": seconds}]} for node in self._nodes}
 
     def check(self, node: int) -> None:
-        """See `Ordered`."""
         health = fetch_health(self.options, node)
         if health is not None and not any(self._matches(one) for one in health["faults"]):
-            raise UserError(f"node {node} has as many faults as it takes: wait until one ends, status shows them")
+            raise UserError(f"node {node} has reached its limit of active faults: wait until one ends; status lists them")
 
     def affected_pages(self) -> dict[str, int]:
-        """Pages that have met the fault so far, at all its nodes that answer, by where."""
+        """Return the number of receipt pages affected so far, by delivery path, summed over the nodes that respond."""
         found: dict[str, int] = {}
         for one in (one for node in self._nodes for one in self._active(node) if self._matches(one)):
             for way, pages in one["pages"].items():
@@ -62,18 +59,20 @@ class ChannelFault(OrderedFault):
 
 
 def describe(one: Mapping[str, Any]) -> str:
-    """A fault that is on at a node, as its `/health` tells of it."""
+    """Format an active fault from a node's `/health` response as one line."""
     if one["kind"] == "partition":
         what = f"peers cut off: {len(one['peers'])}"
     elif one["kind"] == "slow":
-        what = f"what it says takes {one['delay_ms']} ms longer"
+        what = f"its gossip is delayed by {one['delay_ms']} ms"
     else:
         later = f" by {one['delay_ms']} ms" if one["delay_ms"] else ""
         names = {"receipt": one["receipt"]} if one["receipt"] else {}
         if one["nonces"]:
             names |= {"first_nonce": one["nonces"][0], "last_nonce": one["nonces"][1]}
         pages = ", ".join(f"{count} {way}" for way, count in one["pages"].items()) or "none"
-        return f"{one['kind']}{later} on channel {one['channel']}{_match_text(names)}, {one['seconds_left']:g} s left, pages met: {pages}"
+        return (
+            f"{one['kind']}{later} on channel {one['channel']}{_match_text(names)}, {one['seconds_left']:g} s left, pages affected: {pages}"
+        )
     return f"{what}, {one['seconds_left']:g} s left"
 
 
@@ -88,5 +87,5 @@ def _match_text(fault: Mapping[str, object]) -> str:
 
 def _effect(fault: Mapping[str, object]) -> str:
     if fault["kind"] == "delay":
-        return f"come {fault['delay_ms']} ms later"
+        return f"are delayed by {fault['delay_ms']} ms"
     return _EFFECTS[str(fault["kind"])]

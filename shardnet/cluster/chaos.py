@@ -1,4 +1,4 @@
-"""What breaks a local network on purpose, and what makes it whole again (node/faults/chaos.py is the nodes' end)."""
+"""Injects and removes faults in a local network: partition, delay, pause and kill. The nodes' side is `node.faults.chaos`."""
 
 from __future__ import annotations
 
@@ -23,15 +23,15 @@ from shardnet.cluster.status import StatusPoller
 from shardnet.cluster.supervisor import find_supervisor, read_state
 
 RECOVERY_TIMEOUT_SECONDS = 120.0
-"""From the end of a fault to a new final block of every chain at every node."""
+"""Time allowed after a fault for every node to finalize a new block on every chain."""
 MARGIN_SECONDS = 5.0
-"""How long after its time what nodes were ordered ends by itself, should nobody end it."""
+"""Extra time after a fault's duration at which nodes drop it themselves, in case the command has died."""
 WATCH_SECONDS = 0.5
-"""Between two looks whether the network is still run."""
+"""Interval between checks that the network is still running during a fault."""
 
 
 class Fault(ABC):
-    """Something that is wrong for a while, with a network that runs when this is made."""
+    """A temporary fault in a local network. The network must be running when the fault is created."""
 
     def __init__(self, layout: Layout, options: Options) -> None:
         self.layout, self.options = layout, options
@@ -40,95 +40,80 @@ class Fault(ABC):
     @property
     @abstractmethod
     def sentence(self) -> str:
-        """What is wrong."""
+        """A description of the fault for the user."""
 
     @property
     @abstractmethod
     def remedy(self) -> str:
-        """What becomes of it where nobody ends it."""
+        """Advice for the user on how the fault ends if this command cannot remove it."""
 
     @abstractmethod
     def inject(self, seconds: float) -> None:
-        """Makes it so; what nodes were ordered ends `MARGIN_SECONDS` after `seconds` by itself, should nobody end it.
+        """Start the fault. Raise `UserError`, after rolling back, if a node is down or does not accept it.
 
-        Raises:
-            UserError: a node does not run, or does not obey: then it is nowhere.
+        Faults that nodes apply themselves expire `MARGIN_SECONDS` after `seconds`, even if `end` is never called.
         """
 
     @abstractmethod
     def end(self) -> None:
-        """Makes it whole again, or as much of it as can be. A node that was ended meanwhile has nothing of it any more.
-
-        Raises:
-            UserError: not all of it could be; names what is left and what to do.
-        """
+        """Remove the fault from all nodes that still run. Raise `UserError` with a remedy if part of it remains."""
 
     def affected_pages(self) -> dict[str, int]:
-        """How many messages it has altered so far, by where, if it counts any."""
+        """Return the number of receipt pages affected so far, by delivery path. Empty for faults that do not count them."""
         return {}
 
     def wait(self, seconds: float) -> None:
-        """Lets it last; until the network is gone at the longest."""
+        """Sleep for `seconds`, or until the network is stopped."""
         deadline = time.monotonic() + seconds
         while (left := deadline - time.monotonic()) > 0 and not self.is_network_stopped():
             time.sleep(min(left, WATCH_SECONDS))
 
     def is_network_stopped(self) -> bool:
-        """Whether the network was stopped meanwhile, or is being stopped: then nothing of it is to be started."""
+        """Return whether the network has stopped or is stopping, in which case no node may be restarted."""
         if self._supervisor is None:
-            # nodes that were started by hand: a lone one that was killed leaves none
+            # The nodes were started by hand. Killing the only node also leaves no process, but is not a stop.
             return self.options.nodes > 1 and not find_nodes(self.layout, self.options)
         is_stopping = read_state(self.layout).get("state") in ("stopping", "stopped", "failed")
         return is_stopping or find_supervisor(self.layout) != self._supervisor
 
     def require_network(self) -> None:
-        """Refuses to go on with a network that is gone.
-
-        Raises:
-            UserError: it is.
-        """
+        """Raise `UserError` if the network has been stopped."""
         if self.is_network_stopped():
             status = own_command("status", self.layout.folder)
             raise UserError(
-                f"the network in {self.layout.folder} was stopped meanwhile: what was broken ended with its nodes, "
-                f"and none is started again here; {status} shows what runs"
+                f"the network in {self.layout.folder} was stopped meanwhile: the fault ended with its nodes, "
+                f"and no node is restarted; {status} shows what runs"
             )
 
 
 class OrderedFault(Fault):
-    """Something that nodes do as they are ordered."""
+    """A fault that the nodes apply themselves after receiving an order from this command."""
 
     def __init__(self, layout: Layout, options: Options) -> None:
         super().__init__(layout, options)
         self._ordered: dict[int, int] = {}
-        """The process of each node that has taken the order, or may have."""
+        """Process id of each node that has, or may have, accepted the fault order."""
         self._until = 0.0
 
     @abstractmethod
     def orders(self, seconds: float) -> Mapping[int, dict[str, object]]:
-        """What each node is ordered; for 0 s: that it is over."""
+        """Return the fault order to send to each node. A duration of 0 seconds removes the fault."""
 
     def check(self, node: int) -> None:
-        """Looks whether a node does what it was ordered.
-
-        Raises:
-            UserError: it does not.
-        """
+        """Raise `UserError` if the node accepted the order but is not applying the fault."""
 
     @property
     def remedy(self) -> str:
-        """See `Fault`."""
         seconds = max(1, math.ceil(self._until - time.monotonic()))
-        return f"it ends there by itself within {seconds} s, {own_command('status', self.layout.folder)} shows it"
+        return f"the fault expires by itself within {seconds} s, {own_command('status', self.layout.folder)} shows it"
 
     def inject(self, seconds: float) -> None:
-        """See `Fault`."""
         self._until = time.monotonic() + seconds + MARGIN_SECONDS
         running = find_nodes(self.layout, self.options)
         orders = self.orders(seconds)
         for node in orders:
             if node not in running:
-                raise UserError(f"there is nothing to break: {explain_unresponsive(self.layout, running, node)}")
+                raise UserError(f"cannot inject the fault: {explain_unresponsive(self.layout, running, node)}")
         for node, order in orders.items():
             self._ordered[node] = running[node]
             try:
@@ -139,7 +124,6 @@ class OrderedFault(Fault):
                 raise UserError(f"{error}{self._roll_back()}") from None
 
     def end(self) -> None:
-        """See `Fault`."""
         running = find_nodes(self.layout, self.options)
         orders, failed = self.orders(0.0), []
         for node, process in list(self._ordered.items()):
@@ -152,7 +136,7 @@ class OrderedFault(Fault):
                         continue
             del self._ordered[node]
         if failed:
-            raise UserError(f"not whole again: {'; '.join(map(str, failed))}; {self.remedy}")
+            raise UserError(f"not fully restored: {'; '.join(map(str, failed))}; {self.remedy}")
 
     def _roll_back(self) -> str:
         if not self._ordered:
@@ -161,14 +145,14 @@ class OrderedFault(Fault):
             self.end()
         except UserError as error:
             return f"; {error}"
-        return "; what was ordered at other nodes is ended"
+        return "; the fault was removed from the other nodes"
 
     def _send(self, node: int, process: int, order: dict[str, object], is_first: bool = False) -> None:
         send_order(self.layout, self.options, node, process, order, (lambda: self.check(node)) if is_first else None)
 
 
 class Partition(OrderedFault):
-    """Groups of nodes that do not hear each other."""
+    """A fault that splits the nodes into groups that cannot reach each other."""
 
     def __init__(self, layout: Layout, options: Options, groups: Sequence[Sequence[int]]) -> None:
         super().__init__(layout, options)
@@ -176,11 +160,9 @@ class Partition(OrderedFault):
 
     @property
     def sentence(self) -> str:
-        """See `Fault`."""
-        return " and ".join("node " + ", ".join(map(str, group)) for group in self._groups) + " do not hear each other"
+        return " and ".join("node " + ", ".join(map(str, group)) for group in self._groups) + " cannot reach each other"
 
     def orders(self, seconds: float) -> Mapping[int, dict[str, object]]:
-        """See `Ordered`."""
         return {node: {"refuse": self._peers_of(node), "refuse_seconds": seconds} for node in range(self.options.nodes)}
 
     def _peers_of(self, node: int) -> list[str]:
@@ -189,7 +171,7 @@ class Partition(OrderedFault):
 
 
 class Slow(OrderedFault):
-    """A node whose gossip takes longer."""
+    """A fault that delays one node's gossip."""
 
     def __init__(self, layout: Layout, options: Options, node: int, delay_ms: int) -> None:
         super().__init__(layout, options)
@@ -197,16 +179,14 @@ class Slow(OrderedFault):
 
     @property
     def sentence(self) -> str:
-        """See `Fault`."""
-        return f"what node {self._node} says takes {self._delay_ms} ms longer"
+        return f"the gossip of node {self._node} is delayed by {self._delay_ms} ms"
 
     def orders(self, seconds: float) -> Mapping[int, dict[str, object]]:
-        """See `Ordered`."""
         return {self._node: {"delay_ms": self._delay_ms if seconds else 0, "delay_seconds": seconds}}
 
 
 class _ProcessFault(Fault):
-    """Something done to the process of a node."""
+    """A fault that is injected by sending a signal to a node's process."""
 
     def __init__(self, layout: Layout, options: Options, node: int) -> None:
         super().__init__(layout, options)
@@ -216,36 +196,32 @@ class _ProcessFault(Fault):
     def _find(self) -> int:
         running = find_nodes(self.layout, self.options)
         if self._node not in running:
-            raise UserError(f"there is nothing to break: {explain_unresponsive(self.layout, running, self._node)}")
+            raise UserError(f"cannot inject the fault: {explain_unresponsive(self.layout, running, self._node)}")
         return running[self._node]
 
 
 class Pause(_ProcessFault):
-    """A process that stands still."""
+    """A fault that suspends a node's process with SIGSTOP."""
 
     @property
     def sentence(self) -> str:
-        """See `Fault`."""
-        return f"node {self._node} (process {self._process}) stands still"
+        return f"node {self._node} (process {self._process}) is paused"
 
     @property
     def remedy(self) -> str:
-        """See `Fault`."""
-        return f"kill -CONT {self._process} has node {self._node} go on"
+        return f"kill -CONT {self._process} resumes node {self._node}"
 
     def inject(self, seconds: float) -> None:
-        """See `Fault`."""
         self._process = self._find()
         os.kill(self._process, signal.SIGSTOP)
 
     def end(self) -> None:
-        """See `Fault`."""
         if self._process and psutil.pid_exists(self._process):
             os.kill(self._process, signal.SIGCONT)
 
 
 class Kill(_ProcessFault):
-    """A process that is gone, and its executors with it."""
+    """A fault that kills a node's process, and with it its executors, and restarts it afterwards."""
 
     def __init__(self, layout: Layout, options: Options, node: int) -> None:
         super().__init__(layout, options, node)
@@ -254,67 +230,61 @@ class Kill(_ProcessFault):
 
     @property
     def sentence(self) -> str:
-        """See `Fault`."""
         return f"node {self._node} (process {self._process}) was killed"
 
     @property
     def remedy(self) -> str:
-        """See `Fault`."""
         return f"{node_command(self.layout.config(self._node))} starts node {self._node} again"
 
     def inject(self, seconds: float) -> None:
-        """See `Fault`."""
         self._process = self._find()
         self._environment = environment_of(self._process)
         self._restart_lock.enter_context(restart_lock(self.layout, self._node))
         os.kill(self._process, signal.SIGKILL)
 
     def end(self) -> None:
-        """See `Fault`: starts the node again, unless somebody has, or the network is gone."""
+        """Restart the killed node, unless it is already running or the network has stopped."""
         if not self._process:
             return
         try:
             with self._restart_lock, order_lock(self.layout, self._node):
                 self._start()
         except OrderNotAccepted as error:
-            raise UserError(f"not whole again: {error}; {self.remedy}") from None
+            raise UserError(f"not fully restored: {error}; {self.remedy}") from None
 
     def _start(self) -> None:
         if self.is_network_stopped() or self._node in find_nodes(self.layout, self.options):
             return
         started = start_node(self.layout, self._node, self._environment)
-        # who stops the network from now on finds the node; who began before may not have
+        # A shutdown that starts from now on finds the new process, but one that started earlier may have missed it.
         if self.is_network_stopped():
             terminate([started.pid])
 
 
 def parse_groups(text: str, nodes: int) -> list[list[int]]:
-    """Groups written as `0,1/2,3`; one alone is parted from all others.
-
-    Raises:
-        InvalidConfig: it is no partition of the nodes.
-    """
+    """Parse node groups such as `0,1/2,3`. A single group is split from all other nodes. Raise `InvalidConfig` if invalid."""
     if nodes == 1:
-        raise InvalidConfig("", "the network has only one node, so there is nothing to part: use one with --nodes 2 or more")
-    advice = "or write only 0 to part node 0 from all others"
+        raise InvalidConfig("", "the network has only one node, so there is nothing to partition: use one with --nodes 2 or more")
+    advice = "or write only 0 to isolate node 0"
     try:
         groups = [[int(word) for word in part.split(",")] for part in text.split("/")]
     except ValueError:
-        raise InvalidConfig("", f"{text!r} names no groups of nodes: write numbers with commas, and / between groups, {advice}") from None
+        raise InvalidConfig(
+            "", f"{text!r} is not a list of node groups: write numbers with commas, and / between groups, {advice}"
+        ) from None
     named = [node for group in groups for node in group]
     if len(groups) == 1:
         groups.append([node for node in range(nodes) if node not in named])
         named += groups[1]
     if sorted(named) != list(range(nodes)) or not all(groups):
-        raise InvalidConfig("", f"{text!r} does not part nodes 0 to {nodes - 1}: name each once, in two groups or more, {advice}")
+        raise InvalidConfig("", f"{text!r} does not partition nodes 0 to {nodes - 1}: name each once, in two groups or more, {advice}")
     return groups
 
 
 def await_progress(fault: Fault, since: Sequence[int]) -> Iterator[tuple[str, float]]:
-    """Each chain with the seconds until it has a final block after a height, at every node; after a fault.
+    """Yield each chain's name and the seconds elapsed once all nodes have finalized a block above its height in `since`.
 
-    Raises:
-        UserError: one has none in time, or the network is gone.
+    Raises `UserError` on timeout, or if the network has stopped.
     """
     poller, started, recovered = StatusPoller(fault.options), time.monotonic(), set[int]()
     try:
@@ -325,7 +295,7 @@ def await_progress(fault: Fault, since: Sequence[int]) -> Iterator[tuple[str, fl
                 fault.require_network()
             if seconds > RECOVERY_TIMEOUT_SECONDS:
                 logs = own_command("logs", fault.layout.folder)
-                raise UserError(f"not every chain went on at every node within {RECOVERY_TIMEOUT_SECONDS:g} s: {logs} tells more")
+                raise UserError(f"not every chain recovered on every node within {RECOVERY_TIMEOUT_SECONDS:g} s: {logs} tells more")
             for chain, height in enumerate(since):
                 if chain in recovered or not all(status and status.chains[chain].finalized.number > height for status in statuses):
                     continue
@@ -338,10 +308,9 @@ def await_progress(fault: Fault, since: Sequence[int]) -> Iterator[tuple[str, fl
 
 
 def finalized_heights(layout: Layout, options: Options) -> list[int]:
-    """The greatest height of a final block on each chain at any node that answers; nothing where none does.
+    """Return the highest finalized height of each chain among the nodes that respond, or an empty list if none does.
 
-    Raises:
-        InvalidConfig: another network answers.
+    Raises `InvalidConfig` if a node of another network responds.
     """
     poller = StatusPoller(options)
     statuses = [status for status in poller.poll_all() if status is not None]

@@ -1,4 +1,4 @@
-"""What each start of a local network writes anew into its nodes' configurations, so that a node started by hand runs as the others do."""
+"""Updates the node configurations at each start, so that a node restarted by hand runs with the same settings."""
 
 from __future__ import annotations
 
@@ -15,11 +15,7 @@ _SET_AT_START = ("persona", "log_file", "log_format")
 
 
 def update_configs(layout: Layout, options: Options, personas: Mapping[int, str], log_format: str | None = None) -> None:
-    """Gives each node of a folder its log and its persona, and takes a persona from all others.
-
-    Raises:
-        InvalidConfig: a configuration cannot be read.
-    """
+    """Write each node's log settings and persona, removing earlier personas. Raise `InvalidConfig` if a file cannot be read."""
     for node in options.here:
         path = layout.config(node)
         try:

@@ -1,4 +1,4 @@
-"""Which `SHARDNET_*` variables a local network passes on to its nodes."""
+"""Selects the `SHARDNET_*` variables that a local network passes on to its nodes."""
 
 from __future__ import annotations
 
@@ -9,23 +9,23 @@ SHARED = frozenset({
     "allowed_hosts", "engine", "executor", "log_file_bytes_max", "log_files_max", "log_format", "log_level",
     "mempool_bytes_max", "mempool_transactions_max", "mempool_transactions_per_sender_max", "replay_blocks_max",
 })  # fmt: skip
-"""Settings that mean the same for every node."""
+"""Settings that can have the same value for all nodes, and so are passed on."""
 PER_NODE = frozenset({
     "data_dir", "genesis", "log_file", "metrics_port", "node_key", "p2p_port", "peers", "persona", "rpc_port", "shards", "validator_keys",
 })  # fmt: skip
-"""Settings that cannot have one value for several nodes. `shards` is for observers only."""
+"""Settings that need a different value for each node, and so are not passed on. `shards` is for observers only."""
 HOST_SETTING = "listen_host"
-"""The network's own commands must know it too, so `up` takes it as --host."""
+"""The setting that `shardnet up` takes as --host instead of passing it on, because other commands need to know it too."""
 _BUILD_SETTING = "vyper"
 
 
 def node_environment(environment: Mapping[str, str]) -> dict[str, str]:
-    """The variables that a node of a local network gets."""
+    """Return the environment for a node process: all variables except `SHARDNET_*` settings that nodes cannot share."""
     return {name: value for name, value in environment.items() if _setting(name) in SHARED or not name.startswith(PREFIX)}
 
 
 def explain_ignored(environment: Mapping[str, str]) -> list[str]:
-    """One sentence for each kind of variable that no node gets."""
+    """Return warnings about ignored `SHARDNET_*` variables: one for per-node settings and one for unknown names."""
     names = sorted(name for name in environment if name.startswith(PREFIX))
     own = [name for name in names if _setting(name) in PER_NODE]
     unknown = [name for name in names if _setting(name) not in SHARED | PER_NODE | {HOST_SETTING, _BUILD_SETTING}]

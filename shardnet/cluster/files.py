@@ -1,4 +1,4 @@
-"""Writes the files of a network: genesis, and for each node its configuration, its identity and its validator keys."""
+"""Writes the files of a network: the genesis file, and each node's configuration, identity and validator keys."""
 
 from __future__ import annotations
 
@@ -25,30 +25,24 @@ from primitives.texts import decode_text
 from shardnet.cluster.layout import Layout, Options, replace_file, write_options
 
 STAKE_COINS = 1_000
-"""Of each validator."""
+"""Initial stake of each genesis validator."""
 SOLO_BUDGET_MS = 1_000
-"""What the budgets of a network of one node are reckoned from at least."""
+"""Minimum execution budget per block in a single-node network."""
 DELTA_MS = 250
-"""Assumed delay between processes of one machine, with room for a loaded one."""
+"""Assumed message delay between processes on one machine, with a margin for load."""
 
 
 def write_network(
     out: Path, options: Options, hosts: Sequence[str] | None = None, *, delta_ms: int = DELTA_MS, has_spare: bool = True
 ) -> Genesis:
-    """Writes a new network into a folder that holds none.
+    """Write a new network into the folder `out` and return its genesis. Raise `InvalidConfig` for an invalid option.
 
     Args:
-        out: the folder; made when it is not there.
-        options: what the network is made with.
-        hosts: the name or address of each node for the others; None: all on this machine.
-        delta_ms: assumed delay between the nodes.
-        has_spare: whether node 0 runs every shard of sampled committees, and not only those of its seats.
-
-    Returns:
-        The genesis.
-
-    Raises:
-        InvalidConfig: names the option that is wrong.
+        out: a folder without a genesis file; created if missing.
+        options: the network's options.
+        hosts: the host name or address of each node, or None if all run on this machine.
+        delta_ms: assumed message delay between nodes.
+        has_spare: with sampled committees, whether node 0 runs all shards instead of only those it has seats on.
     """
     options.check()
     layout = Layout(out)
@@ -79,29 +73,25 @@ def write_network(
 
 
 def peer_settings(options: Options, node: int, host: str, peer_id: str) -> dict[str, object]:
-    """How the configurations of other nodes name a node."""
+    """Return the entry for this node in the `peers` list of the other nodes' configurations."""
     return {"host": host, "port": options.p2p_port + node, "peer_id": peer_id}
 
 
 def node_settings(options: Options, node: int, everyone: Sequence[Mapping[str, object]], *, has_spare: bool = True) -> dict[str, object]:
-    """The first configuration of a node; `everyone` has the `peer_settings` of all nodes."""
+    """Return the initial configuration of a node. `everyone` holds the `peer_settings` of all nodes."""
     settings: dict[str, object] = {
         "genesis": "../genesis.json", "data_dir": ".", "node_key": "node.key", "validator_keys": "validator-keys.json",
         **_ports(options, node),
         "peers": [peer for i, peer in enumerate(everyone) if i != node],
     }  # fmt: skip
     if options.is_sampled and node == 0 and has_spare:
-        # somebody has a copy of every state, and answers for every shard
+        # Node 0 keeps a copy of every shard's state and can serve any request.
         settings["shards"] = list(range(options.shards))
     return settings
 
 
 def move_network(layout: Layout, options: Options) -> None:
-    """Brings the nodes' configurations to other ports or another host; all else in them stays.
-
-    Raises:
-        InvalidConfig: a configuration cannot be read.
-    """
+    """Change the ports and host in all node configurations, keeping other settings. Raise `InvalidConfig` if one cannot be read."""
     options.check()
     for node in range(options.nodes):
         path = layout.config(node)
@@ -130,7 +120,7 @@ def _draw_secret_key() -> bytes:
 
 
 def _fee_key(secret_key: bytes) -> PrivateKey:
-    """The key of a validator's account: a hash of its own, so that nothing more can be lost."""
+    """Derive the key of a validator's fee account from its validator key, so that there is no second secret to lose."""
     return PrivateKey(sha256(b"shardnet fee account" + secret_key))
 
 
@@ -153,7 +143,7 @@ def _make_validator(secret_key: bytes) -> GenesisValidator:
 
 
 def _make_genesis(options: Options, secret_keys: Sequence[bytes], delta_ms: int) -> Genesis:
-    # where nobody else has to execute a block, quick ones need not be light ones
+    # A single node has no peers that must keep up, so a short block time need not limit the work per block.
     budget_ms = max(options.block_time_ms, SOLO_BUDGET_MS) if options.nodes == 1 else options.block_time_ms
     parameters = Parameters(
         rules_version=NEWEST,

@@ -1,4 +1,4 @@
-"""The node processes of a network that is supervised: which have ended, and which were started again."""
+"""Tracks the node processes of a supervised network: which have exited, and which were restarted."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ LOG_LINES_SHOWN = 5
 
 
 class NetworkFailed(UserError):
-    """The network did not come up, or did not stay up."""
+    """The local network failed to start, or all its nodes have exited."""
 
 
 @dataclass(slots=True)
@@ -28,21 +28,21 @@ class _Node:
     index: int
     child: subprocess.Popen[bytes]
     successor: psutil.Process | None = None
-    """Was started by somebody else after the child had ended."""
+    """The node's new process, if another command restarted the node after the supervisor's child exited."""
     is_down: bool = False
 
     def has_ended(self) -> bool:
-        """Whether the newest process of the node is gone."""
+        """Return whether the node's most recent process has exited."""
         if self.successor is None:
             return self.child.poll() is not None
         try:
-            # whoever started it may not have asked for its exit code yet
+            # Its parent may not have reaped it yet.
             return not self.successor.is_running() or self.successor.status() == psutil.STATUS_ZOMBIE
         except psutil.NoSuchProcess:
             return True
 
     def cause(self) -> str:
-        """How it ended, as far as its parent can know."""
+        """Describe how the node's process exited. The exit code is known only for the supervisor's own child."""
         if self.successor is not None:
             return "ended"
         code = self.child.returncode
@@ -52,7 +52,7 @@ class _Node:
 
 
 class Fleet:
-    """The nodes of one network; one that ends does not end the others."""
+    """The node processes of one network. When one exits, the others keep running."""
 
     def __init__(self, layout: Layout, options: Options, note: Callable[[str], None]) -> None:
         self._layout, self._options, self._note = layout, options, note
@@ -60,25 +60,21 @@ class Fleet:
 
     @property
     def children(self) -> list[int]:
-        """The processes that `start` has started."""
+        """The process ids of the nodes that this fleet started."""
         return [node.child.pid for node in self._nodes]
 
     def start(self) -> None:
-        """Starts every node."""
+        """Start a process for every node in the folder."""
         for index in self._options.here:
             self._nodes.append(_Node(index, start_node(self._layout, index)))
 
     def stop(self) -> int:
-        """Stops every node, whoever started it. Returns how many had to be forced."""
+        """Stop every node, whoever started it. Return the number of nodes that had to be killed."""
         forced = stop_nodes(node.child for node in self._nodes)
         return len(forced + terminate(find_nodes(self._layout, self._options).values()))
 
     def check_nodes(self, is_starting: bool) -> None:
-        """Reports nodes that have ended or run again since the last look.
-
-        Raises:
-            NetworkFailed: no node is left, or one has failed while the network `is_starting`.
-        """
+        """Report nodes that have exited or restarted. Raise `NetworkFailed` if none is left, or if one fails during startup."""
         ended = [node for node in self._nodes if not node.is_down and node.has_ended()]
         for node in ended:
             node.is_down = True
@@ -87,13 +83,13 @@ class Fleet:
         down = [node for node in self._nodes if node.is_down]
         if not down:
             return
-        # asked first: whoever takes a promise back has started the node by then
+        # Check this before listing processes: the restart lock is released only after the node has been restarted.
         is_awaited = any(is_restart_pending(self._layout, node.index) for node in down)
         running = find_nodes(self._layout, self._options)
         if not running and not is_awaited and len(down) == len(self._nodes):
             causes = "".join(f"node {node.index} {self._exit_reason(node)}; " for node in ended)
             again = own_command("up", self._layout.folder)
-            raise NetworkFailed(f"{causes}no node is left: start again with {again}, the chains go on where they were")
+            raise NetworkFailed(f"{causes}no node is left: start again with {again}, the chains resume where they stopped")
         self._report_ended(ended, sum(node.index not in running for node in down))
         for node in down:
             if node.index in running:
@@ -108,7 +104,7 @@ class Fleet:
         self._note(f"node {node.index} runs again (process {process})")
 
     def _exit_reason(self, node: _Node) -> str:
-        """How it ended, with its last words if it failed."""
+        """Describe how a node exited, adding its last line of output if it failed."""
         output, log = self._layout.output(node.index), self._layout.log(node.index)
         has_failed = node.successor is None and node.child.returncode > 0
         words = (last_lines(output, 1) or last_lines(log, 1)) if has_failed else []
@@ -117,12 +113,14 @@ class Fleet:
     def _last_output(self, node: _Node) -> str:
         output, log = self._layout.output(node.index), self._layout.log(node.index)
         lines = last_lines(output, LOG_LINES_SHOWN) or last_lines(log, LOG_LINES_SHOWN)
-        return "; it said last:\n  " + "\n  ".join(lines) if lines else " and said nothing"
+        return "; its last output:\n  " + "\n  ".join(lines) if lines else " without any output"
 
     def _report_ended(self, ended: Sequence[_Node], down: int) -> None:
-        # every node of a local network has the same stake
+        # All nodes of a local network have the same stake.
         is_enough = 3 * down < self._options.nodes
-        outlook = "the others go on" if is_enough else f"with {down} of {self._options.nodes} nodes down, a third or more, the chains wait"
+        outlook = (
+            "the others keep running" if is_enough else f"with {down} of {self._options.nodes} nodes down, a third or more, the chains wait"
+        )
         for node in ended:
             sentence = f"node {node.index} {self._exit_reason(node)}; {outlook}. {self._how_to_restart(node.index)}"
             with suppress(FileNotFoundError), self._layout.output(node.index).open("a") as output:

@@ -1,4 +1,4 @@
-"""What a node of a local network says at its metrics port of how well it is."""
+"""Fetches the `/health` report of a node (docs/guide/operating.md#health)."""
 
 from __future__ import annotations
 
@@ -10,17 +10,17 @@ from urllib.parse import urlsplit
 from shardnet.cluster.layout import Options
 
 HEALTH_TIMEOUT_SECONDS = 2.0
-"""For one node to answer."""
+"""Timeout of one `/health` request."""
 HEALTH_BYTES_MAX = 256 * 1024
 
 
 def fetch_health(options: Options, node: int) -> dict[str, Any] | None:
-    """The document of a node's /health (docs/guide/operating.md) at its metrics port; None when it does not answer."""
+    """Return the `/health` report from a node's metrics port, or None if the node does not respond."""
     return fetch_health_at(options.metrics_url(node))
 
 
 def fetch_health_at(url: str) -> dict[str, Any] | None:
-    """The document of /health at any HTTP port of a node. Only that of the metrics port has `faults` and `waiting`."""
+    """Return the `/health` report from any HTTP port of a node, or None. Only the metrics port reports `faults` and `waiting`."""
     parts = urlsplit(url)
     assert parts.hostname is not None, "the address was checked"
     connection = http.client.HTTPConnection(parts.hostname, parts.port, timeout=HEALTH_TIMEOUT_SECONDS)

@@ -1,4 +1,4 @@
-"""A network over several machines: a folder for each, with the genesis file and that machine's nodes alone."""
+"""Splits a network across machines: one folder per machine, with the genesis file and only that machine's nodes."""
 
 from __future__ import annotations
 
@@ -16,25 +16,21 @@ from shardnet.cluster.layout import Layout
 
 @dataclass(frozen=True, slots=True)
 class Host:
-    """A machine of a network."""
+    """A machine that runs some of a network's nodes."""
 
     name: str
     nodes: tuple[int, ...]
     folder: Path
-    """To be copied to the machine."""
+    """The folder to copy to this machine."""
 
     @property
     def command(self) -> str:
-        """Starts the machine's nodes where the folder was copied to."""
+        """The command that starts this machine's nodes, run in the directory that the folder was copied to."""
         return f"{NAME} up --detach --data-dir {shlex.quote(self.folder.name)}"
 
 
 def parse_hosts(text: str) -> list[str]:
-    """The host of each node.
-
-    Raises:
-        InvalidConfig: one is no name or address.
-    """
+    """Parse the comma-separated hosts of --hosts, one per node. Raise `InvalidConfig` if one is not a host name or address."""
     names = [name.strip() for name in text.split(",")]
     for name in names:
         if not is_host(name):
@@ -43,7 +39,7 @@ def parse_hosts(text: str) -> list[str]:
 
 
 def write_hosts(layout: Layout, names: Sequence[str]) -> list[Host]:
-    """Copies the files of a new network into a folder for each machine; `names` has the host of each node."""
+    """Copy the files of a new network into one folder per machine. `names` lists the host of each node."""
     hosts = []
     for name in dict.fromkeys(names):
         host = Host(name, tuple(node for node, other in enumerate(names) if other == name), layout.hosts / name)

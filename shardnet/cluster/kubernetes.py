@@ -1,4 +1,4 @@
-"""Manifests that run a new network on a Kubernetes cluster: a pod for each node."""
+"""Writes the manifests that run a new network on Kubernetes, with one pod per node."""
 
 from __future__ import annotations
 
@@ -20,21 +20,17 @@ from shardnet.cluster.layout import Layout, Options, replace_file
 
 NAME = "shardnet"
 OBJECT_BYTES_MAX = 1024 * 1024
-"""Of all values in a ConfigMap or Secret."""
+"""Kubernetes' limit on the total size of the values in a ConfigMap or Secret."""
 _LABELS = {"app.kubernetes.io/name": NAME}
 _CONFIG, _KEYS, _DATA = "/etc/shardnet", "/run/shardnet", "/opt/shardnet/data"
-"""Folders in a container; the last is the one that the image prepares."""
+"""Mount points in the container for configuration, keys and data. The image creates the data folder."""
 _KEY_FILES = ("node.key", "validator-keys.json")
 _USER = 10001
-"""Of the image."""
+"""User id that the container image runs as."""
 
 
 def write_manifests(out: Path, options: Options, image: str) -> Genesis:
-    """Makes a new network, and writes its manifests into a folder that holds none.
-
-    Raises:
-        InvalidConfig: names the option that is wrong.
-    """
+    """Generate a network, write its manifests into `out` and return its genesis. Raise `InvalidConfig` for an invalid option."""
     if not image or any(letter.isspace() for letter in image):
         raise InvalidConfig("--image", f"{image!r} is not the name of an image: write it as registry.example/shardnet:1.0")
     network, keys = out / "network.yaml", out / "keys.yaml"
@@ -57,7 +53,7 @@ def write_manifests(out: Path, options: Options, image: str) -> Genesis:
     shared = _object("v1", "ConfigMap", NAME, immutable=True, data=config)
     budget = _object("policy/v1", "PodDisruptionBudget", NAME, spec={"maxUnavailable": 1, "selector": {"matchLabels": _LABELS}})
     replace_file(network, _dump([shared, *_services(options), budget, _pods(options, image)]))
-    # apart, because clusters without the Prometheus operator refuse it
+    # In a separate folder, because clusters without the Prometheus operator reject it.
     (out / "monitoring").mkdir(exist_ok=True)
     replace_file(out / "monitoring" / "podmonitor.yaml", _dump([_monitor()]))
     return genesis
@@ -68,14 +64,14 @@ def _pod(node: int) -> str:
 
 
 def _settings(layout: Layout, options: Options, node: int) -> str:
-    """A node's configuration. All have the same ports, because each pod has an address of its own."""
+    """Return a node's configuration as TOML. All nodes use the same ports, because each pod has its own address."""
     settings = tomllib.loads(layout.config(node).read_text())
     key_file, validators_file = _KEY_FILES
     return tomli_w.dumps(settings | {
         "genesis": "genesis.json", "data_dir": _DATA, "node_key": f"{_KEYS}/{key_file}", "validator_keys": f"{_KEYS}/{validators_file}",
         "rpc_port": options.rpc_port, "p2p_port": options.p2p_port, "metrics_port": options.metrics_port,
         "peers": [peer | {"port": options.p2p_port} for peer in settings["peers"]],
-        # clients use names that the cluster's namespaces and ingresses give
+        # Clients use host names that depend on the cluster's namespaces and ingresses.
         "allowed_hosts": ["*"],
     })  # fmt: skip
 
@@ -90,12 +86,12 @@ def _ports(options: Options) -> dict[str, int]:
 
 
 def _services(options: Options) -> Iterable[dict[str, Any]]:
-    """The names by which the pods find one another, also before they are ready; and one address for clients."""
+    """Yield the headless Service through which pods find each other, even before they are ready, and the Service for clients."""
     ports = [{"name": name, "port": port, "targetPort": name} for name, port in _ports(options).items()]
     yield _object("v1", "Service", NAME, spec={
         "clusterIP": "None", "publishNotReadyAddresses": True, "selector": _LABELS, "ports": ports,
     })  # fmt: skip
-    # a client that stays with one node reads what it has written
+    # Session affinity keeps a client on one node, so that it reads its own writes.
     yield _object("v1", "Service", f"{NAME}-rpc", spec={
         "sessionAffinity": "ClientIP", "selector": _LABELS, "ports": [port for port in ports if port["name"] != "p2p"],
     })  # fmt: skip
@@ -106,12 +102,12 @@ def _pods(options: Options, image: str) -> dict[str, Any]:
     return _object("apps/v1", "StatefulSet", NAME, spec={
         "serviceName": NAME,
         "replicas": options.nodes,
-        # no node is ready before more than two thirds of them run
+        # No node becomes ready until more than two thirds of them run.
         "podManagementPolicy": "Parallel",
         "selector": {"matchLabels": _LABELS},
         "template": {"metadata": {"labels": _LABELS}, "spec": {
             "automountServiceAccountToken": False,
-            # the cluster would set variables such as SHARDNET_RPC_PORT, which the node takes for its own
+            # Otherwise Kubernetes sets variables such as SHARDNET_RPC_PORT, which the node would read as settings.
             "enableServiceLinks": False,
             "terminationGracePeriodSeconds": 15,
             "securityContext": {
@@ -143,7 +139,7 @@ def _container(options: Options, image: str) -> dict[str, Any]:
         "ports": [{"name": name, "containerPort": port} for name, port in _ports(options).items()],
         "startupProbe": _probe("/health", 2, 150),
         "readinessProbe": _probe("/ready", 5, 3),
-        # not /health: a start cures none of its problems, and would take more nodes away from chains that wait for them
+        # Not /health: a restart fixes none of its problems, and would take more nodes away from stalled chains.
         "livenessProbe": _probe("/metrics", 30, 5),
         "securityContext": {"allowPrivilegeEscalation": False, "capabilities": {"drop": ["ALL"]}},
         "volumeMounts": [
@@ -162,10 +158,10 @@ def _monitor() -> dict[str, Any]:
 
 
 class _Dumper(yaml.SafeDumper):
-    """Writes text so that every reader of YAML takes it for text, whichever version it follows: 1e3 is a number for some."""
+    """YAML dumper that quotes ambiguous strings such as 1e3, which some YAML versions read as numbers."""
 
     def ignore_aliases(self, data: Any) -> bool:
-        """Nothing is written as a reference."""
+        """Disable YAML anchors and aliases, so that repeated values are written in full."""
         return True
 
 

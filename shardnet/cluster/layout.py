@@ -1,7 +1,4 @@
-"""A network's folder: where things are in it, and the options it was made with.
-
-Kept light: `shardnet up` watches with it, and a second `up` must be quick.
-"""
+"""The paths in a network's folder, and the network's options. Imports little, so that `shardnet up` restarts quickly."""
 
 from __future__ import annotations
 
@@ -20,24 +17,24 @@ from primitives.texts import decode_text
 from shardnet.client.hints import own_command
 
 NODES_MAX = 100
-"""Ports of node i start at `rpc_port + 100 i`; more nodes than that belong on more machines."""
+"""Maximum number of nodes. Each takes a range of 100 JSON-RPC ports, and larger networks belong on several machines."""
 RPC_PORTS_PER_NODE = 100
 SHARDS_MAX = 32
 SEATS_MIN = 4
-"""Of a shard, as in `consensus.beacon.seats`, which would be slow to import here."""
+"""Minimum size of a shard's committee. Copied from `consensus.beacon.seats`, which is slow to import."""
 GENESIS_OPTIONS = (
     "nodes", "validators_per_node", "shards", "block_time_ms", "idle_block_time_ms", "epoch_length", "gas_limit", "chain_id_base",
     "committees",
 )  # fmt: skip
-"""Cannot change once there is a genesis."""
+"""Fields of `Options` that cannot change once the genesis file exists."""
 _DERIVED_FIELDS = ("only", "hosts")
-"""Fields of `Options` that are not stored, because the folder shows them."""
+"""Fields of `Options` that are derived from the folder's contents instead of being stored."""
 _FLAGS = {"block_time_ms": "--block-time", "idle_block_time_ms": "--idle-block-time", "listen_host": "--host"}
 
 
 @dataclass(frozen=True, slots=True)
 class Options:
-    """What a network is made with."""
+    """The options of a local network: its size, timing and ports."""
 
     nodes: int = 4
     validators_per_node: int = 1
@@ -48,65 +45,61 @@ class Options:
     gas_limit: int = 150_000_000
     chain_id_base: int = 735_700
     committees: str = "auto"
-    """`everyone`, `sampled`, or `auto`, which `is_sampled` settles when the genesis file is written."""
+    """How shard committees are chosen: `everyone`, `sampled` or `auto`. `is_sampled` resolves `auto` at genesis."""
     listen_host: str = "127.0.0.1"
     rpc_port: int = 8545
-    """Of shard 0 at node 0."""
+    """JSON-RPC port of shard 0 on node 0. The other JSON-RPC ports are derived from it."""
     p2p_port: int = 9000
     metrics_port: int = 9100
     only: tuple[int, ...] | None = None
-    """The nodes in the folder, if others run on other machines; None: it has all nodes."""
+    """The nodes in this folder if the rest run on other machines, or None if the folder has all nodes."""
     hosts: tuple[str, ...] | None = None
-    """The machine of each node, if all nodes in the folder run on copies of it; None: they run here."""
+    """The host of each node if the folder was generated for several machines, or None if the nodes run here."""
 
     @property
     def is_sampled(self) -> bool:
-        """Whether a new network has sampled committees: with `auto` from 2 shards on, if each can have 4 nodes of its own."""
+        """Whether a new network samples its committees. With `auto`, it does if it has at least 2 shards and 4 nodes per shard."""
         if self.committees == "auto":
             return self.shards >= 2 and self.nodes >= SEATS_MIN * self.shards
         return self.committees == "sampled"
 
     @property
     def here(self) -> Sequence[int]:
-        """The nodes in the folder."""
+        """The numbers of the nodes whose files are in this folder."""
         return range(self.nodes) if self.only is None else self.only
 
     def rpc_port_of(self, node: int, shard: int = 0) -> int:
-        """JSON-RPC port of a shard at a node."""
+        """Return the JSON-RPC port on which a node serves a shard."""
         return self.rpc_port + RPC_PORTS_PER_NODE * node + shard
 
     def ports_of(self, node: int) -> list[tuple[int, str]]:
-        """Every port of a node, with the option that moves it."""
+        """Return all ports of a node, each with the command-line option that changes it."""
         ports = [(self.rpc_port_of(node, shard), "--rpc-port") for shard in range(self.shards)]
         return [*ports, (self.p2p_port + node, "--p2p-port"), (self.metrics_port + node, "--metrics-port")]
 
     @property
     def dial_host(self) -> str:
-        """Address at which this machine reaches nodes that run on it."""
+        """The address for connecting to nodes on this machine: the listen address, or loopback if that is a wildcard."""
         return {"0.0.0.0": "127.0.0.1", "::": "::1"}.get(self.listen_host, self.listen_host)
 
     def host_of(self, node: int) -> str:
-        """Address at which this machine reaches a node, as it is written before a port."""
+        """Return the host for connecting to a node, with brackets around an IPv6 address."""
         return _bracketed(self.dial_host if self.hosts is None else self.hosts[node])
 
     def url(self, node: int, shard: int = 0) -> str:
-        """JSON-RPC address of a shard at a node."""
+        """Return the JSON-RPC URL at which a node serves a shard."""
         return f"http://{self.host_of(node)}:{self.rpc_port_of(node, shard)}"
 
     def explorer_url(self, node: int) -> str:
-        """The page that a node serves of its network."""
+        """Return the URL of a node's block explorer."""
         return f"http://{self.host_of(node)}:{self.metrics_port + node}/"
 
     def metrics_url(self, node: int) -> str:
-        """Where a node's metrics are."""
+        """Return the URL of a node's Prometheus metrics."""
         return f"http://{self.host_of(node)}:{self.metrics_port + node}/metrics"
 
     def check(self) -> None:
-        """Refuses what no network can be made with.
-
-        Raises:
-            InvalidConfig: names the option.
-        """
+        """Raise `InvalidConfig` if an option is out of range or two ports collide."""
         for name, least, most in (
             ("nodes", 1, NODES_MAX), ("validators_per_node", 1, 64), ("shards", 1, SHARDS_MAX), ("block_time_ms", 100, 600_000),
             ("idle_block_time_ms", self.block_time_ms, 3_600_000), ("epoch_length", 4, 100_000), ("gas_limit", 1_000_000, 2**40),
@@ -137,72 +130,68 @@ def _bracketed(host: str) -> str:
 
 
 def flag(name: str) -> str:
-    """The command-line option that sets a field of `Options`."""
+    """Return the command-line option that sets the given field of `Options`."""
     return _FLAGS.get(name, "--" + name.replace("_", "-"))
 
 
 @dataclass(frozen=True, slots=True)
 class Layout:
-    """Places in a network's folder."""
+    """The paths of the files in a network's folder."""
 
     folder: Path
 
     @property
     def genesis(self) -> Path:
-        """What all nodes agree on."""
+        """Path of the genesis file."""
         return self.folder / "genesis.json"
 
     @property
     def network(self) -> Path:
-        """The options, for the commands that act on this folder."""
+        """Path of the file that stores the network's options for later commands."""
         return self.folder / "network.json"
 
     @property
     def hosts(self) -> Path:
-        """Has a folder for each machine, to be copied there."""
+        """Path of the directory with one folder to copy to each machine."""
         return self.folder / "hosts"
 
     @property
     def state(self) -> Path:
-        """What the supervisor says of itself."""
+        """Path of the file in which the supervisor records its process id and state."""
         return self.folder / "supervisor.json"
 
     @property
     def supervisor_log(self) -> Path:
-        """What a detached supervisor prints."""
+        """Path of the file that receives a detached supervisor's output."""
         return self.folder / "supervisor.log"
 
     @property
     def lock(self) -> Path:
-        """Held by the supervisor that runs this folder."""
+        """Path of the lock file that the running supervisor holds."""
         return self.folder / "supervisor.lock"
 
     def node(self, index: int) -> Path:
-        """A node's folder."""
+        """Return the path of a node's folder."""
         return self.folder / f"node-{index}"
 
     def config(self, index: int) -> Path:
-        """A node's configuration."""
+        """Return the path of a node's configuration file."""
         return self.node(index) / "node.toml"
 
     def node_key(self, index: int) -> Path:
-        """A node's identity towards its peers."""
+        """Return the path of the key that identifies a node to its peers."""
         return self.node(index) / "node.key"
 
     def validator_keys(self, index: int) -> Path:
-        """The keys of a node's validators."""
+        """Return the path of the file with a node's validator keys."""
         return self.node(index) / "validator-keys.json"
 
     def peer_id(self, index: int) -> Path:
-        """The name that goes with a node's key, for the commands that tell where to join."""
+        """Return the path of the file with a node's peer id, which commands read to print its peer address."""
         return self.node(index) / "node.id"
 
     def peer_address(self, options: Options, index: int) -> str:
-        """What another node is told to join at this one.
-
-        Raises:
-            StartupRefused: the folder does not say it.
-        """
+        """Return a node's peer address as HOST:PORT:PEERID. Raise `StartupRefused` if its peer id cannot be read."""
         try:
             peer_id = self.peer_id(index).read_text().strip()
         except OSError as error:
@@ -211,22 +200,18 @@ class Layout:
         return f"{options.host_of(index)}:{options.p2p_port + index}:{peer_id}"
 
     def log(self, index: int) -> Path:
-        """What a node says; its older parts are `node.log.1`, ..."""
+        """Return the path of a node's log. Rotated files are named `node.log.1` and so on."""
         return self.node(index) / "node.log"
 
     def output(self, index: int) -> Path:
-        """What a node prints apart from its log: why it did not start, or a crash of the interpreter."""
+        """Return the path of a node's standard output and error, which show startup failures and interpreter crashes."""
         return self.node(index) / "node.out"
 
 
 def read_options(layout: Layout) -> Options | None:
-    """The options of the network in a folder; None when there is none.
-
-    Raises:
-        StartupRefused: there is half of one.
-    """
+    """Return the options of the network in a folder, or None if it has none. Raise `StartupRefused` if its files are damaged."""
     if is_copied(layout):
-        # not before it is needed: it parses more
+        # The options must be reconstructed from the other files, which is slower.
 
         return read_copied(layout)
     try:
@@ -236,38 +221,34 @@ def read_options(layout: Layout) -> Options | None:
     except FileNotFoundError:
         return None
     except (OSError, ValueError, KeyError, TypeError) as error:
-        raise StartupRefused(f"{layout.network} cannot be used ({error}): delete it, the other files say the same") from error
+        raise StartupRefused(f"{layout.network} cannot be used ({error}): delete it, it can be recreated from the other files") from error
 
 
 def read_hosts(layout: Layout) -> tuple[str, ...] | None:
-    """The machine of each node, if `shardnet genesis` has written folders for several."""
+    """Return the host of each node if `shardnet genesis` wrote folders for several machines, else None."""
     found = {int(path.name.removeprefix("node-")): path.parent.name for path in layout.hosts.glob("*/node-*")}
     return tuple(found[node] for node in sorted(found)) if len(set(found.values())) > 1 else None
 
 
 def how_to_start(layout: Layout) -> str:
-    """What to do to have the nodes of a folder run."""
+    """Return advice on how to start the nodes of a folder, for use in error messages."""
     if read_hosts(layout) is not None:
         return f"start each machine's nodes there, from its copy of a folder in {layout.hosts}"
     return f"start the network with {own_command('up', layout.folder)}"
 
 
 def how_to_rebuild(layout: Layout) -> str:
-    """What to do when files of a node were deleted."""
+    """Return advice on how to restore a node's deleted files, for use in error messages."""
     return f"to write the missing files again, run {own_command('down', layout.folder)} and {own_command('up', layout.folder)}"
 
 
 def is_copied(layout: Layout) -> bool:
-    """Whether a folder has a genesis file and perhaps nodes, but not the options: copies for another machine have none."""
+    """Return whether the folder has a genesis file but no stored options, as a copy made for another machine does."""
     return layout.genesis.exists() and not layout.network.exists()
 
 
 def require_options(layout: Layout) -> Options:
-    """The options of the network in a folder.
-
-    Raises:
-        StartupRefused: there is none.
-    """
+    """Return the options of the network in a folder. Raise `StartupRefused` if there is no network."""
     options = read_options(layout)
     if options is None:
         up = own_command("up", layout.folder)
@@ -276,13 +257,13 @@ def require_options(layout: Layout) -> Options:
 
 
 def write_options(layout: Layout, options: Options) -> None:
-    """Records the options; the file appears whole or not at all."""
+    """Store the network's options in its folder, atomically."""
     stored = {name: value for name, value in asdict(options).items() if name not in _DERIVED_FIELDS}
     replace_file(layout.network, json.dumps(stored, indent=2) + "\n")
 
 
 def replace_file(path: Path, text: str, mode: int = 0o644) -> None:
-    """Writes a file that appears whole or not at all, whoever else writes it at the same time."""
+    """Write a file atomically, even if other processes write it at the same time."""
     handle, draft = tempfile.mkstemp(prefix=path.name + ".", suffix=".new", dir=path.parent)
     try:
         with open(handle, "w") as file:
@@ -295,7 +276,7 @@ def replace_file(path: Path, text: str, mode: int = 0o644) -> None:
 
 
 def new_options(given: dict[str, Any], base: Options = _DEFAULTS) -> Options:
-    """The options of a new network, those of `base` where none is given; an idle one is never faster than a busy one."""
+    """Return `base` overridden by `given`. Unless it is given, the idle block time is raised to at least the block time."""
     options = replace(base, **given)
     if "idle_block_time_ms" not in given and options.block_time_ms > options.idle_block_time_ms:
         options = replace(options, idle_block_time_ms=options.block_time_ms)
@@ -303,17 +284,16 @@ def new_options(given: dict[str, Any], base: Options = _DEFAULTS) -> Options:
 
 
 def fresh_options(layout: Layout, given: dict[str, Any]) -> Options:
-    """The options of a new network in a folder: those it had, where none is given.
+    """Return the options for a new network in a folder: those given, with the folder's previous options as defaults.
 
-    Raises:
-        StartupRefused: the folder has the keys of some nodes of a network that runs on other machines too.
+    Raises `StartupRefused` if the folder holds keys of a network that also runs on other machines.
     """
     try:
         stored = read_options(layout)
     except StartupRefused:
         if is_copied(layout):
             raise
-        # half of a network is what a new one is made to get rid of
+        # Starting fresh is the way to replace a damaged network.
         stored = None
     if stored is not None and stored.only is not None:
         raise StartupRefused(
@@ -324,18 +304,17 @@ def fresh_options(layout: Layout, given: dict[str, Any]) -> Options:
 
 
 def merge_options(stored: Options, given: dict[str, Any]) -> Options:
-    """The options of a second start: those stored, with what was given anew.
+    """Return the options for a restart: the stored ones, overridden by those given.
 
-    Raises:
-        StartupRefused: another value for an option of genesis, or for any option if other machines run the other nodes.
+    Raises `StartupRefused` if a genesis option changes, or if any option changes in a network that spans several machines.
     """
     if stored.only is not None and replace(stored, **given) != stored:
         raise StartupRefused("other machines run nodes of this network too: leave out options of the network, change ports in node.toml")
     for name in GENESIS_OPTIONS:
         if name in given and given[name] != getattr(stored, name):
             raise StartupRefused(
-                f"this network was made with {flag(name)} {_shown(name, getattr(stored, name))}, not {_shown(name, given[name])}: "
-                f"leave {flag(name)} out to go on with it, choose another --data-dir for a second network, or start over with --fresh"
+                f"this network was created with {flag(name)} {_shown(name, getattr(stored, name))}, not {_shown(name, given[name])}: "
+                f"leave {flag(name)} out to resume it, choose another --data-dir for a second network, or start over with --fresh"
             )
     return replace(stored, **given)
 
@@ -345,11 +324,7 @@ def _shown(name: str, value: object) -> str:
 
 
 def read_copied(layout: Layout) -> Options:
-    """The options of a network, from its genesis file and one of the nodes that were copied with it.
-
-    Raises:
-        StartupRefused: there is no node, or its files cannot be used.
-    """
+    """Reconstruct a network's options from its genesis file and one node's files. Raise `StartupRefused` if they are unusable."""
     found = [re.fullmatch(r"node-(\d+)", path.parent.name) for path in layout.folder.glob("node-*/node.toml")]
     nodes = tuple(sorted(int(name[1]) for name in found if name))
     if not nodes:

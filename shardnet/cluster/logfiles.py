@@ -1,4 +1,4 @@
-"""Reads the logs of a network: across the parts of each node's log, and all nodes by time."""
+"""Reads and follows the logs of a network's nodes, across rotated files and merged by time."""
 
 from __future__ import annotations
 
@@ -17,27 +17,27 @@ from node.monitoring.logs import rotated
 from shardnet.cluster.layout import Layout
 
 FOLLOW_SECONDS = 0.25
-"""Between two looks at a log."""
+"""Interval at which a followed log is polled for new lines."""
 READ_BYTES_MAX = 1024 * 1024
-"""Read of one log at once while it is followed."""
+"""Maximum amount read from one followed log per poll."""
 BRACKETS_MAX = 500
-"""Opening brackets of a line that is parsed; a log's own lines nest lists at most."""
+"""Maximum number of opening brackets in a line that is parsed as JSON. Real log lines are only shallowly nested."""
 _TIME = re.compile(r'(?:\{"time": ")?(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z)')
-"""At the start of a line, in either format."""
+"""Matches the timestamp at the start of a text or JSON log line."""
 
 
 class Line(NamedTuple):
-    """What one node said."""
+    """One line of a node's log."""
 
     time: str
-    """Of the line, or of the last line before it that has one."""
+    """The line's timestamp. A line without one inherits that of the previous line."""
     node: int
     text: str
 
 
 def parse_line(text: str) -> str | dict[str, object]:
-    """The object that a line of a JSON log is; any other line as it stands."""
-    # the parser goes as deep as it is led, and libraries have raised the limit that would stop it
+    """Parse a JSON log line into a dictionary. Return any other line unchanged."""
+    # Deep nesting could overflow the parser's stack, because libraries have raised the recursion limit.
     if not text.startswith('{"time": ') or text.count("[") + text.count("{") > BRACKETS_MAX:
         return text
     try:
@@ -48,12 +48,12 @@ def parse_line(text: str) -> str | dict[str, object]:
 
 
 def has_log(layout: Layout, node: int) -> bool:
-    """Whether there is anything to read of a node."""
+    """Return whether a node has written any log or output."""
     return bool(rotated(layout.log(node))) or any(path.exists() and path.stat().st_size for path in (layout.log(node), layout.output(node)))
 
 
 def read_lines(layout: Layout, nodes: Iterable[int], count: int) -> list[Line]:
-    """The last lines of each node, merged by time."""
+    """Return the last `count` lines of each node, merged by time."""
     return list(heapq.merge(*(_lines_of(layout, node, count) for node in nodes)))
 
 
@@ -70,7 +70,7 @@ def _lines_of(layout: Layout, node: int, count: int) -> list[Line]:
     output = layout.output(node)
     printed = _tail(output, count)
     if printed:
-        # printed by a process that ended with it
+        # A process prints this output just before it exits, so the file's time fits all lines.
         at = datetime.fromtimestamp(output.stat().st_mtime, UTC).strftime("%Y-%m-%dT%H:%M:%S.%f")[:-3] + "Z"
         lines = sorted([*lines, *(Line(at, node, text) for text in printed)], key=lambda line: line.time)
     return lines[-count:] if count else []
@@ -85,13 +85,13 @@ def _tail(path: Path, count: int) -> list[str]:
 
 
 class LogFollower:
-    """Goes on reading where each node's log ends now, and from one part of it to the next."""
+    """Follows the logs of several nodes from their current end, across rotations, like `tail -F`."""
 
     def __init__(self, layout: Layout, nodes: Iterable[int]) -> None:
         self._logs = {node: _FollowedLog(layout.log(node)) for node in nodes}
 
     def lines(self) -> Iterator[tuple[int, str]]:
-        """Line after line, without end."""
+        """Yield the node number and text of each new log line, forever."""
         while True:
             for node, log in self._logs.items():
                 for text in log.new_lines():
@@ -99,13 +99,13 @@ class LogFollower:
             time.sleep(FOLLOW_SECONDS)
 
     def close(self) -> None:
-        """Ends reading."""
+        """Close all log files."""
         for log in self._logs.values():
             log.close()
 
 
 class _FollowedLog:
-    """A log that is followed, wherever its file is moved to."""
+    """One log file that is followed across rotations."""
 
     def __init__(self, path: Path) -> None:
         self._path = path
@@ -115,15 +115,14 @@ class _FollowedLog:
             self._file.seek(0, os.SEEK_END)
 
     def new_lines(self) -> list[str]:
-        """What was said since."""
+        """Return the complete lines written since the last call."""
         lines = self._read()
-        # set aside: what was still written to it is read, then the new one from its start
+        # After a rotation, finish the old file first, then read the new one from its start.
         if not lines and self._was_rotated() and self._reopen():
             lines = self._read()
         return lines
 
     def close(self) -> None:
-        """Ends reading."""
         if self._file is not None:
             self._file.close()
 

@@ -1,4 +1,4 @@
-"""How likely a full draw of sampled committees puts too many byzantine validators on one shard (PROTOCOL 3)."""
+"""Computes the odds that sampling puts too many byzantine validators on a shard (docs/reference/performance.md#size-of-a-network)."""
 
 from __future__ import annotations
 
@@ -8,24 +8,24 @@ from random import Random
 from consensus.beacon.seats import SEATS_MIN, draw_seats, sizes
 
 TRIALS = 2_000
-"""Where validators serve several shards, which no formula here covers."""
+"""Number of random trials used when validators serve several shards, a case that the exact formula does not cover."""
 SHOWN_MAX = 12
 
 
 def tolerated(validators: int) -> int:
-    """Byzantine validators of equal stake that a committee tolerates: fewer than a third."""
+    """Return how many byzantine validators of equal stake a committee of this size tolerates: fewer than a third."""
     return (validators - 1) // 3
 
 
 def chances_of_bad_committee(validators: int, shards: int) -> list[float]:
-    """Chance that a third or more of the members of some committee are byzantine after a full draw.
+    """Return the probability that some committee is at least one third byzantine after all seats are drawn.
 
-    Returns one for each number of byzantine validators: 1, 2, ... up to the most that the beacon chain tolerates.
+    The list has one entry for each number of byzantine validators, from 1 up to the most that the beacon chain tolerates.
     """
     if validators < SEATS_MIN * shards:
         return _estimate_by_trials(validators, shards)
     most = tolerated(validators)
-    # Number of ways to choose 0, 1, ... byzantine validators, so that each shard gets less than a third.
+    # Count the ways to choose 0, 1, ... byzantine validators so that each shard gets less than a third.
     ways = [1]
     for size in sizes(validators, shards):
         here = [comb(size, count) for count in range(tolerated(size) + 1)]
@@ -39,7 +39,7 @@ def chances_of_bad_committee(validators: int, shards: int) -> list[float]:
 
 
 def _estimate_by_trials(validators: int, shards: int) -> list[float]:
-    """The same by trial: each time the validators of one draw become byzantine one after the other, in random order."""
+    """Estimate the odds of a compromised committee by making validators byzantine one by one, in many random orders."""
     random, most, seats = Random(1), tolerated(validators), draw_seats(range(validators), shards, bytes(32))
     serves = [[shard for shard, committee in enumerate(seats) if index in committee] for index in range(validators)]
     bad = [0] * (most + 1)
@@ -56,7 +56,7 @@ def _estimate_by_trials(validators: int, shards: int) -> list[float]:
 
 
 def describe_odds(validators: int, shards: int) -> str:
-    """The chances in a sentence, for at most `SHOWN_MAX` numbers of byzantine validators."""
+    """Describe the odds of a compromised committee in one sentence, for at most `SHOWN_MAX` counts of byzantine validators."""
     chances = list(enumerate(chances_of_bad_committee(validators, shards), 1))
     step = -(-len(chances) // SHOWN_MAX) or 1
     shown = ", ".join(f"{count}: {_percent(chance)}" for count, chance in chances[::-step][::-1])

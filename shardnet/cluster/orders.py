@@ -1,4 +1,4 @@
-"""Gives orders to a running node, one after the other; node/faults/chaos.py carries them out."""
+"""Sends fault orders to a running node, one at a time: writes a file and signals the node. `node.faults.chaos` applies them."""
 
 from __future__ import annotations
 
@@ -20,25 +20,21 @@ from shardnet.cluster.layout import Layout, Options, replace_file
 from shardnet.cluster.processes import explain_unresponsive, is_paused
 
 LOCK_FILE = "chaos.lock"
-"""Held by the command that gives the node an order, and names its process."""
+"""Lock file that a command holds while it sends a node a fault order. Contains the command's process id."""
 ORDER_TIMEOUT_SECONDS = 5.0
-"""For a node to answer, and then to take an order."""
+"""Time allowed for a node to respond to a health check, and again for it to accept a fault order."""
 LOCK_TIMEOUT_SECONDS = 30.0
-"""For the commands that were there before: each has its turn for twice `ORDER_TIMEOUT_SECONDS` at most."""
+"""Time to wait for other commands to release a node's order lock. Each holds it for at most twice `ORDER_TIMEOUT_SECONDS`."""
 POLL_SECONDS = 0.05
 
 
 class OrderNotAccepted(UserError):
-    """A node takes no order."""
+    """A fault order could not be delivered to a node."""
 
 
 @contextmanager
 def order_lock(layout: Layout, node: int) -> Iterator[None]:
-    """Keeps other commands from a node meanwhile, in this process and in others.
-
-    Raises:
-        OrderNotAccepted: another command has its turn for too long; it is named.
-    """
+    """Hold the exclusive right to send a node fault orders, across threads and processes. Raise `OrderNotAccepted` on timeout."""
     with (layout.node(node) / LOCK_FILE).open("a+") as lock:
         deadline = time.monotonic() + LOCK_TIMEOUT_SECONDS
         while True:
@@ -50,7 +46,7 @@ def order_lock(layout: Layout, node: int) -> Iterator[None]:
                     lock.seek(0)
                     holder = lock.read() or "unknown"
                     raise OrderNotAccepted(
-                        f"node {node} is given orders by another command (process {holder}) for more than {LOCK_TIMEOUT_SECONDS:g} s: "
+                        f"node {node} has been locked by another command (process {holder}) for more than {LOCK_TIMEOUT_SECONDS:g} s: "
                         "try again when that has ended"
                     ) from None
             time.sleep(POLL_SECONDS)
@@ -63,15 +59,13 @@ def order_lock(layout: Layout, node: int) -> Iterator[None]:
 def send_order(
     layout: Layout, options: Options, node: int, process: int, order: dict[str, object], check: Callable[[], None] | None = None
 ) -> None:
-    """Has a node carry an order out; returns when it has taken it, and `check` has found nothing wrong, before anybody else's turn.
+    """Send a fault order to a node and wait until it is accepted. Then call `check`, still holding the node's order lock.
 
-    Raises:
-        OrderNotAccepted: it does not take it: then nothing of it is left.
-        UserError: as `check` raises it.
+    Raises `OrderNotAccepted`, after withdrawing the order, if the node does not accept it.
     """
     path = layout.node(node) / ORDER_FILE
     with order_lock(layout, node):
-        # before it answers nobody there waits for the signal, which would end it
+        # Until the node responds, it has no handler for the signal, which would kill it.
         _await(layout, node, process, lambda: fetch_health(options, node) is not None)
         replace_file(path, json.dumps(order), mode=0o600)
         try:
@@ -82,7 +76,7 @@ def send_order(
             try:
                 path.unlink()
             except FileNotFoundError:
-                return  # taken at the last moment
+                return  # Accepted at the last moment.
             raise
         finally:
             path.unlink(missing_ok=True)
@@ -96,5 +90,5 @@ def _await(layout: Layout, node: int, process: int, is_done: Callable[[], bool])
         if not psutil.pid_exists(process):
             raise OrderNotAccepted(f"node {node} (process {process}) has ended; {node_command(layout.config(node))} starts it again")
         if time.monotonic() > deadline or is_paused(process):
-            raise OrderNotAccepted(f"no order is taken: {explain_unresponsive(layout, {node: process}, node)}")
+            raise OrderNotAccepted(f"the node did not accept the order: {explain_unresponsive(layout, {node: process}, node)}")
         time.sleep(POLL_SECONDS)

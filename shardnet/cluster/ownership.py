@@ -1,4 +1,4 @@
-"""Whether a node that answers at a port is of the network in a folder: another network may have taken the ports."""
+"""Checks that the node on a port belongs to the network in a folder, because another network may have taken the port."""
 
 from __future__ import annotations
 
@@ -15,19 +15,16 @@ METHOD_UNKNOWN = -32601
 
 
 def require_same_network(layout: Layout, url: str, genesis_root: str | None, option: str | None = None) -> None:
-    """Refuses a node of another network than the one in a folder.
+    """Raise `InvalidConfig` unless the node at `url` belongs to the network in the folder.
 
-    `genesis_root` is what the node answered, None if it is no shardnet node. `option` named its address, if the folder did not.
-
-    Raises:
-        InvalidConfig: the node has another genesis.
+    `genesis_root` is what the node reported, or None if it is not a shardnet node. `option` is the option that gave the URL, if any.
     """
     if genesis_root is not None and is_genesis_of(layout, genesis_root):
         return
-    other = f"{url} answers for another network than the one in {layout.folder}"
+    other = f"{url} belongs to a different network from the one in {layout.folder}"
     if option is not None:
         raise InvalidConfig(option, f"{other}: leave it out, or name the folder of that network with --data-dir")
-    # not before it is needed: most commands look for no processes
+    # Imported late: most commands never search for processes.
     from shardnet.cluster.processes import how_to_free_port
 
     free = how_to_free_port(urlsplit(url).port or 80)
@@ -36,11 +33,7 @@ def require_same_network(layout: Layout, url: str, genesis_root: str | None, opt
 
 
 def fetch_genesis_root(client: Client) -> str | None:
-    """The genesis root of a node; None if it is no shardnet node.
-
-    Raises:
-        CallRefused, Unreachable: as the client does.
-    """
+    """Return a node's genesis root, or None if it is not a shardnet node. Other client errors propagate."""
     try:
         return str(client.call("shard_getNetwork")["genesisRoot"])
     except CallRefused as error:
@@ -50,16 +43,12 @@ def fetch_genesis_root(client: Client) -> str | None:
 
 
 def is_genesis_of(layout: Layout, genesis_root: str) -> bool:
-    """Whether a genesis root is that of the network in a folder.
-
-    Raises:
-        InvalidGenesis: the folder's genesis file cannot be used.
-    """
+    """Return whether `genesis_root` matches the folder's genesis file. Raise `InvalidGenesis` if that file is unusable."""
     try:
         values = json.loads(layout.genesis.read_bytes())
     except (OSError, ValueError):
         values = None
-    # true of every file that shardnet has written; the whole check imports much more
+    # This shortcut works for every file that shardnet wrote. The full check needs slow imports.
     canonical = json.dumps(values, sort_keys=True, separators=(",", ":")).encode()
     if genesis_root == "0x" + sha256(canonical).hex():
         return True

@@ -1,4 +1,4 @@
-"""Node processes: starting, finding, stopping, and what they said last."""
+"""Starts, finds and stops node processes, and checks their ports."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ from shardnet.cluster.environment import node_environment
 from shardnet.cluster.layout import Layout, Options, how_to_rebuild, how_to_start
 
 STOP_TIMEOUT_SECONDS = 9.0
-"""From SIGTERM to SIGKILL; with the rest it stays below the ten seconds that a stop may take."""
+"""Grace period between SIGTERM and SIGKILL, chosen so that a whole shutdown takes less than ten seconds."""
 _TAIL_BYTES = 16 * 1024
 _MODULE = "shardnet"
 _RELEASED_MODULE = "node.cli.main"
@@ -29,9 +29,9 @@ _RELEASED_MODULE = "node.cli.main"
 
 
 def start_node(layout: Layout, index: int, before: Mapping[str, str] | None = None) -> subprocess.Popen[bytes]:
-    """Starts a node in a process group of its own, so that Ctrl-C reaches it through its supervisor alone.
+    """Start a node in its own process group, so that Ctrl-C reaches it only through the supervisor.
 
-    `before` is the environment that the node ran with, if it is to have the same again.
+    To restart a node with its previous environment, pass that as `before`.
     """
     environment = node_environment(os.environ) if before is None else dict(before)
     environment["SHARDNET_LOG_FILE"] = str(layout.log(index).absolute())
@@ -46,7 +46,7 @@ def start_node(layout: Layout, index: int, before: Mapping[str, str] | None = No
 
 
 def stop_nodes(processes: Iterable[subprocess.Popen[bytes]]) -> list[int]:
-    """Stops processes in order where they can, by force where they cannot; the ids of those that were forced."""
+    """Stop child processes with SIGTERM, and kill those that time out. Return the ids of the killed ones."""
     running = [process for process in processes if process.poll() is None]
     for process in running:
         process.terminate()
@@ -70,7 +70,7 @@ def _kill_group(pid: int) -> None:
 
 
 def last_lines(path: Path, count: int) -> list[str]:
-    """The last lines of a log."""
+    """Return the last `count` non-empty lines of a file, or an empty list if it cannot be read."""
     try:
         with path.open("rb") as file:
             file.seek(max(0, path.stat().st_size - _TAIL_BYTES))
@@ -81,7 +81,7 @@ def last_lines(path: Path, count: int) -> list[str]:
 
 
 def find_nodes(layout: Layout, options: Options) -> dict[int, int]:
-    """Process ids of the nodes that run on a folder, whoever started them."""
+    """Return the process id of each running node of a folder, by node number, whoever started it."""
     configs = {str(layout.config(index).resolve()): index for index in options.here}
     found: dict[int, int] = {}
     for process in sorted(psutil.process_iter(), key=lambda process: process.pid):
@@ -95,22 +95,22 @@ def find_nodes(layout: Layout, options: Options) -> dict[int, int]:
 
 
 def explain_unresponsive(layout: Layout, running: Mapping[int, int], node: int) -> str:
-    """Why a node of a folder does not answer, and what to do about it; `running` is what `find_nodes` found."""
+    """Explain why a node does not respond and what the user can do. `running` is the result of `find_nodes`."""
     if not running:
         return how_to_start(layout)
     if node not in running and not layout.config(node).exists():
         return f"the files of node {node} were deleted; {how_to_rebuild(layout)}"
     if node not in running:
-        return f"node {node} does not run, start it again with {node_command(layout.config(node))}"
+        return f"node {node} is not running, restart it with {node_command(layout.config(node))}"
     process = running[node]
     if is_paused(process):
-        return f"node {node} (process {process}) stands still until its pause ends, or until kill -CONT {process}"
+        return f"node {node} (process {process}) is paused until its pause ends, or until kill -CONT {process}"
     logs = own_command(f"logs --node {node}", layout.folder)
     return f"node {node} (process {process}) does not answer, it is starting or very busy, {logs} tells more"
 
 
 def is_paused(process: int) -> bool:
-    """Whether a process was told to stand still, and not yet to go on."""
+    """Return whether a process is suspended, for example by SIGSTOP."""
     try:
         return psutil.Process(process).status() == psutil.STATUS_STOPPED
     except psutil.Error:
@@ -118,7 +118,7 @@ def is_paused(process: int) -> bool:
 
 
 def environment_of(process: int) -> dict[str, str] | None:
-    """The variables that a process was started with; None if they cannot be read."""
+    """Return the environment that a process was started with, or None if it cannot be read."""
     try:
         return psutil.Process(process).environ()
     except psutil.Error:
@@ -126,7 +126,7 @@ def environment_of(process: int) -> dict[str, str] | None:
 
 
 def _config_of(words: list[str], process: psutil.Process) -> str | None:
-    """The configuration that a command line runs a node with."""
+    """Return the configuration path in a `shardnet node` command line, or None for any other command."""
     is_ours = any(word == _RELEASED_MODULE or Path(word).name == _MODULE for word in words[:4])
     if not is_ours or "node" not in words:
         return None
@@ -138,7 +138,7 @@ def _config_of(words: list[str], process: psutil.Process) -> str | None:
 
 
 def terminate(pids: Iterable[int]) -> list[int]:
-    """Stops processes that need not be children of this one; the ids of those that had to be forced."""
+    """Stop any processes with SIGTERM, and kill those that time out. Return the ids of the killed ones."""
     processes = []
     for pid in pids:
         try:
@@ -155,11 +155,7 @@ def terminate(pids: Iterable[int]) -> list[int]:
 
 
 def require_free_ports(options: Options) -> None:
-    """Refuses a start whose ports somebody holds, before anything is started.
-
-    Raises:
-        StartupRefused: names the port and the option that moves it.
-    """
+    """Raise `StartupRefused` if a port of the network cannot be opened. The error names the option that changes the port."""
     for node in options.here:
         for port, option in options.ports_of(node):
             try:
@@ -179,7 +175,7 @@ def require_free_ports(options: Options) -> None:
 
 
 def how_to_free_port(port: int) -> str:
-    """How to free a port."""
+    """Return advice on how to free a port, naming the process or network that holds it if known."""
     try:
         listening = [
             connection
@@ -188,12 +184,12 @@ def how_to_free_port(port: int) -> str:
         ]
         process = next((psutil.Process(connection.pid) for connection in listening if connection.pid is not None), None)
         if process is None:
-            return "stop what holds it"
+            return "stop the process that holds it"
         config = _config_of(process.cmdline(), process)
         if config is None:
             return f"stop process {process.pid} ({process.name()}), which holds it"
     except psutil.Error:
-        return "stop what holds it"
+        return "stop the process that holds it"
     folder = Path(config).parent.parent
     if not Layout(folder).network.exists():
         return f"stop process {process.pid}, a node of {folder}, which holds it"

@@ -1,4 +1,4 @@
-"""Files of nodes that were deleted: the next start of a local network writes them again, and the other nodes send the chains."""
+"""Recreates deleted node files when a local network starts. The node then syncs the chains from its peers."""
 
 from __future__ import annotations
 
@@ -13,22 +13,18 @@ from shardnet.client.hints import own_command
 from shardnet.cluster.layout import Layout, Options, replace_file
 
 _NO_KEYS = "[]\n"
-"""In place of lost validator keys. A copy of the file can be put back later."""
+"""Contents of the file that replaces lost validator keys. The user can restore a backup over it later."""
 
 
 def rebuild_nodes(layout: Layout, options: Options) -> list[int]:
-    """Writes missing files of nodes again. Validator keys do not come back: without them a node follows the chains and does not vote.
+    """Recreate missing node files, and return the nodes whose validator keys were newly found missing.
 
-    Args:
-        layout: the folder of a network whose nodes all run on this machine; others are left alone.
-        options: those that the configurations were written with.
-
-    Returns:
-        The nodes whose validator keys were found missing now.
+    Lost keys cannot be recreated, so those nodes follow the chains without voting. Networks that span several machines are left alone.
+    `options` must be those that the configurations were written with.
 
     Raises:
-        StartupRefused: so many keys are missing that no chain could grow.
-        InvalidConfig: the configuration of another node cannot be read.
+        StartupRefused: too many keys are missing for the chains to make progress.
+        InvalidConfig: another node's configuration cannot be read.
     """
     if options.only is not None or all(path.exists() for node in options.here for path in _files(layout, node)):
         return []
@@ -49,7 +45,7 @@ def _files(layout: Layout, node: int) -> tuple[Path, ...]:
 
 
 def _write_missing(layout: Layout, options: Options) -> None:
-    # a usual start does without these imports
+    # Imported late: a normal start does not need them.
     from p2p.adapter.identity import load_or_create_identity
     from shardnet.cluster.files import node_settings, peer_settings
 
@@ -68,7 +64,7 @@ def _write_missing(layout: Layout, options: Options) -> None:
 
 
 def _update_peer_ids(path: Path, peers: list[dict[str, object]]) -> None:
-    """Tells a node the new names of the others; all else in its configuration stays."""
+    """Update the peer ids in a node's configuration, keeping all other settings."""
     names = {(peer["host"], peer["port"]): peer["peer_id"] for peer in peers}
     try:
         settings = tomllib.loads(decode_text(path.read_bytes()))

@@ -1,4 +1,4 @@
-"""The promise of `shardnet chaos kill` to start a node again: a lock, so that it ends with the command, however that ends."""
+"""The lock by which `shardnet chaos kill` announces that it will restart a node. It is released even if the command crashes."""
 
 from __future__ import annotations
 
@@ -13,14 +13,14 @@ LOCK_FILE = "kill.lock"
 
 @contextmanager
 def restart_lock(layout: Layout, node: int) -> Iterator[None]:
-    """Tells the supervisor that a node which ends now is started again."""
+    """Hold the lock that tells the supervisor that this command will restart the node."""
     with (layout.node(node) / LOCK_FILE).open("a") as lock:
         fcntl.flock(lock, fcntl.LOCK_SH)
         yield
 
 
 def is_restart_pending(layout: Layout, node: int) -> bool:
-    """Whether a running command will start a node again."""
+    """Return whether a running command has announced that it will restart the node."""
     try:
         with (layout.node(node) / LOCK_FILE).open() as lock:
             fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)

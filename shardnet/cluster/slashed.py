@@ -1,4 +1,4 @@
-"""Which nodes of a stopped network have no vote any more."""
+"""Finds the nodes of a stopped network whose validators have been slashed."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from shardnet.cluster.layout import Layout, Options
 
 
 def slashed_nodes(layout: Layout, options: Options) -> frozenset[int]:
-    """Nodes whose validators were all slashed, by what any node has stored."""
+    """Return the nodes whose validators are all slashed, according to the beacon state stored by any node."""
     slashed: set[int] = set()
     kind = STATES[load_genesis(layout.genesis).parameters.rules_version]
     for node in range(options.nodes):

@@ -1,4 +1,4 @@
-"""What the nodes of a local network say of themselves."""
+"""Polls the nodes of a network for their status over JSON-RPC."""
 
 from __future__ import annotations
 
@@ -9,14 +9,14 @@ from shardnet.client.rpc import CallRefused, Client, Unreachable
 from shardnet.cluster.layout import Options
 
 STATUS_TIMEOUT_SECONDS = 2.0
-"""For one node to answer; one that takes longer counts as down."""
+"""Timeout of a status request. A node that takes longer counts as down."""
 _EXTRA_DATA_BYTES = 29
-"""Version, epoch, view, proposer, missing, little endian (docs/reference/protocol/shards.md, shard block)."""
+"""Size of a shard header's extra data, which holds epoch and view (docs/reference/protocol/shards.md#shard-blocks)."""
 
 
 @dataclass(frozen=True, slots=True)
 class Block:
-    """A block by height and hash."""
+    """A block's height and hash."""
 
     number: int
     hash: str
@@ -24,79 +24,74 @@ class Block:
 
 @dataclass(frozen=True, slots=True)
 class ChainStatus:
-    """Where a chain stands at one node."""
+    """The state of one chain as one node reports it."""
 
     name: str
-    """`shard 0`, ..., `beacon`."""
+    """The chain's display name, such as `shard 0` or `beacon`."""
     chain_id: int
     head: Block
     safe: Block
     finalized: Block
     epoch: int | None
-    """Of the head; None when it was not asked for."""
+    """Epoch of the head block, or None if it was not requested or is unknown."""
     view: int | None
-    """Of the head; None when it was not asked for."""
+    """Consensus view of the head block, or None if it was not requested or is unknown."""
     base_fee: int | None
-    """Wei a gas; None for the beacon chain."""
+    """Base fee in wei per gas, or None for the beacon chain."""
     pending: int | None
-    """Executable transactions in the pool; None for the beacon chain, and for a shard that the node does not run."""
+    """Number of executable transactions in the pool. None for the beacon chain and for shards that the node does not run."""
     is_here: bool = True
-    """Whether the node runs the chain."""
+    """Whether the node runs this chain itself."""
 
 
 @dataclass(frozen=True, slots=True)
 class Slashed:
-    """A validator that evidence has cost stake and seat."""
+    """A validator that was slashed and has lost its seat."""
 
     validator: int
     beacon_height: int
-    """Of the block with the evidence."""
+    """Height of the beacon block that included the slashing evidence."""
     stake: int
-    """Wei that are left of it."""
+    """The validator's remaining stake in wei."""
 
 
 @dataclass(frozen=True, slots=True)
 class NodeStatus:
-    """What one node says."""
+    """The status that one node reports."""
 
     index: int
     is_ready: bool
-    """It has caught up, and reports `finalized` >= 1 on every chain."""
+    """Whether the node has caught up and has finalized at least block 1 on every chain."""
     peers: int
     chains: tuple[ChainStatus, ...]
-    """The shards in order, then the beacon chain."""
+    """The status of each shard in order, followed by that of the beacon chain."""
     slashed: tuple[Slashed, ...] = ()
-    """By rising validator; empty when views were not asked for."""
+    """Slashed validators in ascending order. Empty unless the status was polled with `with_views`."""
     genesis_root: str | None = None
-    """Of its network."""
+    """Genesis root of the network that the node belongs to."""
 
 
 class StatusPoller:
-    """Asks each node of a network how it stands, over connections that stay open."""
+    """Polls the status of a network's nodes over persistent connections."""
 
     def __init__(self, options: Options) -> None:
         self._clients = {node: Client(options.url(node), STATUS_TIMEOUT_SECONDS) for node in options.here}
 
     def poll(self, node: int, with_views: bool = False) -> NodeStatus | None:
-        """How a node stands; None when it does not answer. `with_views`: the epoch and view of each shard's head too."""
+        """Return a node's status, or None if it does not respond. `with_views` adds shard epochs, views and slashed validators."""
         return _fetch_status(self._clients[node], node, with_views)
 
     def poll_all(self, with_views: bool = False) -> list[NodeStatus | None]:
-        """How every node of the folder stands, in the order of `Options.here`."""
+        """Return the status of every node in the folder, in the order of `Options.here`."""
         return [self.poll(node, with_views) for node in self._clients]
 
     def close(self) -> None:
-        """Closes the connections."""
         for client in self._clients.values():
             client.close()
 
 
 def fetch_status_at(url: str, option: str) -> NodeStatus | None:
-    """How the node at an address stands, with epochs and views; None when it does not answer. `option` gave the address.
-
-    Raises:
-        InvalidConfig: it is no address.
-    """
+    """Return the full status of the node at `url`, or None if it does not respond. Raise `InvalidConfig` for an invalid URL."""
     client = Client(url, STATUS_TIMEOUT_SECONDS, option=option)
     try:
         return _fetch_status(client, 0, with_views=True)
@@ -127,7 +122,7 @@ def _fetch_slashed(client: Client) -> tuple[Slashed, ...]:
 
 
 def _fetch_extra_data(client: Client, shard: int, entry: dict[str, Any]) -> bytes | None:
-    """The extra data of a shard's newest block; None for genesis, which has none, and for a shard that the node does not host."""
+    """Return the extra data of a shard's latest block. Return None for genesis, or if the node does not run the shard."""
     if entry["latest"] is None:
         return None
     block = client.batch([("eth_getBlockByHash", (entry["latest"]["hash"], False))], f"/shard/{shard}")[0]

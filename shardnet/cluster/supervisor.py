@@ -1,4 +1,4 @@
-"""Runs the node processes of a folder and watches over them; `python -m shardnet.cluster.supervisor FOLDER` does it detached."""
+"""Runs and monitors the node processes of a folder. A detached supervisor is `python -m shardnet.cluster.supervisor FOLDER`."""
 
 from __future__ import annotations
 
@@ -27,43 +27,39 @@ from shardnet.cluster.status import NodeStatus, StatusPoller
 
 STARTING_POLL_SECONDS = 0.25
 RUNNING_POLL_SECONDS = 1.0
-"""Between two looks at the processes of a network that is ready."""
+"""Interval between checks of the node processes once the network is ready."""
 READY_TIMEOUT_SECONDS = 180.0
-"""After which a network that is not ready has failed, when somebody waits for it."""
+"""Time after which a detached start fails if the network is still not ready."""
 EXPLAIN_SECONDS = 45.0
-"""After which nodes are asked what holds the network up. Problems of a node that has just started pass by themselves."""
+"""Time after which a slow start is explained with the nodes' health problems. Earlier problems usually resolve themselves."""
 
 Statuses = Sequence[NodeStatus | None]
 
 
 class SupervisorObserver(Protocol):
-    """Who is told what happens."""
+    """Receives the supervisor's events in order to display them."""
 
     @property
     def poll_seconds(self) -> float | None:
-        """How often it wants to hear of a network that is ready; None: not at all, which spares the nodes the questions."""
+        """Interval between status updates once the network is ready, or None to stop polling the nodes."""
         ...
 
     def polled(self, statuses: Statuses) -> None:
-        """Where every node stands; None for one that does not answer."""
+        """Receive the status of every node. The entry of a node that does not respond is None."""
         ...
 
     def ready(self, seconds: float) -> None:
-        """Every node is ready, so many seconds after the start."""
+        """Handle the network becoming ready, `seconds` after its start."""
         ...
 
     def note(self, sentence: str) -> None:
-        """Something that a person may want to know."""
+        """Show an informational message to the user."""
         ...
 
 
 @contextmanager
 def lock_folder(layout: Layout) -> Iterator[None]:
-    """Keeps other supervisors out of a folder.
-
-    Raises:
-        StartupRefused: there is one in it.
-    """
+    """Lock a network's folder against other supervisors. Raise `StartupRefused` if one is already running."""
     is_new = not layout.folder.exists()
     layout.folder.mkdir(parents=True, exist_ok=True)
     with layout.lock.open("a+") as lock, _remove_on_failure(layout, is_new):
@@ -83,7 +79,7 @@ def lock_folder(layout: Layout) -> Iterator[None]:
 
 @contextmanager
 def _remove_on_failure(layout: Layout, is_new: bool) -> Iterator[None]:
-    """A start that was refused leaves no folder that was not there before."""
+    """Remove a newly created folder if the start fails before writing anything but the lock file."""
     try:
         yield
     except BaseException:
@@ -99,7 +95,7 @@ def _read_pid(layout: Layout) -> int | None:
 
 
 def find_supervisor(layout: Layout) -> int | None:
-    """The process that runs a folder; None when nobody does."""
+    """Return the process id of the folder's supervisor, or None if none is running."""
     try:
         with layout.lock.open("a+") as lock:
             fcntl.flock(lock, fcntl.LOCK_SH | fcntl.LOCK_NB)
@@ -111,7 +107,7 @@ def find_supervisor(layout: Layout) -> int | None:
 
 
 def read_state(layout: Layout) -> dict[str, Any]:
-    """What the last supervisor said of itself; empty when there was none."""
+    """Return the state that the last supervisor recorded, or an empty dictionary if there is none."""
     try:
         state = json.loads(layout.state.read_text())
     except (OSError, ValueError):
@@ -120,7 +116,7 @@ def read_state(layout: Layout) -> dict[str, Any]:
 
 
 class Supervisor:
-    """The processes of one network, from their start to their stop."""
+    """Starts, monitors and stops the node processes of one network."""
 
     def __init__(self, layout: Layout, options: Options, observer: SupervisorObserver, ready_timeout_seconds: float | None = None) -> None:
         self._layout = layout
@@ -134,15 +130,14 @@ class Supervisor:
         self._is_ready = self._is_explained = False
 
     def run(self) -> None:
-        """Starts every node, and returns once SIGINT or SIGTERM has stopped them all.
+        """Start all nodes and monitor them until SIGINT or SIGTERM, then stop them.
 
-        Raises:
-            NetworkFailed: a node failed before the network was ready, or none is left; those that ran are stopped.
+        Raises `NetworkFailed`, after stopping the remaining nodes, if the start fails or no node is left.
         """
         self._started = time.monotonic()
         with _signals(self._stop_on_signal):
             self._run()
-        # Not before the handlers are gone: one more Ctrl-C during the stop still writes to the pipe.
+        # Close the pipe only after removing the handlers: a second Ctrl-C during shutdown still writes to it.
         os.close(self._wake)
         os.close(self._waker)
 
@@ -159,12 +154,12 @@ class Supervisor:
         finally:
             poller.close()
             if forced := self._fleet.stop():
-                self._observer.note(f"{forced} node(s) did not stop by themselves and were ended by force")
+                self._observer.note(f"{forced} node(s) did not stop in time and were killed")
         self._write_state("stopped")
 
     def _stop_on_signal(self, number: int, frame: FrameType | None) -> None:
         self._is_stopping = True
-        # A pipe, because a handler must take no lock that the code it interrupts may hold.
+        # Use a pipe, because a signal handler must not take a lock that the interrupted code may hold.
         os.write(self._waker, b".")
 
     def _watch(self, poller: StatusPoller) -> None:
@@ -182,7 +177,7 @@ class Supervisor:
 
     def _check_readiness(self, statuses: Statuses) -> None:
         seconds = time.monotonic() - self._started
-        # where other machines run nodes too, those may start later
+        # If other machines run nodes too, they may start later, so do not wait for finality.
         if all(status is not None and (status.is_ready or self._options.only is not None) for status in statuses):
             self._is_ready = True
             self._write_state("ready")
@@ -197,7 +192,7 @@ class Supervisor:
             self._explain()
 
     def _explain(self) -> None:
-        """Reports the first problem that a node has, once."""
+        """Report the first health problem found on any node, to explain a slow start. Report it only once."""
         for node in self._options.here:
             if problems := (fetch_health(self._options, node) or {}).get("problems"):
                 sentence = f"still waiting; node {node} reports: {problems[0]}"
@@ -213,7 +208,7 @@ class Supervisor:
 
 @contextmanager
 def _signals(handler: Callable[[int, FrameType | None], None]) -> Iterator[None]:
-    """Handles those that ask for an end. Under `nohup` the end of the terminal asks for none."""
+    """Temporarily install `handler` for SIGINT, SIGTERM and SIGHUP. Under `nohup`, SIGHUP stays ignored."""
     handled = [signal.SIGINT, signal.SIGTERM]
     if signal.getsignal(signal.SIGHUP) is not signal.SIG_IGN:
         handled.append(signal.SIGHUP)
@@ -230,12 +225,10 @@ def _interrupt(number: int, frame: FrameType | None) -> None:
 
 
 def start_detached(layout: Layout, note: Callable[[str], None]) -> float:
-    """Starts a supervisor that outlives this process, and returns once the network is ready; how many seconds it took.
+    """Start a background supervisor and wait until the network is ready. Return the seconds that took.
 
-    `note` gets what holds the network up. A signal that ends this process before then ends the network too.
-
-    Raises:
-        NetworkFailed: it did not come up; nothing is left running.
+    `note` receives explanations of a slow start. A signal during the wait also stops the network. If the start fails, raise `NetworkFailed`
+    and leave nothing running.
     """
     started = time.monotonic()
     with layout.supervisor_log.open("wb") as log:
@@ -275,24 +268,22 @@ def _await_ready(layout: Layout, process: subprocess.Popen[bytes], note: Callabl
 
 
 class _LogObserver:
-    """What a detached supervisor tells: lines in its log."""
+    """Writes the events of a detached supervisor to its log."""
 
     poll_seconds = None
 
     def polled(self, statuses: Statuses) -> None:
-        """Nothing to tell."""
+        """Ignore status polls."""
 
     def ready(self, seconds: float) -> None:
-        """The one good piece of news."""
         print(f"ready after {seconds:.1f} s", flush=True)
 
     def note(self, sentence: str) -> None:
-        """Anything else."""
         print(sentence, flush=True)
 
 
 def main(arguments: Sequence[str]) -> int:
-    """Supervises the network in a folder; the exit code."""
+    """Supervise the network in the folder given as first argument, and return the exit code."""
     layout = Layout(Path(arguments[0]))
     try:
         with lock_folder(layout):

@@ -126,8 +126,8 @@ def test_a_fault_ends_by_itself_and_at_an_interrupt(cluster: Cluster, begin: Beg
 
 def test_what_cannot_be_done_is_refused_with_what_can(cluster: Cluster) -> None:
     for words, sentence in (
-        (("drop", "--channel", "0:7"), "write A:B with two different shards of 0 to 1"),
-        (("drop", "--channel", "0:0"), "write A:B with two different shards of 0 to 1"),
+        (("drop", "--channel", "0:7"), "write A:B with two different shards from 0 to 1"),
+        (("drop", "--channel", "0:0"), "write A:B with two different shards from 0 to 1"),
         (("drop", "--channel", "0:1", "--node", "9"), "has nodes 0 to 3"),
         (("drop", "--channel", "0:1", "--match", "nonce=9-5"), "write nonce=7, nonce=5-9, or id="),
         (("drop", "--channel", "0:1", "--delay", "1s"), "leave it out with drop"),

@@ -71,7 +71,7 @@ def test_a_paused_node_goes_on(cluster: Cluster) -> None:
 @pytest.mark.long
 def test_a_slow_node_stops_nobody(cluster: Cluster) -> None:
     events = chaos(cluster, "slow", "0", "--delay", "400ms")
-    assert events[0]["fault"] == "what node 0 says takes 400 ms longer"
+    assert events[0]["fault"] == "the gossip of node 0 is delayed by 400 ms"
     assert 'chaos {"refuse":[],"refuse_seconds":0.0,"delay_ms":400' in cluster.layout.log(0).read_text()
 
 

@@ -33,7 +33,7 @@ def test_a_node_that_was_killed_comes_back_and_the_network_stays(nodes: int, tmp
         assert after == before
         if nodes > 1:
             os.kill(before[1], signal.SIGTERM)
-            wait_for("word of the node", lambda: "node 1 was stopped; the others go on" in layout.supervisor_log.read_text())
+            wait_for("word of the node", lambda: "node 1 was stopped; the others keep running" in layout.supervisor_log.read_text())
         told = json.loads(run_command("status", "--json", *place).stdout)
         assert told["supervisor"]["state"] == "ready"
         assert [node["answers"] for node in told["nodes"]] == [node != 1 for node in range(nodes)]

@@ -67,7 +67,7 @@ TOKEN = "0x" + "5a" * 20
         (("deploy", "--from", "0", "--symbol", "TOOLONGER"), "choose a shorter one"),
         (("send", TOKEN, "--from", "0", "--to", "1", "--amount", "0", "--to-shard", "1"), "send more than 0"),
         (("send", TOKEN, "--from", "0", "--to", "1", "--amount", "1", "--to-shard", "0"), "name another one"),
-        (("send", TOKEN, "--from", "0", "--to", "1", "--to-shard", "1"), "name --amount of a token, or --id"),
+        (("send", TOKEN, "--from", "0", "--to", "1", "--to-shard", "1"), "give either --amount for a token or --id"),
         (("mint", TOKEN, "--from", "0", "--to", "1", "--uri", "x" * 257), "choose a shorter one"),
         (("balance", "0x5a", "0"), "is not an address"),
     ],
@@ -359,7 +359,7 @@ def test_status_says_what_to_do_about_a_node_that_is_gone(tmp_path: Path, capsys
             assert process.poll() is None
         assert run("status", "--data-dir", tmp_path) == 0
         told = capsys.readouterr().out
-        assert re.search(r"^node 1 does not run, start it again with \S+ node --config \S+/node-1/node.toml$", told, re.M)
+        assert re.search(r"^node 1 is not running, restart it with \S+ node --config \S+/node-1/node.toml$", told, re.M)
         assert f"node 0  process {process.pid}  {options.url(0)}  shard 0 epoch 4 view 9" in told
         assert run("status", "--data-dir", tmp_path, "--json") == 0
         first, second = json.loads(capsys.readouterr().out)["nodes"]
@@ -400,14 +400,14 @@ def test_a_benchmark_that_is_not_there() -> None:
 @pytest.mark.parametrize(
     ("words", "told"),
     [
-        ("fault drop --channel 0-1", "option --channel: '0-1' is no channel"),
-        ("fault drop --channel 0:7", "option --channel: '0:7' is no channel"),
-        ("fault drop --channel 0:1 --match foo", "option --match: foo names no receipts"),
-        ("fault drop --channel 0:1 --delay 1s", "option --delay: this belongs to shardnet fault delay"),
+        ("fault drop --channel 0-1", "option --channel: '0-1' is not a channel"),
+        ("fault drop --channel 0:7", "option --channel: '0:7' is not a channel"),
+        ("fault drop --channel 0:1 --match foo", "option --match: foo is not a valid filter"),
+        ("fault drop --channel 0:1 --delay 1s", "option --delay: this applies only to shardnet fault delay"),
         ("fault delay --channel 0:1 --delay 2m", "option --delay: must be at most 60s"),
         ("fault drop --channel 0:1 --node 9", "has nodes 0 to 3"),
-        ("chaos partition banana", "'banana' names no groups of nodes"),
-        ("chaos partition 0,1/2", "does not part nodes 0 to 3"),
+        ("chaos partition banana", "'banana' is not a list of node groups"),
+        ("chaos partition 0,1/2", "does not partition nodes 0 to 3"),
         ("chaos slow 0 --delay 2m", "option --delay: must be at most 60s"),
     ],
 )
@@ -433,7 +433,7 @@ main(["status"])
 
 
 def test_an_interrupt_during_the_imports_is_no_traceback() -> None:
-    for module, code, said in (("click", -signal.SIGINT, ""), ("shardnet.cli.status", 1, "\nerror: stopped before it was done\n")):
+    for module, code, said in (("click", -signal.SIGINT, ""), ("shardnet.cli.status", 1, "\nerror: interrupted before it finished\n")):
         done = subprocess.run([sys.executable, "-c", INTERRUPTED_IMPORT, module], capture_output=True, text=True, check=False)
         assert (done.returncode, done.stderr) == (code, said)
 

@@ -59,7 +59,7 @@ def test_commands_act_on_the_node_that_was_copied(copied: Path, url: str, capsys
     assert run("balance", 0, "--data-dir", copied, "--node", 2) == 2
     assert "has only node 1" in capsys.readouterr().err
     assert run("chaos", "kill", 1, "--data-dir", copied) == 1
-    assert "only where one machine runs all" in capsys.readouterr().err
+    assert "only if one machine runs all nodes" in capsys.readouterr().err
 
 
 def test_nothing_deletes_the_keys_that_were_copied(copied: Path, tmp_path: Path, capsys: Captured) -> None:

@@ -54,7 +54,7 @@ def answers(client: Client, process: subprocess.Popen[bytes]) -> bool:
 def test_no_command_acts_on_another_network(command: str, networks: tuple[Layout, Layout, str], capsys: Captured) -> None:
     stopped, _, url = networks
     assert run(*command.split(), "--data-dir", stopped.folder) == 2
-    told = f"error: option --data-dir: {url} answers for another network than the one in {stopped.folder}: "
+    told = f"error: option --data-dir: {url} belongs to a different network from the one in {stopped.folder}: "
     advice = r"name the folder of that network, or stop .* and start this one with \S*shardnet up --data-dir \S+\n"
     assert re.fullmatch(re.escape(told) + advice, capsys.readouterr().err)
 

@@ -103,9 +103,9 @@ def test_the_same_load_for_other_places(run):
     ("move", "sentence"),
     [
         (f"{ROUTER}=2", "there is no shard 2: this network has shards 0 to 1"),
-        (f"0x{'99' * 20}=1", f"0x{'99' * 20} is no contract on any shard: check the address"),
+        (f"0x{'99' * 20}=1", f"0x{'99' * 20} is not a contract on any shard: check the address"),
         (f"{POOL}=0", f"{POOL} is on shard 0 already: name another shard"),
-        (f"{LEAVING}=1", f"{LEAVING} is on its way between two shards: wait until it is open"),
+        (f"{LEAVING}=1", f"{LEAVING} is moving between two shards: wait until it is open"),
         (f"{OTHER}=1", f"{OTHER} is on every shard already: choose a contract that is not"),
     ],
 )
@@ -118,7 +118,7 @@ def test_a_place_that_does_not_exist(run, move, sentence):
 def test_a_move_without_a_shard(run):
     refused = run("simulate", "--move", ROUTER)
     assert refused.exit_code == 2
-    assert "names no place: write the contract's address, = and the number of a shard" in refused.output
+    assert "is not CONTRACT=SHARD: write the contract's address, = and a shard number" in refused.output
 
 
 def test_no_advice_to_apply(run, monkeypatch):

@@ -18,7 +18,7 @@ def stopped_after(*steps: Step) -> Iterator[Step]:
 
 
 def test_who_stops_it_hears_that_what_was_sent_goes_on(capsys: Captured) -> None:
-    with pytest.raises(NotCompleted, match=f"stopped watching: {HASH} goes on without this command"):
+    with pytest.raises(NotCompleted, match=f"stopped watching: {HASH} continues without this command"):
         print_steps(
             stopped_after(Step("sent", "sent", {"hash": HASH}), Step("included", "included", {"hash": "other"})), CommandTarget(), False
         )

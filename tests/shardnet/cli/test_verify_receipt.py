@@ -69,7 +69,7 @@ def test_a_proof_comes_by_the_standard_input(files: Files, capsys: Captured, mon
         assert run("verify-receipt", "-", "--genesis", files.genesis) == code
     told = capsys.readouterr()
     assert told.out.startswith(f"message {files.id} was sent and is final\n")
-    assert told.err.startswith("error: the standard input is no proof (")
+    assert told.err.startswith("error: the standard input is not a proof (")
 
 
 def test_what_is_proven_is_told(files: Files, capsys: Captured) -> None:
@@ -113,7 +113,7 @@ def test_another_network_ends_with_1_and_no_genesis_with_2(files: Files, tmp_pat
 
 def test_a_file_without_an_end_is_not_read_to_it(files: Files, capsys: Captured) -> None:
     assert run("verify-receipt", "/dev/zero", "--genesis", files.genesis) == 1
-    assert "is no proof" in capsys.readouterr().err
+    assert "is not a proof" in capsys.readouterr().err
 
 
 @pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16"])
@@ -129,8 +129,8 @@ def test_what_is_no_proof_and_no_genesis_is_named(files: Files, tmp_path: Path, 
     refusal.write_text('{"jsonrpc":"2.0","id":1,"error":{"code":-32602,"message":"not an id"}}')
     nonsense.write_text("nonsense")
     assert run("verify-receipt", page, "--genesis", files.genesis) == 1
-    assert f"{page} is no proof" in capsys.readouterr().err
+    assert f"{page} is not a proof" in capsys.readouterr().err
     assert run("verify-receipt", refusal, "--genesis", files.genesis) == 1
-    assert f"{refusal} holds a refusal, no proof: not an id" in capsys.readouterr().err
+    assert f"{refusal} holds an error instead of a proof: not an id" in capsys.readouterr().err
     assert run("verify-receipt", files.proof, "--genesis", nonsense) == 2
     assert f"{nonsense} is no genesis file" in capsys.readouterr().err

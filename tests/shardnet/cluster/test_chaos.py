@@ -34,7 +34,7 @@ def test_groups(text, groups):
 
 @pytest.mark.parametrize("text", ["", "0,", "a/b", "0,1/2", "0,1/1,2,3", "0,1,2,3", "0/1,2,3,4", "-1/0,1,2,3"])
 def test_what_is_no_partition_is_refused_with_advice(text):
-    with pytest.raises(InvalidConfig, match="write only 0 to part node 0 from all others"):
+    with pytest.raises(InvalidConfig, match="write only 0 to isolate node 0"):
         parse_groups(text, 4)
 
 
@@ -45,7 +45,7 @@ def test_one_node_cannot_be_parted() -> None:
 
 @pytest.mark.parametrize("kind", [Kill, Pause, lambda *words: Slow(*words, 100)])
 def test_a_node_that_does_not_run_is_named_with_what_starts_it(kind, layout):
-    with pytest.raises(UserError, match=r"nothing to break: start the network with .* up --data-dir"):
+    with pytest.raises(UserError, match=r"cannot inject the fault: start the network with .* up --data-dir"):
         kind(layout, OPTIONS, 1).inject(1.0)
 
 
@@ -91,7 +91,7 @@ def test_nothing_is_started_for_a_network_that_is_being_stopped(state, killed, l
     assert time.monotonic() - began < 30, "it lasts no longer than the network"
     fault.end()
     assert started == []
-    with pytest.raises(UserError, match=r"was stopped meanwhile: .* none is started again here; \S*shardnet status"):
+    with pytest.raises(UserError, match=r"was stopped meanwhile: .* no node is restarted; \S*shardnet status"):
         fault.require_network()
 
 
@@ -100,7 +100,7 @@ def test_nothing_is_started_where_nobody_runs_the_network_any_more(killed, monke
     monkeypatch.setattr(chaos, "find_supervisor", lambda layout: None)
     fault.end()
     assert started == []
-    assert fault.is_gone()
+    assert fault.is_network_stopped()
 
 
 def test_a_node_started_while_the_network_is_being_stopped_is_stopped_too(killed, layout, monkeypatch):

@@ -148,7 +148,7 @@ def test_damaged_options_are_refused_until_they_are_deleted(tmp_path: Path) -> N
     assert read_options(Layout(tmp_path)) is None
     write_network(tmp_path, Options(nodes=1))
     (tmp_path / "network.json").write_text("{}")
-    with pytest.raises(StartupRefused, match="delete it, the other files say the same"):
+    with pytest.raises(StartupRefused, match="delete it, it can be recreated from the other files"):
         read_options(Layout(tmp_path))
     (tmp_path / "network.json").unlink()
     assert read_options(Layout(tmp_path)) == Options(nodes=1)

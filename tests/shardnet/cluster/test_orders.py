@@ -92,7 +92,7 @@ def test_faults_begun_and_ended_at_once_are_all_ended(layout, processes):
 
 def test_who_waits_too_long_for_its_turn_hears_whom_it_waits_for(layout, monkeypatch):
     monkeypatch.setattr(orders, "LOCK_TIMEOUT_SECONDS", 0.1)
-    message = rf"node 0 is given orders by another command \(process {os.getpid()}\) for more than 0.1 s"
+    message = rf"node 0 has been locked by another command \(process {os.getpid()}\) for more than 0.1 s"
     with order_lock(layout, 0), pytest.raises(OrderNotAccepted, match=message), order_lock(layout, 0):
         pass
     with order_lock(layout, 0), order_lock(layout, 1):
@@ -103,7 +103,7 @@ def test_a_node_that_does_not_obey_is_named_and_nothing_of_the_order_is_left(lay
     monkeypatch.setattr(orders, "ORDER_TIMEOUT_SECONDS", 0.1)
     processes(0, OBEDIENT)
     deaf = processes(1, DEAF)
-    told = rf"no order is taken: node 1 \(process {deaf.pid}\) does not answer, .* logs --node 1 .*; what .* at other nodes is ended"
+    told = rf"the node did not accept the order: node 1 \(process {deaf.pid}\) does not answer, .* logs --node 1 .*; the fault was removed from the other nodes"
     with pytest.raises(UserError, match=told):
         Partition(layout, OPTIONS, [[0], [1]]).inject(1.0)
     assert [order["refuse_seconds"] for order in taken(layout, 0)] == [1.0, 0.0]
@@ -117,7 +117,9 @@ def test_a_node_that_stands_still_is_no_riddle(layout, processes):
     fault.inject(60.0)
     process.send_signal(signal.SIGSTOP)
     os.waitid(os.P_PID, process.pid, os.WSTOPPED | os.WNOWAIT)
-    told = rf"not whole again: .*node 1 \(process {process.pid}\) stands still .* kill -CONT {process.pid}; it ends .* within 6\d s"
+    told = (
+        rf"not fully restored: .*node 1 \(process {process.pid}\) is paused .* kill -CONT {process.pid}; the fault expires .* within 6\d s"
+    )
     with pytest.raises(UserError, match=told):
         fault.end()
     process.send_signal(signal.SIGCONT)
@@ -151,7 +153,7 @@ def test_a_node_with_too_many_faults_says_so_and_one_that_was_only_slow_to_answe
     monkeypatch.setattr("shardnet.cluster.bundle_faults.fetch_health", lambda options, node: None)
     ChannelFault(layout, OPTIONS, [0], drop).inject(1.0)
     monkeypatch.setattr("shardnet.cluster.bundle_faults.fetch_health", lambda options, node: {"faults": [{"kind": "slow"}]})
-    with pytest.raises(UserError, match="node 0 has as many faults as it takes"):
+    with pytest.raises(UserError, match="node 0 has reached its limit of active faults"):
         ChannelFault(layout, OPTIONS, [0], drop).inject(1.0)
 
 

@@ -115,7 +115,7 @@ def test_the_others_go_on_while_more_than_two_thirds_are_there(monkeypatch: pyte
     seen = Recorder()
     seen.polled = lambda statuses: os.kill(os.getpid(), signal.SIGTERM) if seen.notes else None  # type: ignore[method-assign]
     Supervisor(layout, options, seen).run()
-    assert "node 2 was ended by SIGKILL; the others go on." in seen.notes[0]
+    assert "node 2 was ended by SIGKILL; the others keep running." in seen.notes[0]
 
 
 def test_the_others_go_on_when_the_folder_of_a_node_was_deleted(monkeypatch: pytest.MonkeyPatch, layout: Layout) -> None:
@@ -130,7 +130,7 @@ def test_the_others_go_on_when_the_folder_of_a_node_was_deleted(monkeypatch: pyt
     seen.ready = ready  # type: ignore[method-assign]
     seen.polled = lambda statuses: os.kill(os.getpid(), signal.SIGTERM) if seen.notes else None  # type: ignore[method-assign]
     Supervisor(layout, options, seen).run()
-    assert seen.notes[0].startswith("node 1 was ended by SIGKILL; the others go on. Its files were deleted; to write")
+    assert seen.notes[0].startswith("node 1 was ended by SIGKILL; the others keep running. Its files were deleted; to write")
 
 
 def test_no_node_left(monkeypatch: pytest.MonkeyPatch, layout: Layout, options: Options) -> None:
@@ -142,8 +142,8 @@ def test_no_node_left(monkeypatch: pytest.MonkeyPatch, layout: Layout, options: 
 @pytest.mark.parametrize(
     ("number", "told"),
     [
-        (signal.SIGTERM, "node 1 was stopped; the others go on."),
-        (signal.SIGUSR1, "node 1 ended with exit code 1 (error: no room on the disk); the others go on."),
+        (signal.SIGTERM, "node 1 was stopped; the others keep running."),
+        (signal.SIGUSR1, "node 1 ended with exit code 1 (error: no room on the disk); the others keep running."),
     ],
 )
 def test_a_ready_network_goes_on_when_a_node_ends(number: int, told: str, monkeypatch: pytest.MonkeyPatch, layout: Layout) -> None:

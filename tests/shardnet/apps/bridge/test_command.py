@@ -64,7 +64,7 @@ def test_a_call_that_failed_is_repeated_by_its_number(bridge):
     assert "the call of message 1 failed on chain 735700: " in (told := bridge.run("up", "--to", "http://x"))
     assert "bridge retry 1 repeats it" in told
     assert "it fails again" in bridge.run("retry", "1", key=KEYS[1])
-    assert "has not sent so many messages" in bridge.run("retry", "2")
+    assert "has not sent that many messages" in bridge.run("retry", "2")
     away.chain.send(USER, DEPLOYER, bytes(32) + CREATION, 0, "the creation")
     assert "message 1 arrived on chain 735700" in bridge.run("retry", "1", key=KEYS[1])
     assert "nothing to repeat" in bridge.run("retry", "1")
