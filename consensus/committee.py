@@ -1,4 +1,4 @@
-"""The validators that run one chain in one epoch, their weights, and whose turn a view is (PROTOCOL 2 and 3)."""
+"""Committees: the validators of one chain in one epoch, their voting weights, and leader selection."""
 
 from __future__ import annotations
 
@@ -18,16 +18,16 @@ class Member:
     """One validator of a committee."""
 
     index: ValidatorIndex
-    """Registry index."""
+    """The validator's index in the registry."""
     public_key: bytes
-    """48 bytes; its proof of possession was checked when the validator entered the registry."""
+    """BLS public key, 48 bytes. Its proof of possession was checked when the validator registered."""
     stake: int
-    """Weight in this committee, in wei; 0 for a validator that is set aside."""
+    """Voting weight in this committee: wei, or 1 per seat in a sampled shard committee. It may be 0."""
 
 
 @dataclass(frozen=True)
 class Committee:
-    """Members in committee order: bit and position i of a certificate are `members[i]`. Equal when all members are."""
+    """An ordered set of weighted validators. Bit i of a certificate stands for `members[i]`. Committees compare by their members."""
 
     members: tuple[Member, ...]
 
@@ -39,7 +39,7 @@ class Committee:
 
     @functools.cached_property
     def total(self) -> int:
-        """Stake of all members, in wei."""
+        """The total voting weight of all members."""
         return sum(member.stake for member in self.members)
 
     @functools.cached_property
@@ -48,26 +48,26 @@ class Committee:
 
     @functools.cached_property
     def digest(self) -> Root:
-        """Names members, keys and weights in one hash."""
+        """A hash of all members' indices, keys and weights."""
         return sha256(b"".join(m.index.to_bytes(4, "big") + m.public_key + m.stake.to_bytes(32, "big") for m in self.members))
 
     def position(self, index: int) -> int | None:
-        """Place of validator `index` in committee order; None when it is not a member."""
+        """Return the position of validator `index` in the committee, or None if it is not a member."""
         return self._positions.get(index)
 
     def stake_of(self, positions: Iterable[int]) -> int:
-        """Stake of the members at these positions, each counted once, in wei."""
+        """Return the total weight of the members at these positions, counting each once."""
         members = self.members
         return sum([members[position].stake for position in set(positions)])
 
     def has_quorum(self, positions: Iterable[int]) -> bool:
-        """Whether the members at these positions hold more than two thirds of the stake."""
+        """Return whether the members at these positions have more than two thirds of the weight."""
         return 3 * self.stake_of(positions) > 2 * self.total
 
     def leader(self, seed: bytes, chain: int, view: int) -> Member:
-        """Whose turn `view` is: drawn by stake from the hash of seed, chain and view (PROTOCOL 2).
+        """Return the leader of `view`, drawn by weight from the hash of seed, chain and view.
 
-        Draws that would favour the first members are thrown away, so the chances are exactly the shares of stake.
+        Rejection sampling removes modulo bias, so each member's chance is exactly its share of the weight.
         """
         fair = _DRAW_RANGE - _DRAW_RANGE % self.total
         place = seed + chain.to_bytes(4, "big") + view.to_bytes(8, "big")
@@ -84,5 +84,5 @@ class Committee:
 
 
 def positions_of(bits: Iterable[bool]) -> tuple[int, ...]:
-    """Positions whose bit is set in a participation bitfield."""
+    """Return the positions of the set bits in a participation bitfield."""
     return tuple([position for position, bit in enumerate(bits) if bit])

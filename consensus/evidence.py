@@ -1,4 +1,4 @@
-"""Evidence: two signed words of one validator that no honest one says both (PROTOCOL 2, Evidence)."""
+"""Slashing evidence: two votes of one validator that contradict each other (docs/reference/protocol/consensus.md#simplex)."""
 
 from __future__ import annotations
 
@@ -10,42 +10,34 @@ from primitives.votes import Vote, VoteKind, vote_signing_root
 
 
 def contradicts(one: Vote, other: Vote) -> bool:
-    """Whether no honest validator casts both votes; they are of one validator, instance and view."""
+    """Return whether two votes of the same validator, instance and view contradict each other."""
     if one.kind == other.kind:
         return one.root != other.root
     return {one.kind, other.kind} == {VoteKind.NULLIFY, VoteKind.FINALIZE}
 
 
 def make_evidence(one: Vote, other: Vote) -> Evidence:
-    """The one form in which a contradiction is told."""
+    """Return the evidence for two contradicting votes, in canonical order."""
     return Evidence(*sorted((one, other), key=lambda vote: (vote.kind, vote.root)))
 
 
 def check_form(evidence: Evidence) -> None:
-    """Checks everything about evidence but its signatures.
-
-    Raises:
-        InvalidBlock: BAD_EVIDENCE.
-    """
+    """Validate evidence except for its signatures. Raise `InvalidBlock` (BAD_EVIDENCE) if it is malformed or shows no contradiction."""
     first, second = evidence.first, evidence.second
     if (first.validator, first.instance, first.view) != (second.validator, second.instance, second.view):
-        raise InvalidBlock(BlockReason.BAD_EVIDENCE, "two votes of one validator in one instance and view make evidence")
+        raise InvalidBlock(BlockReason.BAD_EVIDENCE, "evidence needs two votes of the same validator, instance and view")
     if any(vote.kind not in (VoteKind.NOTARIZE, VoteKind.NULLIFY, VoteKind.FINALIZE) or vote.view < 1 for vote in (first, second)):
         raise InvalidBlock(BlockReason.BAD_EVIDENCE, "not votes")
     if any((vote.kind == VoteKind.NULLIFY) != (vote.root == ZERO_ROOT) for vote in (first, second)):
-        raise InvalidBlock(BlockReason.BAD_EVIDENCE, "a block is named exactly when the view is not nullified")
+        raise InvalidBlock(BlockReason.BAD_EVIDENCE, "nullify votes must have a zero root, and all others a block root")
     if not contradicts(first, second):
         raise InvalidBlock(BlockReason.BAD_EVIDENCE, "an honest validator may cast both votes")
     if evidence != make_evidence(first, second):
-        raise InvalidBlock(BlockReason.BAD_EVIDENCE, "the votes stand in the order of kind, then root")
+        raise InvalidBlock(BlockReason.BAD_EVIDENCE, "the votes must be sorted by kind, then root")
 
 
 def verify_evidence(evidence: Evidence, public_key: bytes, scheme: SignatureScheme, fork_version: int, genesis_root: Root) -> None:
-    """Checks that `public_key` signed both votes; whether it sat on the committee is of no matter.
-
-    Raises:
-        InvalidBlock: BAD_EVIDENCE.
-    """
+    """Raise `InvalidBlock` (BAD_EVIDENCE) unless `public_key` signed both votes. Committee membership does not matter."""
     for vote in (evidence.first, evidence.second):
         message = vote_signing_root(fork_version, genesis_root, vote.instance, vote.view, vote.kind, vote.root)
         if not scheme.verify(public_key, message, vote.signature):

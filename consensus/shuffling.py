@@ -1,7 +1,4 @@
-"""Swap-or-not shuffle: a permutation drawn from a seed, one index at a time (PROTOCOL 3, committees).
-
-Source: consensus-specs, phase0, compute_shuffled_index.
-"""
+"""The swap-or-not shuffle, which draws committees. Source: consensus-specs, phase0, compute_shuffled_index."""
 
 from __future__ import annotations
 
@@ -11,7 +8,7 @@ SHUFFLE_ROUNDS = 90
 
 
 def compute_shuffled_index(index: int, count: int, seed: bytes, rounds: int = SHUFFLE_ROUNDS) -> int:
-    """Where `index` of `count` elements lands; distinct indices land in distinct places. `seed` has 32 bytes."""
+    """Return the position of `index` in a permutation of `count` elements that the 32-byte `seed` determines."""
     assert 0 <= index < count <= 1 << 40, "the element is one of them, and its place fits the hashed position"
     for round_number in range(rounds):
         place = seed + bytes([round_number])

@@ -1,4 +1,4 @@
-"""Who signs and checks votes, and whether a certificate holds (PROTOCOL 2, Signatures)."""
+"""The signature scheme for votes, and certificate verification (docs/reference/protocol/consensus.md#simplex)."""
 
 from __future__ import annotations
 
@@ -14,36 +14,32 @@ from primitives.types import ZERO_ROOT, Root
 from primitives.votes import Certificate, VoteKind, vote_signing_root
 
 VERIFIED_CERTIFICATES_MAX = 4096
-"""Certificates remembered as verified."""
+"""Default capacity of the cache of verified certificates."""
 OWN_SIGNATURES_MAX = 64
-"""Own signatures remembered. Only the newest are verified here, as part of an own block."""
+"""Number of this node's own signatures that are cached. Only recent ones come back for verification, inside its own blocks."""
 
 
 class SignatureScheme(Protocol):
-    """Signing with the keys of this node, checking with anybody's."""
+    """Signs with this node's validator keys, and verifies the signatures of any validator."""
 
     def sign(self, validator_index: int, message: bytes) -> bytes:
-        """Signature of a local validator, 96 bytes."""
+        """Return a local validator's 96-byte signature of `message`."""
 
     def can_sign(self, validator_index: int) -> bool:
-        """Whether the validator's key is held here."""
+        """Return whether this node has the validator's secret key."""
 
     def verify(self, public_key: bytes, message: bytes, signature: bytes) -> bool:
-        """Whether the signature is this key's; malformed input is simply False."""
+        """Return whether `signature` is this key's signature of `message`. Malformed input gives False."""
 
     def aggregate(self, signatures: tuple[bytes, ...]) -> bytes:
-        """One signature out of several over one message.
-
-        Raises:
-            InvalidSignature: none given, or one is malformed.
-        """
+        """Combine signatures of one message into one. Raise `InvalidSignature` if there are none or one is malformed."""
 
     def fast_aggregate_verify(self, public_keys: tuple[bytes, ...], message: bytes, signature: bytes) -> bool:
-        """Whether the signature is the aggregate of all these keys' over one message; malformed input is simply False."""
+        """Return whether `signature` aggregates all these keys' signatures of `message`. Malformed input gives False."""
 
 
 class VerifiedCache:
-    """Signatures or certificates that are known to be good. When there are too many, the one used longest ago is forgotten."""
+    """An LRU cache of signatures or certificates that are known to be valid."""
 
     def __init__(self, capacity: int = VERIFIED_CERTIFICATES_MAX) -> None:
         self._capacity = capacity
@@ -59,7 +55,7 @@ class VerifiedCache:
         return len(self._keys)
 
     def add(self, key: bytes) -> None:
-        """Remembers `key`."""
+        """Mark `key` as verified, evicting the least recently used entry if the cache is full."""
         self._keys[key] = None
         self._keys.move_to_end(key)
         if len(self._keys) > self._capacity:
@@ -67,43 +63,38 @@ class VerifiedCache:
 
 
 class BlsScheme:
-    """BLS12-381 with the secret keys of the local validators, by registry index. It does not verify what it signed itself."""
+    """BLS12-381 signing with the local validators' keys, by registry index. It skips verifying signatures that it made itself."""
 
     def __init__(self, secret_keys: Mapping[int, bls.SecretKey]) -> None:
         self._keys = dict(secret_keys)
         self._own = VerifiedCache(OWN_SIGNATURES_MAX)
 
     def sign(self, validator_index: int, message: bytes) -> bytes:
-        """See `SignatureScheme`."""
         key = self._keys[validator_index]
         signature = key.sign(message)
         self._own.add(key.public_key + signature + message)
         return signature
 
     def can_sign(self, validator_index: int) -> bool:
-        """See `SignatureScheme`."""
         return validator_index in self._keys
 
     def verify(self, public_key: bytes, message: bytes, signature: bytes) -> bool:
-        """See `SignatureScheme`."""
         return public_key + signature + message in self._own or bls.verify(public_key, message, signature)
 
     def aggregate(self, signatures: tuple[bytes, ...]) -> bytes:
-        """See `SignatureScheme`."""
         return bls.aggregate(signatures)
 
     def fast_aggregate_verify(self, public_keys: tuple[bytes, ...], message: bytes, signature: bytes) -> bool:
-        """See `SignatureScheme`."""
         return bls.fast_aggregate_verify(public_keys, message, signature)
 
 
 def _key(certificate: Certificate, committee: Committee, message: bytes) -> bytes:
-    """What `VerifiedCache` holds for a certificate: the certificate and the terms that it was checked under."""
+    """Return a certificate's cache key, which also covers the committee and message that it was verified against."""
     return sha256(committee.digest + message + bytes(certificate.participation) + certificate.signature)
 
 
 def mark_verified(certificate: Certificate, committee: Committee, message: bytes, verified: VerifiedCache) -> None:
-    """Remembers a certificate that was formed here from verified votes over `message`, so that it is not verified again."""
+    """Cache a certificate that this node formed from verified votes over `message`, so that it is not verified again."""
     verified.add(_key(certificate, committee, message))
 
 
@@ -115,20 +106,20 @@ def verify_certificate(
     genesis_root: Root,
     verified: VerifiedCache | None = None,
 ) -> None:
-    """Checks form, quorum and aggregate signature of a certificate of `committee`'s instance; BASE never passes.
+    """Verify a certificate's form, quorum and aggregate signature. A BASE certificate never passes.
 
-    That the certificate's instance is the one of this committee is the caller's to know.
+    The caller must ensure that `committee` belongs to the certificate's instance.
 
     Raises:
         InvalidConsensusMessage: BAD_CERTIFICATE or NO_QUORUM.
     """
     kinds = (VoteKind.NOTARIZE, VoteKind.NULLIFY, VoteKind.FINALIZE)
     if certificate.kind not in kinds or certificate.view < 1:
-        raise InvalidConsensusMessage(ConsensusReason.BAD_CERTIFICATE, "a certificate is of a view above 0 and of a votable kind")
+        raise InvalidConsensusMessage(ConsensusReason.BAD_CERTIFICATE, "a certificate must notarize, nullify or finalize a view above 0")
     if (certificate.kind == VoteKind.NULLIFY) != (certificate.root == ZERO_ROOT):
-        raise InvalidConsensusMessage(ConsensusReason.BAD_CERTIFICATE, "a block is named exactly when the view is not nullified")
+        raise InvalidConsensusMessage(ConsensusReason.BAD_CERTIFICATE, "nullify votes must have a zero root, and all others a block root")
     if len(certificate.participation) != len(committee.members):
-        raise InvalidConsensusMessage(ConsensusReason.BAD_CERTIFICATE, "one participation bit a member")
+        raise InvalidConsensusMessage(ConsensusReason.BAD_CERTIFICATE, "expected one participation bit per committee member")
     signers = positions_of(certificate.participation)
     if not committee.has_quorum(signers):
         raise InvalidConsensusMessage(ConsensusReason.NO_QUORUM)

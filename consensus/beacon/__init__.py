@@ -1,5 +1,11 @@
-"""The beacon chain's rules as functions from a state and a block to a new state (PROTOCOL 3 and 4).
+"""The beacon chain's rules, as pure functions from a state and a block to the next state (docs/reference/protocol/beacon.md#beacon-blocks).
 
-Start with `transition.process_block`; `state` holds the containers, `genesis` the first state, `building` the proposer's
-side, `committees` who runs which chain, `reference` what a shard block takes from a beacon block.
+`transition.process_block` is the entry point. It checks the block's position, then applies `slashing`, `operations`, `crosslinks` and
+`channels`, and `epochs` at the end of an epoch. It verifies signatures last.
+
+`state` and `staked` define the state, `genesis` creates it, and `building` is the proposer's side. `committees` and `reference` answer
+queries about it. `lineage` and `receipt_proof` let clients verify receipts with only the genesis file.
+
+States are immutable. Every block preserves the supply invariant to the wei (`supply`). No shard can send more than the beacon chain has
+recorded for it, even with a corrupted committee.
 """

@@ -1,4 +1,4 @@
-"""The proposer's side of the beacon chain: which crosslinks there are to carry, and the block with its state root (PROTOCOL 4)."""
+"""The beacon proposer's side: building crosslinks and blocks (docs/reference/protocol/beacon.md#beacon-blocks)."""
 
 from __future__ import annotations
 
@@ -18,9 +18,9 @@ from primitives.votes import Certificate
 
 
 def build_crosslink(state: BeaconState, header: bytes, summary: Summary, finalization: Certificate) -> Crosslink | None:
-    """The crosslink that records a block executed here; None when nothing is new or its instance is not open.
+    """Return the crosslink for a finalized shard block, or None if the block is not new or its instance is not open.
 
-    `header` and `summary` are of the finalized block; that the shard stayed within its bounds is for `check_crosslink`.
+    `header` and `summary` belong to that block. `check_crosslink` must still check that the shard stayed within its bounds.
 
     Raises:
         InvalidEncoding: `header` is not a shard header.
@@ -46,9 +46,9 @@ def build_crosslink(state: BeaconState, header: bytes, summary: Summary, finaliz
 
 
 def crosslink_is_work(state: BeaconState, crosslink: Crosslink) -> bool:
-    """Whether a crosslink is worth a beacon block ahead of time: it changes more than its height, or closes an instance.
+    """Return whether a crosslink justifies an early beacon block: it changes more than the height, or closes an instance.
 
-    An empty shard block is not, or idle chains would keep waking one another (PROTOCOL 2, Pacing).
+    An empty shard block does not, or idle chains would keep waking each other (docs/reference/protocol/consensus.md#pacing).
     """
     record = state.shards[crosslink.shard]
     if crosslink.outgoing or crosslink.incoming:
@@ -72,10 +72,10 @@ def prepare_block(
     operations: tuple[Operation, ...] = (),
     parameters: Parameters,
 ) -> BeaconBlock:
-    """The block a leader proposes on `state`, with the root of the state it leads to.
+    """Return the beacon block that a leader proposes on `state`, including its state root.
 
-    Crosslinks are those that `check_crosslink` lets pass, evidence and operations what is good and news, each in any order. The time is
-    raised to the parent's if it is behind.
+    The crosslinks must have passed `check_crosslink`. Evidence and operations must be valid and new. Each may come in any order. A
+    timestamp before the parent's is raised to it.
 
     Raises:
         InvalidBlock: a crosslink that breaks a rule.

@@ -1,4 +1,4 @@
-"""Which channels are closed to new receipts (PROTOCOL 6, channel_backlog_max)."""
+"""Backpressure: closing channels whose backlog of receipts is too long (docs/reference/protocol/receipts.md#cross-shard-receipts)."""
 
 from __future__ import annotations
 
@@ -8,10 +8,7 @@ from consensus.beacon.state import BeaconState
 
 
 def update_channels(state: BeaconState, backlog_max: int) -> BeaconState:
-    """Closes channels with more than `backlog_max` undelivered receipts and opens them again below half.
-
-    The channel to the beacon chain stays as it is: nothing is taken in there.
-    """
+    """Close channels between shards that have more than `backlog_max` undelivered receipts, and reopen those below half of that."""
     shards = []
     for source, record in enumerate(state.shards):
         closed = list(record.closed)

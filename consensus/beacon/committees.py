@@ -1,4 +1,4 @@
-"""Who runs which chain, in which instance, and in whose turn (PROTOCOL 2 and 3)."""
+"""Queries for each chain's committee, instance and leader seed (docs/reference/protocol/beacon.md#epochs-and-committees)."""
 
 from __future__ import annotations
 
@@ -11,16 +11,16 @@ from primitives.votes import Instance
 
 
 def epoch_set(state: BeaconState, epoch: int) -> EpochSet:
-    """The frozen set of `epoch`, which the state must still hold (`BeaconState.epoch_sets`)."""
+    """Return the validator set of `epoch`, which must still be in `BeaconState.epoch_sets`."""
     found = next((held for held in state.epoch_sets if held.epoch == epoch), None)
     assert found is not None, f"the set of epoch {epoch} is not held at height {state.height}"
     return found
 
 
 def members_in(state: BeaconState, chain: int, epoch: int) -> EpochSet:
-    """The frozen set of `epoch` with those members that run `chain`, and their votes there.
+    """Return the validator set of `epoch`, reduced to the members of `chain` and their weights on it.
 
-    In version 1 of the rules every validator runs every chain, with its stake; later it needs a seat to run a shard.
+    In version 1 of the rules, every validator runs every chain with its stake. Later it needs a seat to run a shard.
     """
     if chain == state.beacon or not isinstance(state, SeatedState):
         return epoch_set(state, epoch)
@@ -28,32 +28,29 @@ def members_in(state: BeaconState, chain: int, epoch: int) -> EpochSet:
 
 
 def current_set(state: BeaconState) -> EpochSet:
-    """The set of the epoch in which the next beacon block falls."""
+    """Return the validator set of the epoch that contains the next beacon block."""
     return state.epoch_sets[-2]
 
 
 def committee(state: BeaconState, chain: int, epoch: int) -> Committee:
-    """The committee of `chain` in `epoch`, one that the state holds a frozen set of."""
+    """Return the committee of `chain` in `epoch`, whose validator set must still be in the state."""
     return members_in(state, chain, epoch).everyone
 
 
 def instance_of(state: BeaconState, chain: int) -> Instance:
-    """The instance in which the chain's next block after this state is built.
-
-    Of a shard it is the open one, which may end later than the epoch that replaces its committee begins.
-    """
+    """Return the consensus instance that builds the chain's next block. A shard's instance may outlast its committee's epoch."""
     if chain == state.beacon:
         return Instance(chain, current_set(state).runs[chain])
     return Instance(chain, state.shards[chain].instance_epoch)
 
 
 def committee_of(state: BeaconState, chain: int) -> Committee:
-    """The committee of `instance_of(state, chain)`."""
+    """Return the committee that builds the chain's next block."""
     return committee(state, chain, instance_of(state, chain).epoch)
 
 
 def seated_shards(state: BeaconState, validators: Container[int]) -> frozenset[int]:
-    """Shards that some of the validators run: in the open instance, in this epoch, or in the next one (PROTOCOL 3, Custody)."""
+    """Return the shards on which any of `validators` has a seat: in the open instance, in this epoch or in the next."""
     near = {held.epoch for held in state.epoch_sets[-2:]}
 
     def serves(shard: int, epoch: int) -> bool:
@@ -65,20 +62,19 @@ def seated_shards(state: BeaconState, validators: Container[int]) -> frozenset[i
 
 
 def has_successors(state: BeaconState, shard: int) -> bool:
-    """Whether the committee of the open instance has shown that it has the shard's state: a block of its own is crosslinked."""
+    """Return whether the shard's current committee has had a block crosslinked, which proves that it has the shard's state."""
     return state.shards[shard].height > state.shards[shard].base_height
 
 
 def leader_seed(state: BeaconState, chain: int) -> Root:
-    """The seed from which the leaders of `instance_of(state, chain)` are drawn."""
+    """Return the seed from which the leaders of the chain's open instance are drawn."""
     return Root(epoch_set(state, instance_of(state, chain).epoch).seed)
 
 
 def is_boundary(state: BeaconState, instance: Instance) -> bool:
-    """Whether a block of `instance` is the last one of it (PROTOCOL 3, Boundary).
+    """Return whether a block is the last one of `instance`.
 
-    For a block of the beacon chain `state` is the one it leads to; for a shard block, the one of the beacon block it
-    references.
+    For a beacon block, `state` is its post-state. For a shard block, it is the post-state of the referenced beacon block.
     """
     chain = instance.chain
     if chain == state.beacon:
@@ -88,5 +84,5 @@ def is_boundary(state: BeaconState, instance: Instance) -> bool:
 
 
 def compute_epoch(height: int, epoch_length: int) -> Epoch:
-    """The epoch of a beacon height: heights 1 .. epoch_length are epoch 0, and so is genesis."""
+    """Return the epoch of a beacon height. Genesis and heights 1 to `epoch_length` are epoch 0."""
     return Epoch(max(height - 1, 0) // epoch_length)

@@ -1,4 +1,4 @@
-"""Crosslinks: what a shard's finalized header proves, and the bounds no shard can overstep (PROTOCOL 4, Containment)."""
+"""Crosslinks: recording a shard's finalized header, within strict bounds (docs/reference/protocol/beacon.md#beacon-blocks)."""
 
 from __future__ import annotations
 
@@ -17,23 +17,19 @@ from primitives.receipts import EMPTY_CHANNEL, ChannelTotals, Summary
 from primitives.votes import VoteKind
 
 BASE_FEE_LIMIT = 1 << 128
-"""Wei a gas; a base fee reaches every Outbox, which multiplies it with gas limits."""
+"""Exclusive bound on a base fee, in wei per gas. Every Outbox multiplies base fees by gas limits, which must not overflow."""
 GAS_AND_TIME_LIMIT = 1 << 63
 
 
 def apply_crosslink(state: BeaconState, crosslink: Crosslink, parameters: Parameters) -> BeaconState:
-    """The state with one crosslink recorded; all rules but the finalization's signatures.
-
-    Raises:
-        InvalidBlock: BAD_CROSSLINK, WRONG_INSTANCE or CONTAINMENT.
-    """
+    """Return the state with the crosslink recorded. Raise `InvalidBlock` if it breaks a rule. Its signature is not checked."""
     shard = crosslink.shard
     if not 0 <= shard < state.beacon:
         raise InvalidBlock(BlockReason.BAD_CROSSLINK, f"there is no shard {shard}")
     if crosslink.finalization.instance != instance_of(state, shard):
         raise InvalidBlock(BlockReason.WRONG_INSTANCE, f"shard {shard}: {crosslink.finalization.instance} is not open")
     if len(crosslink.finalization.participation) != len(committee_of(state, shard).members):
-        raise InvalidBlock(BlockReason.BAD_CROSSLINK, f"shard {shard}: one participation bit a member")
+        raise InvalidBlock(BlockReason.BAD_CROSSLINK, f"shard {shard}: expected one participation bit per committee member")
     record = state.shards[shard]
     header = _checked_header(record, crosslink, parameters)
     summary = _changed_summary(record.summary, crosslink)
@@ -57,11 +53,7 @@ def apply_crosslink(state: BeaconState, crosslink: Crosslink, parameters: Parame
 
 
 def verify_finalization(state: BeaconState, crosslink: Crosslink, verifier: Verifier) -> None:
-    """Checks the quorum of the shard's committee in the state before the block.
-
-    Raises:
-        InvalidBlock: BAD_CROSSLINK.
-    """
+    """Raise `InvalidBlock` (BAD_CROSSLINK) unless the shard's committee in the parent state signed the crosslink's finalization."""
     try:
         verifier.certificate(crosslink.finalization, committee_of(state, crosslink.shard))
     except InvalidConsensusMessage as error:
@@ -69,7 +61,7 @@ def verify_finalization(state: BeaconState, crosslink: Crosslink, verifier: Veri
 
 
 def check_crosslink(state: BeaconState, crosslink: Crosslink, parameters: Parameters, verifier: Verifier) -> None:
-    """Whether a block on this state may carry the crosslink; a proposer asks, so that one bad shard does not spoil its block.
+    """Check that a block on `state` may include the crosslink. Proposers call this so that one bad shard cannot spoil their block.
 
     Raises:
         InvalidBlock: BAD_CROSSLINK, WRONG_INSTANCE or CONTAINMENT.
@@ -79,9 +71,9 @@ def check_crosslink(state: BeaconState, crosslink: Crosslink, parameters: Parame
 
 
 def is_from_future(shard_timestamp: int, block_timestamp: int, parameters: Parameters) -> bool:
-    """Whether a shard block is too new for a beacon block: its successors would inherit a clock that is ahead (PROTOCOL 4).
+    """Return whether a shard block's timestamp is too far ahead of a beacon block's. Later shard blocks would inherit the error.
 
-    Developers set the time of their shards as they like, and version 1 of the rules has no such limit.
+    The limit applies neither with developer controls, which set shard time freely, nor in version 1 of the rules.
     """
     if not parameters.rules.bounds_crosslink_time or parameters.developer_controls:
         return False
@@ -113,7 +105,7 @@ def _changed_summary(stored: Summary, crosslink: Crosslink) -> Summary:
         new, before = list(entries), -1
         for change in changes:
             if not before < change.chain < len(new):
-                raise InvalidBlock(BlockReason.BAD_CROSSLINK, f"shard {crosslink.shard}: changes are listed by rising chain number")
+                raise InvalidBlock(BlockReason.BAD_CROSSLINK, f"shard {crosslink.shard}: changes must be sorted by chain number")
             if change.totals == new[change.chain]:
                 raise InvalidBlock(BlockReason.BAD_CROSSLINK, f"shard {crosslink.shard}: chain {change.chain} is listed, not changed")
             new[change.chain], before = change.totals, change.chain
@@ -125,7 +117,7 @@ def _changed_summary(stored: Summary, crosslink: Crosslink) -> Summary:
 
 
 def _check_totals(state: BeaconState, shard: int, new: Summary) -> None:
-    """Containment, but for the sum in `_book`: a corrupted committee spends its own and what is on its way to it, no more."""
+    """Check a shard's new channel totals: they never decrease, and the shard receives no more than was sent to it."""
 
     def need(condition: bool, why: str) -> None:
         if not condition:
@@ -139,14 +131,14 @@ def _check_totals(state: BeaconState, shard: int, new: Summary) -> None:
     need(new.outgoing[shard] == EMPTY_CHANNEL == new.incoming[shard], "a channel to itself")
     for source, after in enumerate(new.incoming):
         sent = state.recorded_out(source, shard)
-        need(after.count <= sent.count, f"takes in what chain {source} did not send")
-        need(after.count < sent.count or after == sent, f"took in all of chain {source}, but not what it sent")
+        need(after.count <= sent.count, f"receives receipts that chain {source} did not send")
+        need(after.count < sent.count or after == sent, f"received all receipts of chain {source}, but the totals differ from those sent")
         taken = after.value - old.incoming[source].value
-        need(taken <= state.in_flight[source][shard], f"takes in more than chain {source} has on its way")
+        need(taken <= state.in_flight[source][shard], f"receives more wei than is in flight from chain {source}")
 
 
 def _book(state: BeaconState, shard: int, new: Summary) -> BeaconState:
-    """Moves the value a Summary speaks of between supply, flight, fee pool and the burned total."""
+    """Move wei between the shard's supply, in-flight value, the fee pool and the burned total, as its new Summary reports."""
     record = state.shards[shard]
     old = record.summary
     in_flight = [list(row) for row in state.in_flight]

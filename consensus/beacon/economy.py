@@ -1,4 +1,4 @@
-"""The economy as a part of the beacon state: `consensus.economy` has the rules, and works on a ledger (PROTOCOL 7)."""
+"""Adapter between the beacon state and the mutable ledger of `consensus.economy` (docs/reference/protocol/economy.md#staking)."""
 
 from __future__ import annotations
 
@@ -21,17 +21,17 @@ from primitives.receipts import CrossShardReceipt, ReceiptKind, Summary
 from primitives.types import ZERO_ADDRESS
 
 SETTLEMENT_GAS, RESULT_GAS = 21_000, 15_000
-"""What a settlement counts in a shard's block, and what each of its results adds."""
+"""Gas that a settlement counts in a shard block: a base amount, plus an amount per result."""
 _SELECTOR = keccak256(b"settleOrder(uint64,uint256[])")[:4]
 _REGISTRY = ("validators", "votes_due", "votes_seen")
 _LISTS = ("points", "ordered", "requests", "lots", "proposals")
 _NUMBERS = ("proposed", "exit_epoch", "exit_left")
 _TERMS = ("delegated", "queued", "unbonding", "unclaimed", "fee_pool", "treasury")
-"""Fields of the state that hold a `Term` of the same name."""
+"""Beacon state fields that store the balance of the `Term` with the same name."""
 
 
 def open_ledger(state: StakedState, parameters: Parameters) -> Ledger:
-    """What the rules may change."""
+    """Copy the economy's part of the beacon state into a mutable ledger."""
     economy = state.economy
     same: dict[str, Any] = {name: list(getattr(state, name)) for name in _REGISTRY}
     same |= {name: list(getattr(economy, name)) for name in _LISTS}
@@ -46,7 +46,7 @@ def open_ledger(state: StakedState, parameters: Parameters) -> Ledger:
 
 
 def close_ledger(state: StakedState, ledger: Ledger, parameters: Parameters) -> StakedState:
-    """The state with all that the rules have changed; what they send leaves as receipts."""
+    """Return the state with the ledger's changes written back, and its payments and settlements sent as receipts."""
     changed: dict[str, Any] = {name: tuple(getattr(ledger, name)) for name in _LISTS} | {name: getattr(ledger, name) for name in _NUMBERS}
     economy = replace(
         state.economy, **changed, results=tuple(map(tuple, ledger.results)),
@@ -80,28 +80,28 @@ def _send(state: StakedState, messages: Sequence[Payment | Settlement], paramete
 
 
 def _settlement_data(taken: int, settlement: Settlement) -> bytes:
-    """Call data for the contract Staking (shard/contracts/staking.vy)."""
+    """Encode a settlement as call data for the Staking contract (shard/contracts/staking.vy)."""
     words = [taken + 1, 64, len(settlement.results)]
     words += [result.amount | result.validator << 128 | result.order << 160 | result.kind << 192 for result in settlement.results]
     return _SELECTOR + b"".join(word.to_bytes(32, "big") for word in words)
 
 
 def begin_block(state: BeaconState) -> BeaconState:
-    """Forgets what the last block sent and answered."""
+    """Clear the previous block's outgoing receipts and call results from the state."""
     if not isinstance(state, StakedState) or not (state.economy.sent or state.economy.answers):
         return state
     return replace(state, economy=replace(state.economy, sent=(), answers=()))
 
 
 def slash_validator(state: StakedState, validator: int, proposer: int, parameters: Parameters) -> StakedState:
-    """Carries out evidence against a validator that was never slashed."""
+    """Return the state after slashing a validator that has not been slashed before."""
     ledger = open_ledger(state, parameters)
     slash(ledger, validator, proposer, state.height, parameters.slash_percent, parameters.evidence_reward_percent)
     return close_ledger(state, ledger, parameters)
 
 
 def record_crosslink_flows(before: BeaconState, state: BeaconState) -> BeaconState:
-    """Books what crosslinks of a block have moved."""
+    """Add the wei that a block's crosslinks moved to the epoch's accounts."""
     if not isinstance(state, StakedState):
         return state
     flows = list(state.economy.accounts.flows)
@@ -119,7 +119,7 @@ def record_crosslink_flows(before: BeaconState, state: BeaconState) -> BeaconSta
 
 
 def award_proposer_points(before: BeaconState, state: BeaconState, proposer: int) -> BeaconState:
-    """Gives the proposer a point for each vote in the certificates of its block."""
+    """Give the proposer one reward point per vote in its block's certificates."""
     if not isinstance(state, StakedState):
         return state
     points = list(state.economy.points)
@@ -128,11 +128,7 @@ def award_proposer_points(before: BeaconState, state: BeaconState, proposer: int
 
 
 def settle_epoch(state: StakedState, parameters: Parameters) -> tuple[StakedState, tuple[FrozenMember, ...], list[int]]:
-    """Ends the economy's epoch.
-
-    Returns:
-        The state, the members of the next frozen epoch, and those of them that take part in the draw of the shards' committees.
-    """
+    """Run the economy's end of epoch. Return the state, the next frozen epoch's members, and those eligible for shard seats."""
     ledger = open_ledger(state, parameters)
     weights = end_epoch(ledger, state.mix, _on_duty(state))
     ledger.points, ledger.ordered = [0] * len(ledger.points), [0] * len(ledger.ordered)
@@ -148,7 +144,7 @@ def settle_epoch(state: StakedState, parameters: Parameters) -> tuple[StakedStat
 
 
 def term_mismatches(state: BeaconState) -> dict[str, int]:
-    """By name: wei that a term of the supply has beyond what the epoch's accounts give; empty in every valid state."""
+    """Return, by name, the wei by which each supply term exceeds the epoch's accounts. The result is empty for a valid state."""
     if not isinstance(state, StakedState):
         return {}
     accounts, terms = state.economy.accounts, supply_terms(state)
@@ -157,6 +153,6 @@ def term_mismatches(state: BeaconState) -> dict[str, int]:
 
 
 def _on_duty(state: StakedState) -> set[int]:
-    """Validators with a seat in the open instance of some shard."""
+    """Return the validators that have a seat in any shard's open instance."""
     places = {held.epoch: place for place, held in enumerate(state.epoch_sets)}
     return {index for shard, record in enumerate(state.shards) for index in state.seats[places[record.instance_epoch]][shard]}

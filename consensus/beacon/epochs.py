@@ -1,4 +1,4 @@
-"""What happens at the turn of an epoch, and how a shard passes from one instance to the next (PROTOCOL 3)."""
+"""Epoch processing, and handovers between shard committees (docs/reference/protocol/beacon.md#epochs-and-committees)."""
 
 from __future__ import annotations
 
@@ -16,20 +16,20 @@ from primitives.parameters import Committees, Parameters
 from primitives.types import Root
 
 TROUBLE_EPOCHS_MAX = 16
-"""A shard without a crosslink for more epochs no longer has all committees drawn anew."""
+"""Number of epochs for which a shard without crosslinks causes a full redraw of all committees."""
 
 
 def freeze_members(state: BeaconState) -> tuple[FrozenMember, ...]:
-    """The registry as members of an epoch frozen now: every validator with its stake, but those slashed.
+    """Return the members of a new epoch: every unslashed validator, weighted by its stake.
 
-    Where that leaves nobody, the newest set stays: a chain without a committee could never tell of a better one.
+    If there are none, the newest set stays, because a chain without a committee could never recover.
     """
     members = tuple(FrozenMember(i, v.public_key, v.stake) for i, v in enumerate(state.validators) if v.slashed_at == 0)
     return members or state.epoch_sets[-1].members
 
 
 def end_epoch(state: BeaconState, parameters: Parameters) -> BeaconState:
-    """After the last block of an epoch: freezes the epoch after the next, drops sets no longer needed, clears the counters."""
+    """End an epoch: freeze the validator set of the epoch after next, drop unneeded sets, and reset the vote counters."""
     newest, beacon = state.epoch_sets[-1], state.beacon
     if isinstance(state, StakedState):
         state, members, seated = settle_epoch(state, parameters)
@@ -53,16 +53,16 @@ def end_epoch(state: BeaconState, parameters: Parameters) -> BeaconState:
 
 
 def first_seats(validators: Sequence[int], seed: bytes, parameters: Parameters) -> Seats:
-    """The committees that nobody served in before."""
+    """Draw all shard committees from scratch, regardless of earlier seats."""
     if parameters.committees is Committees.EVERYONE:
         return (tuple(validators),) * parameters.shard_count
     return draw_seats(validators, parameters.shard_count, seed)
 
 
 def _next_seats(state: SeatedState, validators: Sequence[int], parameters: Parameters) -> Seats:
-    """Most members stay, unless a shard is in trouble: then all committees are new.
+    """Draw the next shard committees. Most members stay, unless a shard is stalled or was closed by force: then all are redrawn.
 
-    A shard that has been in trouble for long no longer counts, or all nodes would have to fetch states anew for ever.
+    A shard that has been stalled for long is ignored, or all nodes would keep downloading new states forever.
     """
     epoch_began, long_ago = (state.height - epochs * parameters.epoch_length for epochs in (1, TROUBLE_EPOCHS_MAX))
     is_stuck = any(long_ago < height <= epoch_began for height in state.crosslinked_at)
@@ -72,9 +72,9 @@ def _next_seats(state: SeatedState, validators: Sequence[int], parameters: Param
 
 
 def schedule_handovers(state: BeaconState, parent_root: Root, epoch_length: int) -> BeaconState:
-    """Marks the shards whose committee is to be closed, and remembers the parent while one is being closed.
+    """Mark the shards whose committee must hand over, and record the parent root while any handover is pending.
 
-    In version 1 of the rules that is each committee that this block's epoch replaced. Later it first waits for its successors.
+    In version 1 of the rules, a replaced committee hands over at once. Later it first waits until its successors are ready.
     """
     runs = epoch_set(state, state.epoch).runs
     is_due = [record.closes_from == 0 and record.instance_epoch != began for record, began in zip(state.shards, runs, strict=False)]
@@ -90,7 +90,7 @@ def schedule_handovers(state: BeaconState, parent_root: Root, epoch_length: int)
 
 
 def _record_replaced(state: SeatedState, is_due: Sequence[bool]) -> SeatedState:
-    """Notes the epoch in which committees were replaced first."""
+    """Record the epoch in which each shard's committee was first replaced."""
     successions = tuple(
         replace(known, replaced_in=state.epoch) if due and not known.replaced_in else known
         for known, due in zip(state.successions, is_due, strict=True)
@@ -99,7 +99,7 @@ def _record_replaced(state: SeatedState, is_due: Sequence[bool]) -> SeatedState:
 
 
 def is_boundary_reference(state: BeaconState, record: ShardRecord, reference: bytes) -> bool:
-    """Whether a block of the shard's open instance that references `reference` is the instance's boundary."""
+    """Return whether a shard block that references beacon block `reference` is the last block of the shard's open instance."""
     if record.closes_from == 0:
         return False
     known = itertools.islice(state.handover_roots, max(record.closes_from - state.handover_start, 0), None)
@@ -107,9 +107,9 @@ def is_boundary_reference(state: BeaconState, record: ShardRecord, reference: by
 
 
 def open_next_instance(state: BeaconState, shard: int) -> BeaconState:
-    """Ends the shard's open instance; the next one starts from the newest crosslink."""
+    """Close the shard's open instance and start the next one from the newest crosslink."""
     record = state.shards[shard]
-    # on the state of a parent too, whose own epoch may have ended
+    # Use the next block's epoch: this also runs on a parent state, whose own epoch may have ended.
     began = current_set(state).runs[shard]
     opened = replace(record, instance_epoch=began, base_height=record.height, base_hash=record.hash, closes_from=0)
     if isinstance(state, SeatedState):
@@ -119,7 +119,7 @@ def open_next_instance(state: BeaconState, shard: int) -> BeaconState:
 
 
 def force_handovers(state: BeaconState, handover_blocks: int) -> BeaconState:
-    """Opens the next instance of shards whose boundary was not crosslinked in time, and forgets roots nobody needs."""
+    """Force a handover on shards whose boundary block was not crosslinked in time, and drop handover roots that are no longer needed."""
     for shard, record in enumerate(state.shards):
         if 0 < record.closes_from <= state.height - handover_blocks:
             state = open_next_instance(state, shard)

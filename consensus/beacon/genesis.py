@@ -1,4 +1,4 @@
-"""The beacon chain's first block and state (PROTOCOL 3: epochs 0 and 1 come from genesis)."""
+"""The beacon chain's genesis block and state, which fix the validators of epochs 0 and 1."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ from primitives.types import ZERO_ROOT
 from primitives.votes import EMPTY_SIGNATURE, Instance, base_certificate
 
 COMMISSION_AT_GENESIS = 500
-"""Basis points."""
+"""Commission of the genesis validators, in basis points."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -29,19 +29,19 @@ class ShardGenesis:
     """A shard's block 0 as the beacon chain records it."""
 
     header: bytes
-    """RLP of its header."""
+    """The RLP-encoded header of the shard's block 0."""
     supply: int
-    """Wei of all its genesis accounts."""
+    """Total wei of the shard's genesis accounts."""
 
 
 def build_genesis_state(genesis: Genesis, shard_genesis: Sequence[ShardGenesis]) -> tuple[BeaconBlock, BeaconState]:
-    """The beacon chain's block 0 and its state; `shard_genesis` by shard number, made from the same genesis file.
+    """Return the beacon chain's block 0 and its state. `shard_genesis` is indexed by shard and comes from the same genesis file.
 
-    Every channel to the beacon chain is closed, so Outbox refuses to send there. Only the contract Staking does, which it does not stop.
+    Channels to the beacon chain are closed, so Outbox refuses to send there. Only the Staking contract is exempt.
     """
     parameters = genesis.parameters
     chains = parameters.shard_count + 1
-    assert len(shard_genesis) == parameters.shard_count, "one genesis block a shard"
+    assert len(shard_genesis) == parameters.shard_count, "expected one genesis block per shard"
     validators = tuple(ValidatorRecord(v.public_key, v.stake, v.fee_address, 0) for v in genesis.validators)
     members = tuple(FrozenMember(i, v.public_key, v.stake) for i, v in enumerate(validators))
     stakes, supply = sum(v.stake for v in validators), sum(shard.supply for shard in shard_genesis)
@@ -101,7 +101,7 @@ def _with_seats(state: BeaconState, parameters: Parameters) -> SeatedState:
 
 
 def _with_stakes(state: SeatedState, parameters: Parameters, owners: Sequence[tuple[int, bytes]]) -> StakedState:
-    """A validator belongs to the owner that genesis names, or to its fee address on shard 0."""
+    """Add the economy to a genesis state. `owners` gives each validator's owner as (shard, address)."""
     values = {field.name: getattr(state, field.name) for field in fields(state)}
     values["validators"] = tuple(
         new_validator(

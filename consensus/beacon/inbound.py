@@ -1,4 +1,4 @@
-"""Receipts that the beacon chain takes in. Only the contract Staking of a shard sends them (PROTOCOL 7, Messages)."""
+"""Delivery of the Staking contracts' receipts to the beacon chain (docs/reference/protocol/economy.md#staking-messages)."""
 
 from __future__ import annotations
 
@@ -26,11 +26,7 @@ def _proves(key: bytes, proof: bytes, shard: int, owner: bytes) -> bool:
 
 
 def apply_inbound(state: StakedState, pages: Sequence[Inbound], parameters: Parameters) -> StakedState:
-    """Returns the state after the receipts of a block.
-
-    Raises:
-        InvalidBlock: BAD_INBOUND.
-    """
+    """Return the state after a block's inbound receipts. Raise `InvalidBlock` (BAD_INBOUND) if a page is invalid or a limit exceeded."""
     if not pages:
         return state
     received = [receipt for page in pages for receipt in page.receipts]
@@ -41,7 +37,7 @@ def apply_inbound(state: StakedState, pages: Sequence[Inbound], parameters: Para
         after = _totals_after(state, own.incoming, page, parameters)
         in_flight[page.source][state.beacon] -= after.value - own.incoming[page.source].value
         own = replace(own, incoming=changed(own.incoming, page.source, after))
-    # the wei is in the ledger's books until the end: those who sent it get it, or it is sent back
+    # The wei stays in the ledger's totals until it is closed: each receipt's value is either credited or sent back.
     ledger, answers = open_ledger(state, parameters), []
     for receipt in received:
         result = apply_receipt(ledger, receipt, _proves)
@@ -52,13 +48,9 @@ def apply_inbound(state: StakedState, pages: Sequence[Inbound], parameters: Para
 
 
 def choose_pages(state: BeaconState, available: Mapping[int, Sequence[CrossShardReceipt]], parameters: Parameters) -> tuple[Inbound, ...]:
-    """Returns the receipts that a block on this state can take in: of each shard in turn, as long as there is room.
+    """Select the inbound receipts for a block on `state`, shard by shard in rotating order, until the block's limits are reached.
 
-    Args:
-        state: of the parent.
-        available: by shard, all receipts that it has sent to the beacon chain, and that this state has not taken in. A shard of which some
-            are missing is left out.
-        parameters: have the limits.
+    `available` has, by shard, all receipts sent to the beacon chain and not yet delivered. A shard with gaps is skipped.
     """
     pages, count, size = [], parameters.beacon_receipts_max, parameters.beacon_receipt_bytes_max
     for turn in range(state.beacon):
@@ -73,19 +65,19 @@ def choose_pages(state: BeaconState, available: Mapping[int, Sequence[CrossShard
         try:
             _totals_after(state, state.own.incoming, page, parameters)
         except InvalidBlock:
-            continue  # nothing new, some are missing, or a corrupted shard records another sum
+            continue  # nothing new, a gap, or a corrupted shard recorded another total
         pages.append(page)
         count -= chosen
     return tuple(pages)
 
 
 def size_of(receipts: Sequence[CrossShardReceipt]) -> int:
-    """Bytes that receipts count."""
+    """Return the bytes that these receipts count against a beacon block's limit."""
     return sum(RECEIPT_FIXED_BYTES + len(receipt.data) for receipt in receipts)
 
 
 def _totals_after(state: BeaconState, taken: Sequence[ChannelTotals], page: Inbound, parameters: Parameters) -> ChannelTotals:
-    """What is taken in from a shard after a page, which has to lead to what the shard has recorded as sent."""
+    """Return a channel's delivered totals after `page`. Raise `InvalidBlock` unless the page matches what the shard recorded as sent."""
     source, beacon = page.source, state.beacon
     if source >= beacon or not page.receipts:
         raise _bad(f"a page of chain {source} with {len(page.receipts)} receipts")

@@ -1,4 +1,4 @@
-"""Instructions of validators in beacon blocks (PROTOCOL 7, Instructions)."""
+"""Signed validator instructions in beacon blocks (docs/reference/protocol/economy.md#instructions-and-decisions)."""
 
 from __future__ import annotations
 
@@ -17,10 +17,10 @@ from primitives.parameters import Parameters
 
 
 def apply_instructions(state: StakedState, instructions: Sequence[Instruction], parameters: Parameters) -> StakedState:
-    """Returns the state after the instructions of a block. One that cannot be carried out changes nothing.
+    """Return the state after a block's instructions. One that cannot be executed only uses up its sequence number.
 
     Raises:
-        InvalidBlock: BAD_OPERATION: one is repeated, or has another number than the next one.
+        InvalidBlock: BAD_OPERATION: an instruction does not have its validator's next sequence number.
     """
     if not instructions:
         return state
@@ -41,7 +41,7 @@ def apply_instructions(state: StakedState, instructions: Sequence[Instruction], 
 
 
 def instruction_error(state: BeaconState, instruction: Instruction, parameters: Parameters) -> str:
-    """Returns why an instruction could not be carried out on top of a state, whatever its signature; empty if it could."""
+    """Return why an instruction cannot be executed on `state`, or an empty string if it can. The signature is not checked."""
     if not isinstance(state, StakedState):
         return "version 1 of the rules has no instructions"
     ledger = open_ledger(state, parameters)
@@ -55,7 +55,7 @@ def instruction_error(state: BeaconState, instruction: Instruction, parameters: 
 
 
 def sequence_error(done: int | None, instruction: Instruction) -> str:
-    """Returns what is wrong with an instruction's number, if its validator has given `done`; empty if nothing is."""
+    """Return why an instruction's number is wrong after `done` earlier ones (None: unknown validator), or an empty string."""
     if done is None:
         return f"there is no validator {instruction.validator}"
     if instruction.number != done:
@@ -68,11 +68,7 @@ def _done(ledger: Ledger, index: int) -> int | None:
 
 
 def execute_instruction(ledger: Ledger, instruction: Instruction) -> None:
-    """Does what a validator wants.
-
-    Raises:
-        InvalidBlock: BAD_OPERATION: it cannot be done, and nothing has changed.
-    """
+    """Apply an instruction to the ledger. If that is impossible, change nothing and raise `InvalidBlock` (BAD_OPERATION)."""
     index, value = instruction.validator, instruction.value
     match instruction.kind:
         case InstructionKind.REDUCE:

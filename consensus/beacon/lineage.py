@@ -1,10 +1,8 @@
-"""How committees follow from genesis, for whoever holds no beacon chain: each boundary proves the set that comes after it.
+"""Proofs of the beacon committees since genesis, for clients without a beacon chain (docs/decisions/0012-proofs-of-receipts.md).
 
-The committee that ran the beacon chain so far has made a block final whose state holds the members of the next run: so the members
-of each instance are known from those of the one before, and those of the first are in genesis (PROTOCOL 3, docs/decisions/0012).
-
-From version 2 of the rules on, votes follow the stakes, so committees change often while their validators stay. Then a known committee
-can vouch for a much later boundary: if more than two thirds of its votes belong to validators that signed it.
+Each committee finalizes a boundary block whose state contains the next committee, and the first committee is in genesis.
+From version 2 of the rules on, weights follow stakes, so committees change often while their validators stay. A known committee can then
+vouch for a much later boundary, if the signers have more than two thirds of its weight.
 """
 
 from __future__ import annotations
@@ -25,13 +23,13 @@ from primitives.types import ValidatorIndex
 from primitives.votes import Certificate, Instance, VoteKind
 
 _SET_BRANCH_LENGTH = (EPOCH_SETS_MAX - 1).bit_length() + 1 + 5
-"""From a set to the list of sets, past the list's length, to the root of the state, which has 17 to 32 fields."""
+"""Length of a validator set's Merkle branch: up the list of sets, past its length, then up the state's 17 to 32 fields."""
 _FOLDED = ("parent_certificate", "randao_reveal", "crosslinks", "evidence", "operations")
 
 
 @dataclass(frozen=True, slots=True)
 class BeaconHeader(Container):
-    """A beacon block whose larger fields are given by their hash tree roots: so its own root is the block's."""
+    """A beacon block with its large fields replaced by their hash tree roots. It has the same root as the block."""
 
     version: Uint8
     height: Uint64
@@ -50,44 +48,40 @@ class BeaconHeader(Container):
 
 @dataclass(frozen=True, slots=True)
 class SetProof(Container):
-    """A frozen set of the state after a beacon block, and the way from it to the state's root."""
+    """An epoch's validator set, with a Merkle branch to a beacon state root."""
 
     members: EpochSet
     position: Uint8
-    """Among the state's `epoch_sets`."""
+    """Index of the validator set in the state's `epoch_sets`."""
     branch: Annotated[tuple[Bytes32, ...], Repeated(_SET_BRANCH_LENGTH)]
 
 
 @dataclass(frozen=True, slots=True)
 class Handover(Container):
-    """A boundary of the beacon chain: made final by one committee, its state names the next."""
+    """Proof of a beacon committee change: a boundary block that one committee finalized, and the next committee in its state."""
 
     header: BeaconHeader
     finalization: Certificate
-    """Of the instance that ends."""
+    """The boundary block's finalization, signed by the outgoing committee."""
     successor: SetProof
 
 
 def header_of(block: BeaconBlock) -> BeaconHeader:
-    """The header of a beacon block."""
+    """Return the header of a beacon block."""
     roots = field_roots(block)
     values: dict[str, Any] = {name: roots[name] if name in _FOLDED else getattr(block, name) for name in roots}
     return BeaconHeader(**values)
 
 
 def prove_set(state: BeaconState, epoch: int) -> SetProof:
-    """The proof of the set of an epoch that a state holds."""
+    """Return the Merkle proof of an epoch's validator set, which must be in `state`."""
     position = next(i for i, held in enumerate(state.epoch_sets) if held.epoch == epoch)
     branch = (*element_branch(state.epoch_sets, EPOCH_SETS_MAX, position), *field_branch(state, "epoch_sets"))
     return SetProof(state.epoch_sets[position], position, branch)
 
 
 def check_set(proof: SetProof, state_root: bytes) -> None:
-    """Whether the set is in the state with this root.
-
-    Raises:
-        InvalidProof: BAD_BRANCH.
-    """
+    """Raise `InvalidProof` (BAD_BRANCH) unless the proof shows that the validator set is in the state with this root."""
     if len(proof.branch) != _SET_BRANCH_LENGTH or proof.position >= EPOCH_SETS_MAX:
         raise InvalidProof(ProofReason.BAD_BRANCH, f"a set's branch has {_SET_BRANCH_LENGTH} nodes and one of {EPOCH_SETS_MAX} places")
     above_list = field_position(BeaconState, "epoch_sets") << EPOCH_SETS_MAX.bit_length()
@@ -96,15 +90,15 @@ def check_set(proof: SetProof, state_root: bytes) -> None:
 
 
 def genesis_committee(genesis: Genesis) -> Committee:
-    """Who runs every chain's first instance."""
+    """Return the committee of all genesis validators, weighted by stake."""
     return Committee(tuple(Member(ValidatorIndex(i), v.public_key, v.stake) for i, v in enumerate(genesis.validators)))
 
 
 def committees_since_genesis(genesis: Genesis, handovers: Sequence[Handover], verifier: Verifier) -> dict[int, Committee]:
-    """By c: committees of the beacon chain, from the first up to the one the last handover leads to.
+    """Verify a sequence of handovers. Return the beacon committees from genesis on, keyed by their first epoch.
 
-    In version 1 of the rules it is that of each instance. Every validator serves on every chain there, so these are the committees of the
-    shards' instances too.
+    In version 1 of the rules, every instance is included. Every validator serves on every chain there, so these are also the shards'
+    committees.
 
     Raises:
         InvalidProof: BAD_CERTIFICATE, BAD_BRANCH or BAD_HANDOVER.
@@ -120,7 +114,7 @@ def committees_since_genesis(genesis: Genesis, handovers: Sequence[Handover], ve
         members = handover.successor.members
         began = members.runs[beacon] if len(members.runs) == beacon + 1 else None
         if began != members.epoch or not members.epoch > epoch or not _is_committee(members):
-            why = f"the set of epoch {members.epoch} is no committee that follows that of epoch {epoch}"
+            why = f"the set of epoch {members.epoch} is not a valid successor of the committee of epoch {epoch}"
             raise InvalidProof(ProofReason.BAD_HANDOVER, why)
         if handover.header.height != members.epoch * genesis.parameters.epoch_length:
             raise InvalidProof(ProofReason.BAD_HANDOVER, f"block {handover.header.height} is not the last before epoch {members.epoch}")
@@ -130,11 +124,9 @@ def committees_since_genesis(genesis: Genesis, handovers: Sequence[Handover], ve
 
 
 def needed_changes(first: Committee, changes: Sequence[tuple[Certificate, Committee]]) -> list[int]:
-    """Places of the changes that lead from the first committee to the last one, as few as one can find by always taking the farthest.
+    """Return the indices of the committee changes that a proof needs, greedily skipping as many as possible.
 
-    Args:
-        first: of genesis.
-        changes: of the committee, in order: the finalization of the boundary, and the committee that follows.
+    `first` is the genesis committee. `changes` lists, in order, each boundary's finalization and the committee that follows it.
     """
     chosen, known, start = list[int](), first, 0
     while start < len(changes):
@@ -152,7 +144,7 @@ def needed_changes(first: Committee, changes: Sequence[tuple[Certificate, Commit
 
 
 def _same_validators(one: Committee, other: Committee) -> bool:
-    """Whether a certificate's bits stand for the same keys in both."""
+    """Return whether two committees have the same keys in the same order, so that a certificate's bits mean the same in both."""
     return [(m.index, m.public_key) for m in one.members] == [(m.index, m.public_key) for m in other.members]
 
 
@@ -162,22 +154,14 @@ def _is_committee(members: EpochSet) -> bool:
 
 
 def check_final(header: BeaconHeader, finalization: Certificate, instance: Instance, committee: Committee, verifier: Verifier) -> None:
-    """Whether a beacon block was made final by the committee of an instance.
-
-    Raises:
-        InvalidProof: BAD_CERTIFICATE.
-    """
+    """Raise `InvalidProof` (BAD_CERTIFICATE) unless `committee` finalized this beacon block in `instance`."""
     check_certificate(finalization, header.hash_tree_root(), instance, committee, verifier, f"beacon block {header.height}")
 
 
 def check_certificate(
     certificate: Certificate, root: bytes, instance: Instance, committee: Committee, verifier: Verifier, what: str
 ) -> None:
-    """Whether a certificate is the finalization of a block in an instance; `what` names the block in the refusal.
-
-    Raises:
-        InvalidProof: BAD_CERTIFICATE.
-    """
+    """Raise `InvalidProof` (BAD_CERTIFICATE) unless the certificate finalizes `root` in `instance`. `what` names the block in errors."""
     if certificate.kind != VoteKind.FINALIZE or certificate.root != root or certificate.instance != instance:
         raise InvalidProof(ProofReason.BAD_CERTIFICATE, f"{what}: the certificate is not its finalization in {instance}")
     try:

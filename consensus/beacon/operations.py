@@ -1,4 +1,4 @@
-"""What the operations of a block do to the state (PROTOCOL 4)."""
+"""Processing of a beacon block's operations: readiness, instructions and inbound receipts."""
 
 from __future__ import annotations
 
@@ -17,11 +17,7 @@ from primitives.parameters import Parameters
 
 
 def decode_operations(encoded: Iterable[bytes]) -> tuple[Operation, ...]:
-    """Returns the operations of a block.
-
-    Raises:
-        InvalidBlock: BAD_OPERATION.
-    """
+    """Decode a block's operations. Raise `InvalidBlock` (BAD_OPERATION) if one is malformed."""
     try:
         return tuple(map(decode_operation, encoded))
     except InvalidEncoding as error:
@@ -29,11 +25,7 @@ def decode_operations(encoded: Iterable[bytes]) -> tuple[Operation, ...]:
 
 
 def apply_operations(state: BeaconState, encoded: Iterable[bytes], parameters: Parameters) -> BeaconState:
-    """Returns the state after a block's operations. All rules but the signatures.
-
-    Raises:
-        InvalidBlock: BAD_OPERATION or BAD_INBOUND.
-    """
+    """Return the state after a block's operations. Raise `InvalidBlock` if one breaks a rule. Signatures are not checked."""
     pages, instructions = [], []
     for operation in decode_operations(encoded):
         if isinstance(operation, Inbound):
@@ -53,11 +45,7 @@ def apply_operations(state: BeaconState, encoded: Iterable[bytes], parameters: P
 
 
 def verify_operations(state: BeaconState, encoded: Iterable[bytes], verifier: Verifier) -> None:
-    """Checks the signatures of a block's operations.
-
-    Raises:
-        InvalidBlock: BAD_OPERATION.
-    """
+    """Verify the signatures of a block's operations. Raise `InvalidBlock` (BAD_OPERATION) if one is invalid."""
     for operation in decode_operations(encoded):
         if isinstance(operation, Inbound):
             continue

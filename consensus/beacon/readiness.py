@@ -1,6 +1,6 @@
-"""When the next committee of a shard can take over: most of its members hold the shard's state (PROTOCOL 3).
+"""A new shard committee takes over once most members have the state (docs/reference/protocol/beacon.md#epochs-and-committees).
 
-Members of the open committee count by themselves. The others say `Ready`, and the state records them.
+Members of the current committee count as ready. The others send `Ready`, which the state records.
 """
 
 from __future__ import annotations
@@ -13,15 +13,15 @@ from consensus.beacon.state import BeaconState, SeatedState, Succession, changed
 from primitives.operations import Ready
 
 WAIT_EPOCHS_MAX = 8
-"""Epochs after which a committee that was replaced is closed although its successors are not ready."""
+"""Number of epochs after which a replaced committee hands over even if its successors are not ready."""
 CLOSING_BLOCKS = 3
-"""Beacon blocks that it usually takes to close an instance. The one that opens is that of the epoch in which it ends."""
+"""Number of beacon blocks that a handover usually takes. The new committee is that of the epoch in which the handover ends."""
 
 
 def ready_error(state: BeaconState, ready: Ready) -> str:
-    """Returns why a block on this state may not carry a `Ready`, whatever its signature; empty if it may."""
+    """Return why a block on `state` may not include this `Ready`, or an empty string if it may. The signature is not checked."""
     if not isinstance(state, SeatedState):
-        return "this network's committees do not wait for it"
+        return "this network's rules do not use readiness messages"
     if ready.shard >= state.beacon:
         return f"there is no shard {ready.shard}"
     place = next((place for place in (-2, -1) if state.epoch_sets[place].epoch == ready.epoch), None)
@@ -35,14 +35,14 @@ def ready_error(state: BeaconState, ready: Ready) -> str:
 
 
 def record_ready(state: SeatedState, ready: Ready) -> SeatedState:
-    """Returns the state with the validator among those that are ready."""
+    """Return the state with the validator recorded as ready for the shard."""
     known = state.successions[ready.shard]
     updated = replace(known, ready=tuple(sorted((*known.ready, ready.validator))))
     return replace(state, successions=changed(state.successions, ready.shard, updated))
 
 
 def may_close(state: SeatedState, shard: int, height: int, epoch_length: int) -> bool:
-    """Whether the open committee no longer has to wait for its successors at a beacon height whose epoch has another committee."""
+    """Return whether a replaced shard committee may hand over at beacon `height`: its successors are ready, or the wait timed out."""
     replaced_in = state.successions[shard].replaced_in
     if replaced_in and compute_epoch(height, epoch_length) - replaced_in >= WAIT_EPOCHS_MAX:
         return True
@@ -52,7 +52,7 @@ def may_close(state: SeatedState, shard: int, height: int, epoch_length: int) ->
 
 
 def enables_close(state: BeaconState, readies: Iterable[Ready], epoch_length: int) -> bool:
-    """Whether a block on this state that carries these lets an instance close that would go on without them."""
+    """Return whether including these `Ready` messages in the next block would let a waiting shard committee hand over."""
     if not isinstance(state, SeatedState):
         return False
     updated = state
@@ -64,7 +64,7 @@ def enables_close(state: BeaconState, readies: Iterable[Ready], epoch_length: in
 
 
 def prune_ready(state: SeatedState) -> SeatedState:
-    """At the end of an epoch: who has no seat in the two epochs to come may give the shard's state up, and no longer counts."""
+    """Clear the readiness of validators without a seat in the next two epochs, because they may delete the shard's state."""
 
     def seated(shard: int, known: Succession) -> Succession:
         return replace(known, ready=tuple(index for index in known.ready if any(index in seats[shard] for seats in state.seats[-2:])))

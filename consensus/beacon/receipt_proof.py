@@ -1,7 +1,7 @@
-"""A proof that a cross-shard receipt was sent and is final, checked with the genesis file and nothing else (docs/decisions/0012).
+"""Proof that a cross-shard receipt was sent and is final. It needs only the genesis file (docs/decisions/0012-proofs-of-receipts.md).
 
-From the receipt up: its id and those that followed it fold to an accumulator; a crosslink records that accumulator; a beacon block
-holds the crosslink; a later block that is final has that one for an ancestor; and who made it final follows from genesis.
+The receipt's id and the later ids of its channel fold to an accumulator. A crosslink records that accumulator, and a beacon block includes
+the crosslink. That block or a descendant is finalized by a committee that follows from genesis.
 """
 
 from __future__ import annotations
@@ -27,57 +27,57 @@ from primitives.types import Root
 from primitives.votes import Certificate, Instance
 
 PROOF_BYTES_MAX = 3 * 1024 * 1024
-"""One encoded proof; in hexadecimal digits it fits what a peer answers."""
+"""Maximum size of an encoded proof. In hexadecimal it still fits in one peer response."""
 PROOF_IDS_MAX = 32_768
-"""Ids of the receipts that followed in the channel up to the crosslink: 65 full blocks at the defaults."""
+"""Maximum number of later receipt ids in a proof: 65 full blocks with the default parameters."""
 PROOF_HEADERS_MAX = 256
-"""Beacon blocks from the one with the crosslink to the first with a finalization of its own."""
+"""Maximum number of beacon headers in a proof, from the crosslink's block to the first one with its own finalization."""
 PROOF_HANDOVERS_MAX = 128
-"""Changes of the committee since genesis. From version 2 of the rules on, those that only change votes hardly count (`needed_changes`)."""
+"""Maximum number of committee changes in a proof. From version 2 of the rules on, most changes of weights alone are skipped."""
 _CROSSLINK_BRANCH_LENGTH = (SHARDS_MAX - 1).bit_length() + 1
-"""From a crosslink to the list of them, and past the list's length."""
+"""Length of a crosslink's Merkle branch: up the block's list of crosslinks, and past the list's length."""
 
 
 @dataclass(frozen=True, slots=True)
 class ReceiptProof(Container):
-    """The proof; SSZ is its one encoding, and the first byte of that begins no text."""
+    """Proof that a cross-shard receipt was sent and is final. It is encoded only as SSZ, whose first byte distinguishes it from text."""
 
     encoded_bytes_max: ClassVar[int] = PROOF_BYTES_MAX
 
     receipt: CrossShardReceipt
     accumulator_before: Bytes32
-    """Of its channel, before it. Need not be proven: only the true one leads to what is recorded."""
+    """The channel's accumulator before this receipt. It needs no proof, because only the true value leads to the recorded one."""
     following: Annotated[tuple[Bytes32, ...], Repeated(PROOF_IDS_MAX)]
-    """Ids of the channel's receipts after it, in order, up to the last that the crosslink records."""
+    """Ids of the channel's later receipts, in order, up to the last one that the crosslink records."""
     crosslink: Crosslink
-    """The first that records the receipt."""
+    """The first crosslink that records the receipt."""
     position: Uint8
-    """Of the crosslink in its beacon block."""
+    """Index of the crosslink in its beacon block."""
     branch: Annotated[tuple[Bytes32, ...], Repeated(_CROSSLINK_BRANCH_LENGTH)]
-    """From the crosslink to the block's `crosslinks` root."""
+    """Merkle branch from the crosslink to the beacon block's `crosslinks` root."""
     headers: Annotated[tuple[BeaconHeader, ...], Repeated(PROOF_HEADERS_MAX)]
-    """The beacon block that holds the crosslink, and its descendants up to the one `finalization` is of."""
+    """The header of the beacon block with the crosslink, then its descendants up to the block that `finalization` signs."""
     finalization: Certificate
     handovers: Annotated[tuple[Handover, ...], Repeated(PROOF_HANDOVERS_MAX)]
-    """They lead from the committee of genesis to the one that signed `finalization`."""
+    """Committee changes that lead from genesis to the committee that signed `finalization`."""
 
 
 @dataclass(frozen=True, slots=True)
 class SentReceipt:
-    """What a valid proof proves."""
+    """The facts that a valid receipt proof establishes."""
 
     receipt: CrossShardReceipt
     id: Root
     shard_block: ShardHeader
-    """Of the source: the crosslinked block, which sent the receipt or has the one that did for an ancestor."""
+    """The source shard's crosslinked block. It or one of its ancestors sent the receipt."""
     beacon_block: BeaconHeader
-    """The one that recorded it."""
+    """The beacon block that includes the crosslink."""
     beacon_root: Root
-    """Of that block."""
+    """Root of the beacon block that includes the crosslink."""
     final_block: BeaconHeader
-    """The block that was made final: the same, or a descendant."""
+    """The finalized beacon block: `beacon_block` or a descendant."""
     committees: int
-    """Committees whose word it rests on, from that of genesis on: of each more than two thirds of the stake."""
+    """Number of committees that the proof trusts, starting at genesis. Each signed with more than two thirds of its weight."""
 
 
 def build_receipt_proof(
@@ -88,11 +88,7 @@ def build_receipt_proof(
     finalization: Certificate,
     handovers: Sequence[Handover],
 ) -> ReceiptProof:
-    """The proof of a receipt; the first of `blocks` holds a crosslink of its source, `finalization` is of the last.
-
-    Raises:
-        InvalidProof: TOO_LARGE.
-    """
+    """Build a receipt's proof from beacon `blocks`, the crosslink's block up to the finalized one. Raise `InvalidProof` if too large."""
     links = blocks[0].crosslinks
     position = next(i for i, link in enumerate(links) if link.shard == receipt.source)
     for what, parts, limit in (
@@ -117,10 +113,9 @@ def build_receipt_proof(
 
 
 def verify_receipt_proof(encoded: bytes, genesis: Genesis, scheme: SignatureScheme | None = None) -> SentReceipt:
-    """What an encoded proof proves on the network of a genesis file.
+    """Verify an encoded receipt proof against a genesis file, and return what it proves.
 
-    It is as good as the word of its committees: that of each, one after the other from genesis on, less than a third of the stake has
-    signed two histories, be it long after its time.
+    This assumes that in each committee since genesis, less than a third of the stake ever signs two histories, even long after its term.
 
     Raises:
         InvalidProof: see `ProofReason`; MALFORMED also where the bytes are no proof, or not the one encoding of it.
@@ -137,13 +132,13 @@ def verify_receipt_proof(encoded: bytes, genesis: Genesis, scheme: SignatureSche
     newest, first, final = max(committees), proof.headers[0], proof.headers[-1]
     check_final(final, proof.finalization, Instance(genesis.parameters.beacon, newest), committees[newest], verifier)
     if not genesis.parameters.rules.has_sampled_committees:
-        # later, shards have committees of their own, and the proof has that of the beacon chain alone
+        # With sampled committees, shards have their own, and the proof contains only the beacon chain's.
         _check_shard_committee(proof.crosslink, committees, verifier)
     return SentReceipt(proof.receipt, identity, shard_block, first, first.hash_tree_root(), final, len(committees))
 
 
 def _check_channel(proof: ReceiptProof, genesis: Genesis) -> Root:
-    """The receipt's id, once it and those after it are what the crosslink records of the channel."""
+    """Check that the receipt and the later ids fold to the crosslink's accumulator. Return the receipt's id."""
     receipt, crosslink = proof.receipt, proof.crosslink
     identity = receipt.identity(genesis.parameters.receipt_form)
     totals = next((change.totals for change in crosslink.outgoing if change.chain == receipt.destination), None)
@@ -151,7 +146,7 @@ def _check_channel(proof: ReceiptProof, genesis: Genesis) -> Root:
         what = f"shard {receipt.source} to chain {receipt.destination}"
         raise InvalidProof(ProofReason.NOT_RECORDED, f"the crosslink records nothing that was sent from {what}")
     if totals.count != receipt.nonce + 1 + len(proof.following):
-        told = f"{totals.count} receipts, the proof speaks of {receipt.nonce + 1 + len(proof.following)}"
+        told = f"{totals.count} receipts, but the proof implies {receipt.nonce + 1 + len(proof.following)}"
         raise InvalidProof(ProofReason.NOT_RECORDED, f"the crosslink records {told}")
     accumulator = proof.accumulator_before
     for one in (identity, *proof.following):
@@ -162,9 +157,9 @@ def _check_channel(proof: ReceiptProof, genesis: Genesis) -> Root:
 
 
 def _check_crosslink(proof: ReceiptProof) -> ShardHeader:
-    """The crosslinked header, once the crosslink is in the first of the beacon blocks."""
+    """Check that the proof's first beacon block includes the crosslink. Return the crosslinked shard header."""
     if len(proof.branch) != _CROSSLINK_BRANCH_LENGTH or proof.position >= SHARDS_MAX or not proof.headers:
-        raise InvalidProof(ProofReason.BAD_BRANCH, "no beacon block, or no branch of a crosslink")
+        raise InvalidProof(ProofReason.BAD_BRANCH, "the proof lacks a beacon block or a valid crosslink branch")
     if root_from_branch(proof.crosslink.hash_tree_root(), proof.branch, proof.position) != proof.headers[0].crosslinks:
         raise InvalidProof(ProofReason.BAD_BRANCH, f"the crosslink is not in beacon block {proof.headers[0].height}")
     if keccak256(proof.crosslink.header) != proof.crosslink.finalization.root:
@@ -178,11 +173,11 @@ def _check_crosslink(proof: ReceiptProof) -> ShardHeader:
 def _check_headers(headers: Sequence[BeaconHeader]) -> None:
     for parent, child in itertools.pairwise(headers):
         if child.parent_root != parent.hash_tree_root():
-            raise InvalidProof(ProofReason.BROKEN_CHAIN, f"beacon block {child.height} is no child of block {parent.height}")
+            raise InvalidProof(ProofReason.BROKEN_CHAIN, f"beacon block {child.height} is not a child of block {parent.height}")
 
 
 def _check_shard_committee(crosslink: Crosslink, committees: Mapping[int, Committee], verifier: Verifier) -> None:
-    """Says nothing that the final beacon block does not; but then nobody has to take its word for what it checked."""
+    """Verify the crosslink's own finalization, so that the verifier need not trust the beacon committee to have done so."""
     instance = Instance(crosslink.shard, crosslink.finalization.instance.epoch)
     committee = committees.get(instance.epoch)
     if committee is None:

@@ -1,4 +1,4 @@
-"""What a shard block takes from the beacon block it references (PROTOCOL 5)."""
+"""The data that a shard block takes from the beacon block it references (docs/reference/protocol/shards.md#shard-blocks)."""
 
 from __future__ import annotations
 
@@ -8,14 +8,14 @@ from primitives.types import Root
 
 
 def shard_reference(state: BeaconState, block_root: Root, shard: int) -> ShardReference:
-    """What `shard` needs of the beacon block `block_root`, which led to `state`.
+    """Return the data that `shard` needs from beacon block `block_root`, whose post-state is `state`.
 
-    The beacon chain charges no gas, so its base fee is 0. A shard's terms for itself are its own base fee, open: its
-    Outbox refuses itself as an unknown shard.
+    The beacon chain charges no gas, so its base fee is 0. A shard's channel to itself is listed as open, with its own base fee, but Outbox
+    rejects it as an unknown shard.
     """
     chains = range(state.beacon + 1)
     there = state.shards[shard].closed
-    # Results go past a closed channel, so what makes them has to stop where they pile up.
+    # Results bypass a closed channel. So calls that produce results must stop while the return channel is closed.
     back = (*(record.closed[shard] for record in state.shards), 0)
     closed = [there[chain] * CHANNEL_CLOSED + back[chain] * RETURN_CHANNEL_CLOSED for chain in chains]
     base_fees = (*(record.base_fee for record in state.shards), 0)

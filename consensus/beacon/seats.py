@@ -1,4 +1,4 @@
-"""Who has a seat in the committee of which shard: seats of equal weight, drawn for each epoch (PROTOCOL 3)."""
+"""Shard committees: seats of equal weight, drawn for each epoch (docs/reference/protocol/beacon.md#epochs-and-committees)."""
 
 from __future__ import annotations
 
@@ -7,16 +7,16 @@ from collections.abc import Sequence
 from consensus.shuffling import compute_shuffled_index
 
 SEATS_MIN = 4
-"""Of a shard; fewer only where there are fewer validators."""
+"""Minimum number of seats per shard, unless the network has fewer validators."""
 SHARE_REPLACED = 3
-"""At most one seat of so many changes hands from one epoch to the next."""
+"""At most one in this many seats of a shard is redrawn per epoch."""
 
 Seats = tuple[tuple[int, ...], ...]
-"""By shard: registry indices of its committee, rising."""
+"""For each shard, the registry indices of its committee in ascending order."""
 
 
 def sizes(validators: int, shards: int) -> list[int]:
-    """Seats of each shard. With `SEATS_MIN` validators for each shard or more, every validator has exactly one seat."""
+    """Return each shard's number of seats. Given at least `SEATS_MIN` validators per shard, every validator gets exactly one seat."""
     if validators < SEATS_MIN * shards:
         return [min(SEATS_MIN, validators)] * shards
     share, rest = divmod(validators, shards)
@@ -29,7 +29,7 @@ def _shuffled(validators: Sequence[int], seed: bytes) -> list[int]:
 
 
 def draw_seats(validators: Sequence[int], shards: int, seed: bytes) -> Seats:
-    """All committees anew: the shuffled validators fill seat after seat, again and again."""
+    """Draw all committees from scratch: fill the seats in order from the shuffled validators, wrapping around if needed."""
     order, drawn, at = _shuffled(validators, seed), [], 0
     for size in sizes(len(order), shards):
         drawn.append(tuple(sorted(order[(at + seat) % len(order)] for seat in range(size))))
@@ -38,9 +38,9 @@ def draw_seats(validators: Sequence[int], shards: int, seed: bytes) -> Seats:
 
 
 def redraw_seats(validators: Sequence[int], before: Seats, seed: bytes) -> Seats:
-    """The committees after `before`, of which most members stay: they have the shard's state.
+    """Draw the committees that follow `before`. Most members stay, because they already have the shard's state.
 
-    Who is no validator any more loses its seats first. A free seat goes to the validator with the fewest.
+    Departed validators lose their seats first. A free seat goes to the validator with the fewest seats.
     """
     order = _shuffled(validators, seed)
     place = {index: i for i, index in enumerate(order)}

@@ -1,4 +1,4 @@
-"""What evidence on the beacon chain does: stake is cut, the validator leaves, who included it is paid (PROTOCOL 2 and 7)."""
+"""Slashing: evidence cuts a validator's stake, removes it from future committees, and rewards the proposer."""
 
 from __future__ import annotations
 
@@ -15,21 +15,21 @@ from primitives.parameters import Parameters
 
 
 def can_slash(state: BeaconState, validator: int) -> bool:
-    """Whether evidence against a validator would be news: it is in the registry and was never slashed."""
+    """Return whether the validator is registered and has not been slashed yet."""
     return validator < len(state.validators) and state.validators[validator].slashed_at == 0
 
 
 def apply_evidence(state: BeaconState, evidence: tuple[Evidence, ...], proposer: int, parameters: Parameters) -> BeaconState:
-    """The state at a block's height with its evidence carried out; all rules but the signatures.
+    """Return the state after a block's evidence. Check every rule except the signatures.
 
-    Of the stake, `slash_percent` is cut; `evidence_reward_percent` of that goes to the proposer's stake, the rest is burned.
+    `slash_percent` of the stake is cut. The proposer's stake gains `evidence_reward_percent` of the cut, and the rest is burned.
 
     Raises:
         InvalidBlock: BAD_EVIDENCE.
     """
     accused = [one.first.validator for one in evidence]
     if any(first >= second for first, second in itertools.pairwise(accused)):
-        raise InvalidBlock(BlockReason.BAD_EVIDENCE, "one piece a validator, by rising index")
+        raise InvalidBlock(BlockReason.BAD_EVIDENCE, "evidence must be sorted by validator, with at most one piece per validator")
     for one in evidence:
         check_form(one)
         state = _slash(state, one.first.validator, proposer, parameters)
@@ -43,7 +43,7 @@ def _slash(state: BeaconState, validator: int, proposer: int, parameters: Parame
         return slash_validator(state, validator, proposer, parameters)
     records = list(state.validators)
     cut = records[validator].stake * parameters.slash_percent // 100
-    # nobody is paid for its own confession
+    # A proposer earns nothing for evidence against itself.
     reward = 0 if proposer == validator else cut * parameters.evidence_reward_percent // 100
     records[validator] = replace(records[validator], stake=records[validator].stake - cut, slashed_at=state.height)
     records[proposer] = replace(records[proposer], stake=records[proposer].stake + reward)

@@ -1,4 +1,4 @@
-"""The beacon state from version 2 of the rules on, with the economy (PROTOCOL 7)."""
+"""The beacon state with staking, used from version 2 of the rules on (docs/reference/protocol/economy.md#staking)."""
 
 from __future__ import annotations
 
@@ -14,10 +14,10 @@ from primitives.receipts import CrossShardReceipt
 from primitives.ssz import Bytes32, Container, Repeated, Uint8, Uint32, Uint64, Uint256
 
 REQUESTS_MAX = 8192
-"""Of one epoch: two for each of 64 validators in the orders of 32 shards, and two for each owner."""
+"""Maximum number of stake requests per epoch: two for each of 64 validators in the orders of 32 shards, plus two per owner."""
 LOTS_MAX = 1 << 20
 SENT_MAX = 4096
-"""Receipts that one block sends."""
+"""Maximum number of receipts that one beacon block sends."""
 
 Terms = Annotated[tuple[Uint256, ...], Repeated(len(Term))]
 Flows = Annotated[tuple[Uint256, ...], Repeated(len(FLOW_INDEX))]
@@ -30,34 +30,34 @@ class Earnings(Container):
     caches_root: ClassVar[bool] = True
 
     owner: Uint256
-    """With the commission."""
+    """Wei earned by the validator's owner, including commission."""
     delegators: Uint256
     commission: Uint256
 
 
 @dataclass(frozen=True)
 class Accounts(Container):
-    """The accounts of an epoch: `consensus.economy.flows.closing_balances` gives what each term holds at its end."""
+    """The bookkeeping of one epoch. `consensus.economy.flows.closing_balances` derives its final balances."""
 
     caches_root: ClassVar[bool] = True
 
     epoch: Uint64
     opening: Terms
-    """By `Term`, at the start of the epoch."""
+    """Balances in wei at the start of the epoch, indexed by `Term`."""
     flows: Flows
-    """By `FLOW_INDEX`, so far."""
+    """Wei moved by each flow so far in the epoch, indexed by `FLOW_INDEX`."""
     earned: Annotated[tuple[Earnings, ...], Repeated(VALIDATORS_MAX)]
-    """By validator; empty until the epoch is over."""
+    """Rewards by validator index. Empty until the epoch ends."""
 
 
 @dataclass(frozen=True)
 class CallResult(Container):
-    """What became of a call of an owner."""
+    """The result of a staking receipt or validator instruction that the beacon chain processed."""
 
     receipt: Bytes32
-    """Its id."""
+    """Id of the processed receipt or instruction."""
     outcome: Uint8
-    """An `Outcome`."""
+    """The result code, a `consensus.economy.messages.Outcome`."""
     validator: Uint32
 
 
@@ -66,13 +66,13 @@ class OutgoingReceipt(Container):
     """A receipt that the beacon chain sends."""
 
     accumulator_before: Bytes32
-    """Of its channel."""
+    """The channel's accumulator before this receipt."""
     receipt: CrossShardReceipt
 
 
 @dataclass(frozen=True)
 class Economy(Container):
-    """Fields have the values of those of `Ledger`."""
+    """The economy's part of the beacon state. `consensus.economy.ledger.Ledger` documents the fields that it shares."""
 
     caches_root: ClassVar[bool] = True
 
@@ -86,24 +86,24 @@ class Economy(Container):
     proposals: Annotated[tuple[Proposal, ...], Repeated(PROPOSALS_MAX)]
     proposed: Uint64
     policy: Annotated[tuple[Uint32, ...], Repeated(len(PARAMETERS))]
-    """By `PARAMETERS`."""
+    """Current values of the policy parameters, in the order of `PARAMETERS`."""
     accounts: Accounts
-    """Of the current epoch."""
+    """The bookkeeping of the current epoch."""
     last_accounts: Accounts
-    """Of the epoch before."""
+    """The bookkeeping of the previous epoch."""
     sent: Annotated[tuple[OutgoingReceipt, ...], Repeated(SENT_MAX)]
     """Receipts that this block sends to shards."""
     answers: Annotated[tuple[CallResult, ...], Repeated(SENT_MAX)]
-    """To the calls that this block takes in."""
+    """Results of the receipts and instructions that this block processed."""
 
 
 @dataclass(frozen=True)
 class StakedState(SeatedState):
-    """The state with stakes, orders and decisions. They are one field, so that proofs of committees stay as short as they are."""
+    """The beacon state with stakes, orders and proposals. They share one field, so that committee proofs keep their length."""
 
     validators: Annotated[tuple[Validator, ...], Repeated(VALIDATORS_MAX)] = field()
     economy: Economy
 
 
 STATES: dict[int, type[BeaconState]] = {1: BeaconState, 2: StakedState}
-"""By version of the rules."""
+"""The beacon state class for each version of the rules."""

@@ -1,4 +1,4 @@
-"""The beacon chain's state: registry, frozen epochs, shard records, and every term of the supply invariant (PROTOCOL 3, 4)."""
+"""The beacon state: validator registry, epoch sets, shard records and supply terms (docs/reference/protocol/beacon.md#beacon-blocks)."""
 
 from __future__ import annotations
 
@@ -15,52 +15,52 @@ from primitives.types import ValidatorIndex
 
 Value = TypeVar("Value")
 EPOCH_SETS_MAX = 128
-"""Frozen epochs kept: the current and the next one, and each one that began a run some chain still needs."""
+"""Maximum number of validator sets in the state: the current epoch's, the next one's, and those that open instances still use."""
 HANDOVER_ROOTS_MAX = 1024
-"""Beacon blocks remembered while a shard's instance is being closed; above the largest `handover_blocks`."""
+"""Maximum number of beacon block roots stored during shard handovers. It exceeds the largest allowed `handover_blocks`."""
 
 
 @dataclass(frozen=True)
 class ValidatorRecord(Container):
-    """A validator; its position in the registry is its index, never reused."""
+    """A registered validator. Its position in the registry is its index, which is never reused."""
 
     caches_root: ClassVar[bool] = True
 
     public_key: Bytes48
     stake: Uint256
-    """Own stake in wei; frozen sets copy it."""
+    """The validator's own stake in wei."""
     fee_address: Bytes20
-    """Receives the tips of its blocks on every shard."""
+    """Address that receives the tips of this validator's blocks, on every shard."""
     slashed_at: Uint64
-    """Beacon height whose block carried evidence against it; 0: none. It is in no set frozen from then on."""
+    """Beacon height at which the validator was slashed, or 0. Validator sets frozen after that exclude it."""
 
 
 @dataclass(frozen=True)
 class FrozenMember(Container):
-    """A validator as an epoch was frozen with it."""
+    """A validator's entry in the fixed validator set of an epoch."""
 
     caches_root: ClassVar[bool] = True
 
     index: Uint32
     public_key: Bytes48
     stake: Uint256
-    """Weight in wei."""
+    """The validator's voting weight, in wei."""
 
 
 @dataclass(frozen=True)
 class EpochSet(Container):
-    """Validators, weights and seed of one epoch, frozen an epoch ahead (PROTOCOL 3)."""
+    """The validators, weights and seed of one epoch. They are fixed ("frozen") one epoch in advance."""
 
     caches_root: ClassVar[bool] = True
     caches_encoding: ClassVar[bool] = True
 
     epoch: Uint64
     seed: Bytes32
-    """The mix it was frozen from; leaders and committees are drawn from it."""
+    """The RANDAO mix when the set was frozen. Leaders and committees are drawn from it."""
     members: Annotated[tuple[FrozenMember, ...], Repeated(VALIDATORS_MAX)]
-    """By rising index."""
+    """The epoch's validators, sorted by registry index."""
     runs: Annotated[tuple[Uint64, ...], Repeated(CHANNELS_MAX)]
-    """By chain number: the first epoch of the unbroken run with this epoch's committee, the c of its instance."""
+    """For each chain, the epoch since which its committee has been unchanged. That epoch identifies its consensus instance."""
 
     @cached_property
     def everyone(self) -> Committee:
@@ -70,61 +70,61 @@ class EpochSet(Container):
 
 @dataclass(frozen=True)
 class ShardRecord(Container):
-    """What the beacon chain knows of one shard: its newest crosslink, its totals, its instance and its channels."""
+    """The beacon chain's record of one shard: newest crosslink, totals, consensus instance and channel status."""
 
     caches_root: ClassVar[bool] = True
 
     height: Uint64
     hash: Bytes32
-    """Of the newest crosslinked block; with `height`, the shard's `finalized` once this beacon block is."""
+    """Hash of the newest crosslinked block. It becomes the shard's `finalized` block once this beacon block is final."""
     base_fee: Uint256
-    """Of that block, wei a gas: what the other shards quote."""
+    """Base fee of the newest crosslinked block, in wei per gas. Other shards price calls to this shard with it."""
     timestamp: Uint64
-    """Of that block, seconds since 1970."""
+    """Timestamp of the newest crosslinked block, in Unix seconds."""
     instance_epoch: Uint64
-    """c of the open instance."""
+    """First epoch of the shard's open consensus instance."""
     base_height: Uint64
     base_hash: Bytes32
-    """With `base_height`: the crosslinked block the open instance starts from."""
+    """Hash of the crosslinked block from which the shard's open instance starts."""
     closes_from: Uint64
-    """First beacon height of the run that ends the open instance; 0 while none does."""
+    """Beacon height at which the handover to the next committee began, or 0 if none is pending."""
     summary: Summary
-    """As committed to by the newest crosslinked header."""
+    """The shard's channel, fee and burn totals, as committed to by its newest crosslinked header."""
     supply: Uint256
     """Wei held by the shard's accounts."""
     closed: Annotated[tuple[Uint8, ...], Repeated(CHANNELS_MAX)]
-    """By destination: 1 where the shard's Outbox refuses to send."""
+    """For each destination chain, 1 if the shard's Outbox refuses to send there."""
 
 
 @dataclass(frozen=True)
 class BeaconState(Container):
-    """Everything the next beacon block is judged by; its hash tree root is the block's `state_root`."""
+    """All state needed to validate the next beacon block. Its hash tree root is the `state_root` of the block that produced it."""
 
     caches_root: ClassVar[bool] = True
     caches_encoding: ClassVar[bool] = True
 
     height: Uint64
     epoch: Uint64
-    """Of `height`."""
+    """The epoch that contains `height`."""
     timestamp: Uint64
     mix: Bytes32
-    """Randomness after this block: sha256 of the previous mix and the block's reveal."""
+    """The RANDAO mix after this block: SHA-256 of the previous mix and the block's reveal."""
     validators: Annotated[tuple[ValidatorRecord, ...], Repeated(VALIDATORS_MAX)]
     votes_due: Annotated[tuple[Uint32, ...], Repeated(VALIDATORS_MAX)]
-    """By validator: certificates of this epoch's blocks and crosslinks whose committee it sat on."""
+    """For each validator, how many certificates in this epoch's blocks and crosslinks it could have signed."""
     votes_seen: Annotated[tuple[Uint32, ...], Repeated(VALIDATORS_MAX)]
-    """By validator: those that carry its vote."""
+    """For each validator, how many certificates in this epoch's blocks and crosslinks it did sign."""
     epoch_sets: Annotated[tuple[EpochSet, ...], Repeated(EPOCH_SETS_MAX)]
-    """By rising epoch; the last two are the epoch of the next block and the one after it."""
+    """Validator sets in epoch order. The last two belong to the next block's epoch and the one after it."""
     shards: Annotated[tuple[ShardRecord, ...], Repeated(SHARDS_MAX)]
     handover_start: Uint64
-    """Beacon height of the first of `handover_roots`."""
+    """Beacon height of the first entry in `handover_roots`."""
     handover_roots: Annotated[tuple[Bytes32, ...], Repeated(HANDOVER_ROOTS_MAX)]
-    """Beacon blocks since the earliest `closes_from` still open: a crosslinked block that references one may be a boundary."""
+    """Beacon block roots since the earliest pending handover began. A shard block that references one may end its instance."""
     own: Summary
     """The beacon chain's totals as a source and destination of receipts."""
     in_flight: Annotated[tuple[Annotated[tuple[Uint256, ...], Repeated(CHANNELS_MAX)], ...], Repeated(CHANNELS_MAX)]
-    """Wei sent and not yet taken in, by source, then destination."""
+    """Wei sent but not yet delivered, indexed by source chain and then destination."""
     genesis_wei: Uint256
     issued: Uint256
     burned: Uint256
@@ -141,51 +141,51 @@ class BeaconState(Container):
         return len(self.shards)
 
     def summary_of(self, chain: int) -> Summary:
-        """Recorded totals of a chain."""
+        """Return the recorded totals of a shard or of the beacon chain."""
         return self.own if chain == self.beacon else self.shards[chain].summary
 
     def recorded_out(self, source: int, destination: int) -> ChannelTotals:
-        """What `source` has sent to `destination` as of its newest crosslink: up to here receipts are deliverable."""
+        """Return the totals that `source` had sent to `destination` at its newest crosslink. Only these receipts are deliverable."""
         return self.summary_of(source).outgoing[destination]
 
     def recorded_in(self, source: int, destination: int) -> ChannelTotals:
-        """What `destination` has taken in from `source` as of its newest crosslink."""
+        """Return the totals that `destination` had received from `source` at its newest crosslink."""
         return self.summary_of(destination).incoming[source]
 
 
 @dataclass(frozen=True)
 class Succession(Container):
-    """Who can take a shard over from the committee of its open instance."""
+    """The progress of a shard's handover from its current committee to the next."""
 
     replaced_in: Uint64
-    """Epoch that first had another committee; 0 while none has."""
+    """First epoch that assigned the shard another committee, or 0 if none has yet."""
     ready: Annotated[tuple[Uint32, ...], Repeated(VALIDATORS_MAX)]
-    """Registry indices of validators that said `Ready` and have had a seat since, rising."""
+    """Sorted registry indices of the validators that sent `Ready` for the shard and have had a seat on it ever since."""
 
 
 @dataclass(frozen=True)
 class SeatedState(BeaconState):
-    """The state from version 2 of the rules on: shards have committees of seats with equal votes (PROTOCOL 3)."""
+    """The beacon state from version 2 of the rules on, in which each shard has a committee of equally weighted seats."""
 
     seats: Annotated[
         tuple[Annotated[tuple[Annotated[tuple[Uint32, ...], Repeated(VALIDATORS_MAX)], ...], Repeated(SHARDS_MAX)], ...],
         Repeated(EPOCH_SETS_MAX),
     ]
-    """By place in `epoch_sets`, then by shard: registry indices of the committee, rising."""
+    """Sorted registry indices of each committee, indexed by position in `epoch_sets` and then by shard."""
     crosslinked_at: Annotated[tuple[Uint64, ...], Repeated(SHARDS_MAX)]
-    """By shard: beacon height of its newest crosslink."""
+    """For each shard, the beacon height of its newest crosslink."""
     forced_at: Annotated[tuple[Uint64, ...], Repeated(SHARDS_MAX)]
-    """By shard: beacon height at which an instance was last closed by force; 0: never."""
+    """For each shard, the beacon height of its last forced handover, or 0."""
     successions: Annotated[tuple[Succession, ...], Repeated(SHARDS_MAX)]
-    """By shard."""
+    """For each shard, the progress of its handover to the next committee."""
 
     def seated(self, place: int, shard: int) -> EpochSet:
-        """The set at a place of `epoch_sets` as a shard has it: only those with a seat, each with one vote."""
+        """Return `epoch_sets[place]` reduced to the validators with a seat on `shard`, each with weight 1."""
         held, seats = self.epoch_sets[place], frozenset(self.seats[place][shard])
         members = tuple(FrozenMember(member.index, member.public_key, 1) for member in held.members if member.index in seats)
         return EpochSet(held.epoch, held.seed, members, held.runs)
 
 
 def changed(values: tuple[Value, ...], place: int, value: Value) -> tuple[Value, ...]:
-    """The values with another one at a place."""
+    """Return a copy of the tuple with the element at index `place` replaced by `value`."""
     return (*values[:place], value, *values[place + 1 :])

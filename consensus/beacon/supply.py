@@ -1,4 +1,4 @@
-"""The supply invariant, exact to the wei (PROTOCOL 4)."""
+"""The supply invariant: all holdings add up to genesis + issued - burned, to the wei (docs/reference/protocol/beacon.md#beacon-blocks)."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from consensus.beacon.state import BeaconState
 
 
 class SupplyTerms(NamedTuple):
-    """Where every wei is, and where it came from; all in wei."""
+    """The terms of the supply invariant in wei: where all coins are, and where they came from."""
 
     shards: int
     """Held by accounts of all shards."""
@@ -26,27 +26,18 @@ class SupplyTerms(NamedTuple):
 
     @property
     def held(self) -> int:
-        """The left side: everything that somebody or something holds."""
-        return (
-            self.shards
-            + self.in_flight
-            + self.stakes
-            + self.delegated
-            + self.queued
-            + self.unbonding
-            + self.unclaimed
-            + self.fee_pool
-            + self.treasury
-        )
+        """Total wei in existence, summed over all places that hold coins."""
+        staked = self.stakes + self.delegated + self.queued + self.unbonding
+        return self.shards + self.in_flight + staked + self.unclaimed + self.fee_pool + self.treasury
 
     @property
     def owed(self) -> int:
-        """The right side: genesis + issued - burned."""
+        """Total wei that should exist: genesis + issued - burned."""
         return self.genesis + self.issued - self.burned
 
 
 def supply_terms(state: BeaconState) -> SupplyTerms:
-    """All terms of the invariant."""
+    """Return the terms of the supply invariant for a beacon state."""
     return SupplyTerms(
         shards=sum(record.supply for record in state.shards),
         in_flight=sum(sum(row) for row in state.in_flight),
@@ -64,6 +55,6 @@ def supply_terms(state: BeaconState) -> SupplyTerms:
 
 
 def imbalance(state: BeaconState) -> int:
-    """Wei held beyond what genesis, issuance and burning account for; 0 in every valid state."""
+    """Return the wei held in excess of genesis + issued - burned. It is 0 in every valid state."""
     terms = supply_terms(state)
     return terms.held - terms.owed

@@ -1,4 +1,4 @@
-"""The beacon state transition: a state and a block to the next state, or the reason why not (PROTOCOL 3 and 4)."""
+"""The beacon state transition: validate a block and compute the next state (docs/reference/protocol/beacon.md#beacon-blocks)."""
 
 from __future__ import annotations
 
@@ -36,9 +36,9 @@ def process_block(
     scheme: SignatureScheme,
     verified: VerifiedCache | None = None,
 ) -> BeaconState:
-    """The state after `block`, whose parent has the root `parent_root` and led to `state`.
+    """Validate `block` and return its post-state. `state` is the post-state of its parent, whose root is `parent_root`.
 
-    Cheap rules come first, signatures last.
+    Cheap checks come first and signatures last.
 
     Raises:
         InvalidBlock: the first rule that is broken.
@@ -52,7 +52,7 @@ def process_block(
 
 
 def apply_block(state: BeaconState, block: BeaconBlock, parameters: Parameters) -> BeaconState:
-    """What a block in its right place does to the state; neither signatures nor its `state_root` are looked at.
+    """Apply a block to its parent's state and return the result. Its position, signatures and `state_root` are not checked.
 
     Raises:
         InvalidBlock: NOT_BUILT_YET, MALFORMED, BAD_OPERATION, BAD_EVIDENCE, SUPPLY_MISMATCH, or a crosslink's reason.
@@ -61,7 +61,7 @@ def apply_block(state: BeaconState, block: BeaconBlock, parameters: Parameters) 
         raise InvalidBlock(BlockReason.NOT_BUILT_YET, "version 1 of the rules has no operations")
     shards = [crosslink.shard for crosslink in block.crosslinks]
     if any(first >= second for first, second in itertools.pairwise(shards)):
-        raise InvalidBlock(BlockReason.MALFORMED, "at most one crosslink a shard, by rising shard")
+        raise InvalidBlock(BlockReason.MALFORMED, "crosslinks must be sorted by shard, with at most one per shard")
     before, beacon = state, state.beacon
     state = replace(state, height=block.height, epoch=block.epoch, timestamp=block.timestamp, mix=sha256(state.mix + block.randao_reveal))
     state = apply_evidence(begin_block(state), block.evidence, block.proposer, parameters)
@@ -86,7 +86,7 @@ def apply_block(state: BeaconState, block: BeaconBlock, parameters: Parameters) 
 
 
 def _check_place(state: BeaconState, block: BeaconBlock, parent_root: Root, parameters: Parameters) -> None:
-    """Where the block stands: version, height, epoch, parent, view, proposer and time."""
+    """Check that the block extends its parent: version, height, epoch, parent root, view, proposer and timestamp."""
 
     def need(condition: bool, reason: BlockReason, why: str) -> None:
         if not condition:
@@ -105,7 +105,7 @@ def _check_place(state: BeaconState, block: BeaconBlock, parent_root: Root, para
 
 
 def _check_parent_certificate(state: BeaconState, certificate: Certificate, parent_root: Root, parameters: Parameters) -> None:
-    """What the certificate says; that it was signed is checked later. The base, and only it, needs no signatures."""
+    """Check the contents of a block's parent certificate. Its signature is verified later. Only a base certificate has none."""
 
     def need(condition: bool, why: str) -> None:
         if not condition:
@@ -115,10 +115,13 @@ def _check_parent_certificate(state: BeaconState, certificate: Certificate, pare
     need(certificate.instance == instance, f"of {certificate.instance}, not {instance}")
     need(certificate.root == parent_root, "of another block")
     if state.height == instance.epoch * parameters.epoch_length:
-        need(certificate == base_certificate(instance, parent_root), "an instance's first block stands on the base certificate")
+        need(certificate == base_certificate(instance, parent_root), "an instance's first block must carry the base certificate")
     else:
         need(certificate.kind in (VoteKind.NOTARIZE, VoteKind.FINALIZE), "neither a notarization nor a finalization")
-        need(len(certificate.participation) == len(committee_of(state, state.beacon).members), "one participation bit a member")
+        need(
+            len(certificate.participation) == len(committee_of(state, state.beacon).members),
+            "expected one participation bit per committee member",
+        )
 
 
 def _verify_signatures(state: BeaconState, block: BeaconBlock, verifier: Verifier) -> None:

@@ -1,4 +1,4 @@
-"""Signature checks of the beacon transition with the network they are for."""
+"""Signature verification for the beacon transition, bound to one network."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from primitives.votes import Certificate, randao_signing_root
 
 @dataclass(frozen=True, slots=True)
 class Verifier:
-    """Checks signatures of one network, remembering certificates it found good."""
+    """Verifies signatures for one network, and caches the valid ones."""
 
     scheme: SignatureScheme
     genesis_root: Root
@@ -25,28 +25,20 @@ class Verifier:
     verified: VerifiedCache | None = None
 
     def certificate(self, certificate: Certificate, committee: Committee) -> None:
-        """As `consensus.signatures.verify_certificate`.
-
-        Raises:
-            InvalidConsensusMessage: BAD_CERTIFICATE or NO_QUORUM.
-        """
+        """Verify a certificate's quorum and signature. Raise `InvalidConsensusMessage` (BAD_CERTIFICATE or NO_QUORUM) on failure."""
         verify_certificate(certificate, committee, self.scheme, self.fork_version, self.genesis_root, self.verified)
 
     def evidence(self, evidence: Evidence, public_key: bytes) -> None:
-        """As `consensus.evidence.verify_evidence`.
-
-        Raises:
-            InvalidBlock: BAD_EVIDENCE.
-        """
+        """Raise `InvalidBlock` (BAD_EVIDENCE) unless `public_key` signed both votes of the evidence."""
         verify_evidence(evidence, public_key, self.scheme, self.fork_version, self.genesis_root)
 
     def ready(self, ready: Ready, public_key: bytes) -> bool:
-        """Whether the key signed a `Ready`. One that was found good is not verified again."""
+        """Return whether `public_key` signed this `Ready`. Valid signatures are cached."""
         message = ready_signing_root(self.fork_version, self.genesis_root, ready.shard, ready.epoch)
         return self._is_signed(public_key, message, ready.signature)
 
     def instruction(self, instruction: Instruction, public_key: bytes) -> bool:
-        """Whether the key signed an instruction, likewise."""
+        """Return whether `public_key` signed this instruction. Valid signatures are cached."""
         message = instruction_message(self.fork_version, self.genesis_root, instruction)
         return self._is_signed(public_key, message, instruction.signature)
 
@@ -61,5 +53,5 @@ class Verifier:
         return True
 
     def reveal(self, public_key: bytes, beacon: int, height: int, reveal: bytes) -> bool:
-        """Whether `reveal` is the key's signature over the beacon height (PROTOCOL 3, Randomness)."""
+        """Return whether `reveal` is this key's RANDAO signature for the beacon height."""
         return self.scheme.verify(public_key, randao_signing_root(self.fork_version, self.genesis_root, beacon, height), reveal)

@@ -1,4 +1,12 @@
-"""The economy of a network: stake, rewards, fees, voting weights and decisions (PROTOCOL 7).
+"""The network's economy: staking, rewards, fees, voting weights and governance (docs/reference/protocol/economy.md#staking).
 
-`Ledger` holds what the rules work on. The beacon transition, the simulator and `shardnet economy simulate` call the same functions.
+All rules change a mutable `ledger.Ledger`, which the beacon transition copies from its state and writes back. `years` runs the same rules
+without a chain, for `shardnet economy simulate`.
+
+During an epoch, `messages` processes receipts from the shards' Staking contracts, and `owners` and `decisions` process validators'
+instructions. Changes of stake are queued. `epoch.end_epoch` then pays `rewards`, applies the queue (`staking`), updates the `weights`, and
+sends each shard a settlement.
+
+Wei move between supply terms only along the named `flows`, so each epoch's accounts balance exactly. A corrupted shard can neither withdraw
+more shares than it owns nor make an active validator leave.
 """

@@ -1,4 +1,4 @@
-"""Proposals that validators vote on with their weights (PROTOCOL 7, Decisions)."""
+"""Governance: proposals that validators vote on by weight (docs/reference/protocol/economy.md#instructions-and-decisions)."""
 
 from __future__ import annotations
 
@@ -16,17 +16,13 @@ from primitives.types import Address
 
 
 def propose(ledger: Ledger, validator: int, subject: int, value: int, shard: int = 0, to: bytes = bytes(20)) -> None:
-    """Opens a proposal that its author votes for.
-
-    Raises:
-        InvalidBlock: BAD_OPERATION.
-    """
+    """Open a proposal, with its author's vote in favour. Raise `InvalidBlock` (BAD_OPERATION) if it is not allowed."""
     require_working(ledger, validator)
     if any(proposal.validator == validator for proposal in ledger.proposals):
         raise _bad(f"validator {validator} has a proposal already: wait until it is over")
     if subject == PAYMENT:
         if shard >= len(ledger.ordered) or value == 0:
-            raise _bad("a payment names a shard that exists and an amount")
+            raise _bad("a payment needs an existing shard and an amount above 0")
     elif subject > PAYMENT:
         raise _bad(f"there is no parameter {subject}")
     elif isinstance(why := _changed(ledger.policy, subject, value), str):
@@ -37,7 +33,7 @@ def propose(ledger: Ledger, validator: int, subject: int, value: int, shard: int
 
 
 def _make_room(ledger: Ledger, validator: int) -> None:
-    """Drops the open proposal with the fewest votes if the list is full and the validator has more. So little stake cannot fill it."""
+    """Evict the weakest open proposal if the list is full and `validator` outweighs it, so that little stake cannot block the list."""
     if len(ledger.proposals) < PROPOSALS_MAX:
         return
     support, weakest = min(((votes_for(ledger, one), one.number) for one in ledger.proposals if not one.passed), default=(0, 0))
@@ -47,11 +43,7 @@ def _make_room(ledger: Ledger, validator: int) -> None:
 
 
 def vote(ledger: Ledger, validator: int, number: int, in_favour: bool) -> None:
-    """Votes on an open proposal; the last vote counts.
-
-    Raises:
-        InvalidBlock: BAD_OPERATION.
-    """
+    """Record a vote on an open proposal, replacing the validator's earlier one. Raise `InvalidBlock` (BAD_OPERATION) if not allowed."""
     require_working(ledger, validator)
     place = next((at for at, proposal in enumerate(ledger.proposals) if proposal.number == number and not proposal.passed), None)
     if place is None:
@@ -62,12 +54,12 @@ def vote(ledger: Ledger, validator: int, number: int, in_favour: bool) -> None:
 
 
 def decide(ledger: Ledger) -> None:
-    """Counts proposals whose time is over, and carries out those that passed `notice` epochs ago."""
+    """Tally the proposals whose voting period has ended, and enact those that passed `notice` epochs ago."""
     kept = []
     for proposal in ledger.proposals:
         closes = proposal.opened + ledger.rules.voting
         if ledger.epoch == closes:
-            # a part of all votes, so that a low turnout does not help
+            # The majority is of all weight, so a low turnout does not help a proposal.
             proposal = replace(proposal, passed=int(2 * votes_for(ledger, proposal) > sum(ledger.weights.values())))
         if ledger.epoch < closes or (proposal.passed and ledger.epoch < closes + ledger.rules.notice):
             kept.append(proposal)
@@ -77,7 +69,7 @@ def decide(ledger: Ledger) -> None:
 
 
 def votes_for(ledger: Ledger, proposal: Proposal) -> int:
-    """Returns the weight in favour. Validators that came after the proposal have none."""
+    """Return the weight in favour of a proposal. Validators that registered after it opened do not count."""
     return sum(ledger.weights.get(i, 0) for i in proposal.in_favour if ledger.validators[i].entered <= proposal.opened)
 
 
@@ -87,13 +79,13 @@ def _enact(ledger: Ledger, proposal: Proposal) -> None:
         ledger.move("paidByTreasury", wei)
         ledger.sent.append(Payment(proposal.shard, Address(proposal.to), wei))
         return
-    # another decision may have come between, with which this one does not go together
+    # A decision enacted in the meantime may have made this value invalid.
     if isinstance(changed := _changed(ledger.policy, proposal.subject, proposal.value), Policy):
         ledger.policy = changed
 
 
 def _changed(policy: Policy, subject: int, value: int) -> Policy | str:
-    """Returns the policy with a new value, or why there is none."""
+    """Return the policy with one parameter changed, or an error message if the value is invalid."""
     try:
         return Policy(**policy.model_dump() | {PARAMETERS[subject]: value})
     except ValidationError as error:

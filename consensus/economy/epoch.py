@@ -1,4 +1,4 @@
-"""The end of an epoch, in order (PROTOCOL 7)."""
+"""The economy's end-of-epoch steps, in order (docs/reference/protocol/economy.md#end-of-an-epoch)."""
 
 from __future__ import annotations
 
@@ -13,12 +13,9 @@ from consensus.economy.weights import next_weights, update_seating, update_trust
 
 
 def end_epoch(ledger: Ledger, seed: bytes, on_duty: Container[int] = ()) -> dict[int, int]:
-    """Pays rewards, carries out what was asked for, and tells the shards.
+    """Pay rewards, apply queued requests, and send each shard its settlement. Return the next beacon voting weights by validator.
 
-    `on_duty` has the validators that still have a seat on a shard.
-
-    Returns:
-        The votes on the beacon chain for the next epoch that is frozen, by validator.
+    `on_duty` contains the validators that still have a seat on a shard.
     """
     pay_rewards(ledger)
     apply_requests(ledger)

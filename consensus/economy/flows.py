@@ -1,4 +1,4 @@
-"""The accounts of an epoch: every flow moves wei from one term of the supply invariant to another, so they add up term by term."""
+"""Double-entry bookkeeping: every flow moves wei from one term of the supply invariant to another, so each term can be audited."""
 
 from __future__ import annotations
 
@@ -7,32 +7,32 @@ from typing import NamedTuple
 
 
 class Term(IntEnum):
-    """Who or what holds wei (PROTOCOL 4). Their sum is genesis + issued - burned."""
+    """A place that holds wei. The balances of all terms add up to genesis + issued - burned."""
 
     SHARDS = 0
-    """Accounts of all shards."""
+    """Wei in the accounts of all shards."""
     IN_FLIGHT = 1
-    """Receipts that are sent and not yet taken in."""
+    """Wei in receipts that were sent but not yet delivered."""
     STAKES = 2
-    """Of the validators' owners."""
+    """Wei staked by the validators' owners."""
     DELEGATED = 3
     QUEUED = 4
-    """Arrived on the beacon chain, and in force from the end of the epoch."""
+    """Wei that reached the beacon chain and become stake at the end of the epoch."""
     UNBONDING = 5
     UNCLAIMED = 6
-    """Waits for the next settlement."""
+    """Wei waiting to return to a shard with the next settlement."""
     FEE_POOL = 7
     TREASURY = 8
 
 
 class Flow(NamedTuple):
-    """A way that wei can take."""
+    """A named kind of transfer from one supply term to another."""
 
     name: str
     source: Term | None
-    """None: issued."""
+    """The term that is debited, or None if the wei is newly issued."""
     target: Term | None
-    """None: burned."""
+    """The term that is credited, or None if the wei is burned."""
 
 
 FLOWS = (
@@ -61,13 +61,13 @@ FLOWS = (
     Flow("slashedUnbonding", Term.UNBONDING, None),
 )
 PARTS = ("commission", "proposers", "evidenceRewards")
-"""Wei that the flows contain already."""
+"""Subtotals that are reported separately. They move no wei, because the flows already include them."""
 FLOW_INDEX = {name: place for place, name in enumerate((*(flow.name for flow in FLOWS), *PARTS))}
-"""Of each flow and part in the lists of the state."""
+"""Index of each flow and subtotal in an epoch's list of flows, by name."""
 
 
 def closing_balances(opening: tuple[int, ...], flows: tuple[int, ...]) -> list[int]:
-    """What each term holds after the flows."""
+    """Return each supply term's balance after applying `flows` to the `opening` balances."""
     terms = list(opening)
     for flow, wei in zip(FLOWS, flows, strict=False):
         if flow.source is not None:

@@ -1,4 +1,4 @@
-"""What the rules of the economy work on: a part of the beacon state that is free to change."""
+"""The mutable working copy of the beacon state's economy."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from primitives.types import Address
 
 
 class Payment(NamedTuple):
-    """Wei that go to an account of a shard as a credit."""
+    """A transfer from the beacon chain to an account on a shard."""
 
     shard: int
     to: Address
@@ -24,13 +24,13 @@ class Reward(NamedTuple):
     """Wei that a validator has earned in an epoch."""
 
     owner: int
-    """With the commission."""
+    """Wei earned by the validator's owner, including commission."""
     delegators: int
     commission: int
 
 
 class Settlement(NamedTuple):
-    """What the contract Staking of a shard gets at the end of an epoch."""
+    """The results and wei that a shard's Staking contract receives at the end of an epoch."""
 
     shard: int
     results: tuple[Result, ...]
@@ -39,52 +39,52 @@ class Settlement(NamedTuple):
 
 @dataclass
 class Ledger:
-    """Fields with names of the beacon state have its values. Functions of this package change them."""
+    """A mutable copy of the beacon state's economic fields, which the functions of this package update."""
 
     rules: EconomyRules
     policy: Policy
     epoch: int
-    """The current one."""
+    """The current epoch."""
     genesis_wei: int
     issued: int
     burned: int
     terms: list[int]
-    """By `Term`."""
+    """Balances in wei, indexed by `Term`."""
     validators: list[Validator]
     weights: Mapping[int, int]
-    """Votes on the beacon chain by validator, as frozen last."""
+    """Beacon voting weights by validator, from the most recently frozen epoch."""
     votes_due: list[int]
     votes_seen: list[int]
     points: list[int]
-    """By validator: votes in the certificates that it included as a proposer."""
+    """For each validator, the number of votes in the certificates that it included as a proposer."""
     ordered: list[int]
-    """By shard: 1 if an order has arrived in this epoch."""
+    """For each shard, 1 if its staking order has arrived in this epoch."""
     requests: list[Request] = field(default_factory=list)
     lots: list[Lot] = field(default_factory=list)
     results: list[list[Result]] = field(default_factory=list)
-    """By shard: what waits for its settlement."""
+    """For each shard, the results waiting for its next settlement."""
     proposals: list[Proposal] = field(default_factory=list)
     proposed: int = 0
-    """Proposals so far."""
+    """Number of proposals ever opened."""
     exit_epoch: int = 0
-    """The last epoch at whose end stake is released, and how much more it can take."""
+    """Last epoch for which a release of stake is scheduled. `exit_left` is the wei that it can still release."""
     exit_left: int = 0
     flows: list[int] = field(default_factory=lambda: [0] * len(FLOW_INDEX))
-    """Of this epoch, by `FLOW_INDEX`."""
+    """Wei moved by each flow in this epoch, indexed by `FLOW_INDEX`."""
     banked: int = 0
-    """Wei of developer accounts in genesis."""
+    """Wei in the genesis accounts that back the developer controls."""
     rewards: dict[int, Reward] = field(default_factory=dict)
-    """Of the epoch that ends, by validator."""
+    """Rewards of the epoch that is ending, by validator."""
     sent: list[Payment | Settlement] = field(default_factory=list)
-    """What leaves for the shards."""
+    """Payments and settlements to send to the shards."""
 
     @property
     def coins(self) -> int:
-        """All wei there are, without those of developer accounts, which are only there to set balances."""
+        """Total supply in wei, excluding the developer accounts that exist only to set balances."""
         return self.genesis_wei - self.banked + self.issued - self.burned
 
     def move(self, name: str, wei: int) -> None:
-        """Books a flow."""
+        """Move wei along the named flow, and record it in the epoch's accounts."""
         flow = FLOWS[FLOW_INDEX[name]]
         self.flows[FLOW_INDEX[name]] += wei
         if flow.source is None:
@@ -97,20 +97,20 @@ class Ledger:
             self.terms[flow.target] += wei
 
     def note(self, name: str, wei: int) -> None:
-        """Adds to a part, which moves nothing."""
+        """Add wei to the named subtotal without moving any."""
         self.flows[FLOW_INDEX[name]] += wei
 
     def change(self, validator: int, **values: Any) -> None:
-        """Gives fields of a validator other values."""
+        """Update fields of a validator's record."""
         self.validators[validator] = replace(self.validators[validator], **values)
 
     def bond(self) -> int:
-        """Least own stake of a new validator: half the median of those with seats, so that seats do not become cheap as stakes grow."""
+        """Return a new validator's minimum own stake: at least half the seated validators' median, so that seats never get cheap."""
         stakes = sorted(v.stake for v in self.validators if v.works and v.seated)
         return max(self.rules.bond_min, stakes[(len(stakes) - 1) // 2] // 2) if stakes else self.rules.bond_min
 
     def surplus(self) -> list[int]:
-        """By term of the economy: wei that the books have beyond what the validators, lots and requests add up to."""
+        """Return, per staking term, the wei by which its balance exceeds the sum of its records. All values should be 0."""
         found = {
             Term.STAKES: sum(v.stake for v in self.validators),
             Term.DELEGATED: sum(v.pool for v in self.validators),

@@ -1,4 +1,4 @@
-"""Receipts from the contract Staking of a shard: the order of an epoch, and calls of owners (PROTOCOL 7, Messages)."""
+"""Receipts from Staking contracts: batched delegations (orders) and owners' calls (docs/reference/protocol/economy.md#staking-messages)."""
 
 from __future__ import annotations
 
@@ -18,28 +18,28 @@ from primitives.receipts import CrossShardReceipt
 from primitives.types import ZERO_ADDRESS, Address
 
 _ENTRY = Struct(">I12s16s")
-"""Of an order: validator, wei to delegate, and shares to undelegate."""
+"""Binary layout of one order entry: validator, wei to delegate, and shares to undelegate."""
 ORDERS_MAX = 2**32 - 1
-"""Of a shard, counted from 1."""
+"""Highest number of a shard's staking order. Orders are numbered from 1."""
 DEPOSIT_BYTES = 48 + 96 + 4 + 20
-"""Public key, its signature, commission and fee address."""
+"""Size of a deposit's data: public key, signature, commission and fee address."""
 
 Proves = Callable[[bytes, bytes, int, bytes], bool]
-"""Whether a signature by a public key registers it for an owner on a shard: (key, signature, shard, owner)."""
+"""A callback (key, signature, shard, owner) that returns whether the signature registers the key for that owner."""
 
 
 class Message(IntEnum):
-    """The first byte of a receipt's data."""
+    """The kind of a staking receipt, given by the first byte of its data."""
 
     ORDER = 1
     DEPOSIT = 2
     TOP_UP = 3
     LEAVE = 4
-    """Of a validator that was slashed or is idle: its key may be lost."""
+    """An owner's request to withdraw a slashed or idle validator. It needs no validator key, which may be lost."""
 
 
 class Outcome(IntEnum):
-    """What became of a receipt, or of an instruction. The value of a refused receipt returns."""
+    """The result code of a staking receipt or validator instruction. A rejected receipt's value is refunded."""
 
     DONE = 0
     MALFORMED = 1
@@ -55,19 +55,19 @@ class Outcome(IntEnum):
     HAS_LEFT = 11
     NEEDS_THE_KEY = 12
     REFUSED = 13
-    """An instruction of a validator that could not be carried out."""
+    """A validator's instruction could not be executed."""
 
 
 class ReceiptResult(NamedTuple):
-    """How the beacon chain answers a receipt."""
+    """The beacon chain's result for a staking receipt."""
 
     outcome: Outcome
     validator: int = 0
-    """Of a deposit: the new validator."""
+    """Index of the affected validator. For a deposit, this is the newly registered one."""
 
 
 def apply_receipt(ledger: Ledger, receipt: CrossShardReceipt, proves: Proves) -> ReceiptResult:
-    """Carries out a receipt, or credits its value to `refund_to`."""
+    """Apply a staking receipt and return the result. If it is rejected, refund its value, less any call fee, to `refund_to`."""
     wei, result = receipt.amount + receipt.fee, ReceiptResult(Outcome.NOT_FROM_STAKING)
     is_call = receipt.sender == STAKING and receipt.data[:1] != bytes([Message.ORDER])
     if is_call:
@@ -84,7 +84,7 @@ def apply_receipt(ledger: Ledger, receipt: CrossShardReceipt, proves: Proves) ->
 
 
 def encode_order(number: int, entries: list[tuple[int, int, int]]) -> bytes:
-    """The data of an order: validator, wei to delegate and shares to undelegate of each entry."""
+    """Encode a shard's staking order. Each entry is (validator, wei to delegate, shares to undelegate)."""
     packed = (_ENTRY.pack(validator, wei.to_bytes(12, "big"), shares.to_bytes(16, "big")) for validator, wei, shares in entries)
     return bytes([Message.ORDER]) + number.to_bytes(8, "big") + b"".join(packed)
 
@@ -107,7 +107,7 @@ def _order(ledger: Ledger, receipt: CrossShardReceipt, wei: int) -> Outcome:
     for validator, joining, leaving in entries:
         if joining:
             ledger.requests.append(Request(RequestKind.DELEGATE, validator, shard, number, joining))
-        # only a corrupted shard asks for more than it holds
+        # Only a corrupted shard undelegates more shares than it owns.
         shares = min(leaving, ledger.validators[validator].held[shard]) if validator < len(ledger.validators) else 0
         if shares:
             ledger.requests.append(Request(RequestKind.UNDELEGATE, validator, shard, number, shares))
@@ -167,7 +167,7 @@ def _deposit(ledger: Ledger, owner: tuple[int, bytes], body: bytes, wei: int, pr
 def new_validator(
     key: bytes, fee_address: bytes, owner: tuple[int, bytes], stake: int, shards: int, commission: int, *, entered: int, trust: int = 0
 ) -> Validator:
-    """A validator that nobody has delegated to. One with trust takes part in everything from the start."""
+    """Return the record of a validator without delegations. With `trust` above 0, it is eligible for shard seats from the start."""
     return Validator(
         public_key=key, stake=stake, fee_address=fee_address, slashed_at=0, home=owner[0], owner=owner[1], pool=0, shares=0,
         held=(0,) * shards, commission=commission, next_commission=0, commission_from=0, entered=entered, leaving=0, trust=trust,

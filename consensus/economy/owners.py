@@ -1,6 +1,6 @@
-"""What a validator's key signs about its own stake (PROTOCOL 7, Validators).
+"""Changes to a validator's own stake that need its key's signature (docs/reference/protocol/economy.md#instructions-and-decisions).
 
-A corrupted shard can invent calls of the owners who live there. So it must not be able to make validators leave.
+A corrupted shard can forge calls from owners who live on it, so such calls must not be able to make validators leave.
 """
 
 from __future__ import annotations
@@ -12,11 +12,7 @@ from primitives.errors import BlockReason, InvalidBlock
 
 
 def reduce(ledger: Ledger, validator: int, wei: int) -> None:
-    """Takes out a part of the owner's stake. The bond has to stay.
-
-    Raises:
-        InvalidBlock: BAD_OPERATION.
-    """
+    """Queue a withdrawal of part of the owner's stake. Raise `InvalidBlock` (BAD_OPERATION) unless the minimum bond remains."""
     v = require_working(ledger, validator)
     asked = sum(r.amount for r in ledger.requests if (r.kind, r.validator) == (RequestKind.REDUCE, validator))
     if not 0 < wei <= v.stake - asked - ledger.bond():
@@ -25,11 +21,7 @@ def reduce(ledger: Ledger, validator: int, wei: int) -> None:
 
 
 def leave(ledger: Ledger, validator: int) -> None:
-    """Takes out all of the owner's stake.
-
-    Raises:
-        InvalidBlock: BAD_OPERATION.
-    """
+    """Queue the withdrawal of the owner's whole stake. Raise `InvalidBlock` (BAD_OPERATION) if already leaving, or the last voter."""
     v = ledger.validators[validator]
     if v.leaving:
         raise _bad(f"validator {validator} is leaving already")
@@ -39,11 +31,7 @@ def leave(ledger: Ledger, validator: int) -> None:
 
 
 def set_commission(ledger: Ledger, validator: int, rate: int) -> None:
-    """A lower rate applies at once. A higher one waits until delegators who leave now are out.
-
-    Raises:
-        InvalidBlock: BAD_OPERATION.
-    """
+    """Lower a commission now, or raise it once delegators have had time to leave. Raise `InvalidBlock` if that is not allowed."""
     v = require_working(ledger, validator)
     if not 0 <= rate <= ledger.policy.commission_max_bp:
         raise _bad(f"a commission is at most {ledger.policy.commission_max_bp} basis points")
@@ -54,11 +42,7 @@ def set_commission(ledger: Ledger, validator: int, rate: int) -> None:
 
 
 def require_working(ledger: Ledger, validator: int) -> Validator:
-    """Returns a validator that votes and earns.
-
-    Raises:
-        InvalidBlock: BAD_OPERATION: it has left, or was slashed.
-    """
+    """Return the validator's record. Raise `InvalidBlock` (BAD_OPERATION) if it has left or was slashed."""
     v = ledger.validators[validator]
     if not v.works:
         raise _bad(f"validator {validator} has left or was slashed")

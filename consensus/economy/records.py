@@ -1,4 +1,4 @@
-"""What the beacon state holds of the economy, besides its totals."""
+"""The economy's records in the beacon state: validators, requests, unbonding lots, results and proposals."""
 
 from __future__ import annotations
 
@@ -13,71 +13,71 @@ from primitives.genesis import VALIDATORS_MAX
 from primitives.ssz import Bytes20, Container, Repeated, Uint8, Uint32, Uint64, Uint256
 
 RESULTS_MAX = 124
-"""In one settlement. The others come with the next one."""
+"""Maximum number of results per settlement. The rest wait for the next one."""
 ORDER_ENTRIES_MAX = RESULTS_MAX // 2
-"""Validators in one order of a shard. Each can lead to two results, and settlements have to keep up with orders."""
+"""Maximum number of validators in one shard's order. Each can cause two results, and settlements must keep up with orders."""
 PROPOSALS_MAX = 8
-"""Open at a time."""
+"""Maximum number of governance proposals at a time."""
 
 
 @dataclass(frozen=True)
 class Validator(ValidatorRecord):
-    """A validator; `stake` is its owner's."""
+    """A validator's record with its owner and delegations. `stake` counts only the owner's wei."""
 
     home: Uint32
     """Shard of the owner's account."""
     owner: Bytes20
     pool: Uint256
-    """Delegated wei."""
+    """Total wei delegated to this validator."""
     shares: Uint256
-    """Issued for the pool."""
+    """Total shares issued to this validator's delegators."""
     held: Annotated[tuple[Uint256, ...], Repeated(SHARDS_MAX)]
-    """By shard: the shares that its accounts own."""
+    """For each shard, the delegation shares that its accounts own."""
     commission: Uint32
-    """Basis points of all rewards."""
+    """The owner's commission on all rewards, in basis points."""
     next_commission: Uint32
     commission_from: Uint64
-    """Epoch from which `next_commission` applies; 0: none is announced."""
+    """Epoch from which `next_commission` applies, or 0 if no change is announced."""
     entered: Uint64
-    """Epoch of its registration."""
+    """Epoch in which the validator was registered."""
     leaving: Uint8
-    """1 once the owner has asked for its whole stake."""
+    """1 once the owner has requested the withdrawal of its whole stake."""
     trust: Uint8
-    """Epochs without votes until its stake no longer counts in votes; 0: it does not count."""
+    """Number of idle epochs left before the validator's stake stops counting as voting weight. At 0 it does not count."""
     seated: Uint8
-    """1 while it takes part in the draw of the shards' committees."""
+    """1 while the validator is eligible for seats on shard committees."""
     operations: Uint64
-    """Instructions of this validator that blocks have taken in."""
+    """Number of this validator's instructions included in blocks, which is also the next sequence number."""
 
     @property
     def total(self) -> int:
-        """Own and delegated wei."""
+        """The validator's own plus delegated stake, in wei."""
         return self.stake + self.pool
 
     @property
     def works(self) -> bool:
-        """Whether it votes and earns."""
+        """Whether the validator is active: it has stake, is not leaving and was not slashed."""
         return self.stake > 0 and not self.leaving and self.slashed_at == 0
 
 
 class RequestKind(IntEnum):
-    """What takes effect at the end of an epoch."""
+    """The kind of a stake change that takes effect at the end of an epoch."""
 
     DELEGATE = 0
     UNDELEGATE = 1
-    """The amount is in shares."""
+    """Redeem delegation shares. The request's amount is in shares, not wei."""
     ADD = 2
-    """To the owner's stake."""
+    """Add wei to the owner's stake."""
     REDUCE = 3
 
 
 WEI_REQUESTS = (RequestKind.DELEGATE, RequestKind.ADD)
-"""Those that wei came with."""
+"""The kinds of request that arrive with wei attached."""
 
 
 @dataclass(frozen=True)
 class Request(Container):
-    """An entry of a shard's order, or all that an owner adds or takes out in an epoch."""
+    """A queued stake change: one entry of a shard's order, or an owner's total top-up or withdrawal in this epoch."""
 
     caches_root: ClassVar[bool] = True
 
@@ -85,37 +85,37 @@ class Request(Container):
     validator: Uint32
     shard: Uint32
     order: Uint64
-    """Number of the shard's order; 0: the owner's."""
+    """Number of the shard order that contained this request, or 0 for an owner's request."""
     amount: Uint256
 
 
 @dataclass(frozen=True)
 class Lot(Container):
-    """Wei that have left a validator and wait for their release."""
+    """An amount of stake that has left a validator and is unbonding."""
 
     caches_root: ClassVar[bool] = True
 
     release: Uint64
-    """Epoch at whose end they are released."""
+    """Epoch at whose end the wei is released."""
     validator: Uint32
     shard: Uint32
     order: Uint64
-    """0: the owner's."""
+    """Number of the shard order that undelegated this stake, or 0 for the owner's own stake."""
     wei: Uint256
 
 
 class ResultKind(IntEnum):
-    """What became of an entry of an order."""
+    """The outcome of one entry of a shard's staking order."""
 
     MINTED = 1
-    """The amount is in shares."""
+    """The delegation was accepted. The result's amount is in shares, not wei."""
     RETURNED = 2
     RELEASED = 3
 
 
 @dataclass(frozen=True)
 class Result(Container):
-    """An entry of a shard's next settlement."""
+    """The outcome of a delegation or undelegation, reported to its shard in the next settlement."""
 
     caches_root: ClassVar[bool] = True
 
@@ -126,9 +126,9 @@ class Result(Container):
 
 
 PARAMETERS = tuple(Policy.model_fields)
-"""What votes can change, by `Proposal.subject`."""
+"""Names of the policy parameters that proposals can change, indexed by `Proposal.subject`."""
 PAYMENT = len(PARAMETERS)
-"""The subject of a payment from the treasury."""
+"""The `Proposal.subject` value that means a payment from the treasury."""
 
 
 @dataclass(frozen=True)
@@ -138,17 +138,17 @@ class Proposal(Container):
     caches_root: ClassVar[bool] = True
 
     number: Uint64
-    """Counts from 1 and is never used again."""
+    """The proposal's id. Ids start at 1 and are never reused."""
     validator: Uint32
-    """Who proposes it."""
+    """Index of the validator that made the proposal."""
     opened: Uint64
-    """Epoch."""
+    """Epoch in which the proposal was opened."""
     passed: Uint8
     subject: Uint8
     value: Uint256
-    """The parameter's new value, or wei."""
+    """The parameter's new value, or the payment's amount in wei."""
     shard: Uint32
     to: Bytes20
-    """With `shard`: who is paid."""
+    """Recipient of a treasury payment, an account on `shard`."""
     in_favour: Annotated[tuple[Uint32, ...], Repeated(VALIDATORS_MAX)]
-    """Validators by rising index."""
+    """Sorted indices of the validators that voted in favour."""

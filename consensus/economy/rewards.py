@@ -1,4 +1,4 @@
-"""Fees and issuance at the end of an epoch (PROTOCOL 7, Rewards)."""
+"""Distribution of fees and issuance at the end of an epoch (docs/reference/protocol/economy.md#end-of-an-epoch)."""
 
 from __future__ import annotations
 
@@ -7,14 +7,14 @@ from consensus.economy.ledger import Ledger, Reward
 from primitives.economy import BP, COINS_LIMIT
 
 FULL_VOTES = 2, 3
-"""A validator in this share of the certificates earns in full, because a quorum can do without the others."""
+"""Fraction of certificates that a validator must sign to earn full rewards. It is below 1 because a quorum omits some votes."""
 
 
 def issuance(ledger: Ledger, staked: int) -> int:
-    """Wei that this epoch may issue with so many staked."""
+    """Return the maximum wei to issue in this epoch, given `staked` wei of active stake."""
     rules, policy, coins = ledger.rules, ledger.policy, ledger.coins
     if coins <= 0:
-        return 0  # coins of developer accounts do not count, but burning them does
+        return 0  # developer accounts' coins are not counted, but burning them is
     share = min(staked * BP // coins, policy.issuance_target_bp)
     rate = policy.issuance_max_bp - (policy.issuance_max_bp - policy.issuance_min_bp) * share // policy.issuance_target_bp
     issued = min(coins * rate, staked * rules.yield_max_bp) // (BP * rules.year)
@@ -22,7 +22,7 @@ def issuance(ledger: Ledger, staked: int) -> int:
 
 
 def pay_rewards(ledger: Ledger) -> None:
-    """Empties the fee pool. What validators miss is not issued, or burned, so nobody gains from it."""
+    """Distribute the fee pool and new issuance. Missed rewards are burned or never issued, so nobody gains from another's absence."""
     policy, fees = ledger.policy, ledger.terms[Term.FEE_POOL]
     burned, kept = fees * policy.burn_bp // BP, fees * policy.treasury_bp // BP
     ledger.move("feesToTreasury", kept)
@@ -42,7 +42,7 @@ def pay_rewards(ledger: Ledger) -> None:
 
 
 def _pay(ledger: Ledger, validator: int, fees: int, issued: int) -> None:
-    """The owner gets the commission and the reward of its own stake, the delegators the rest."""
+    """Split a validator's reward: the owner gets the commission and its own stake's share, and the delegators get the rest."""
     v = ledger.validators[validator]
     pool = taken = 0
     for name, wei in (("fees", fees), ("issued", issued)):

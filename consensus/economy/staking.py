@@ -1,4 +1,4 @@
-"""Stake that joins, leaves and is released at the end of an epoch (PROTOCOL 7, Stake)."""
+"""Bonding, unbonding, release and slashing of stake (docs/reference/protocol/economy.md#end-of-an-epoch)."""
 
 from __future__ import annotations
 
@@ -12,11 +12,11 @@ from primitives.economy import BP
 from primitives.types import Address
 
 SHARES_PER_WEI = 10**9
-"""That the first wei of a pool buys. So rounding happens far below a wei."""
+"""Shares that one wei buys in an empty delegation pool. The high ratio keeps rounding errors far below one wei."""
 
 
 def queue_owner_request(ledger: Ledger, kind: RequestKind, validator: int, amount: int) -> None:
-    """An owner adds or takes out wei. All of an epoch is one entry, or a single owner could fill the state."""
+    """Queue an owner's top-up or withdrawal. Requests of one kind are merged per epoch, so that one owner cannot fill the state."""
     home = ledger.validators[validator].home
     for place, request in enumerate(ledger.requests):
         if (request.kind, request.validator) == (kind, validator):
@@ -26,7 +26,7 @@ def queue_owner_request(ledger: Ledger, kind: RequestKind, validator: int, amoun
 
 
 def apply_requests(ledger: Ledger) -> None:
-    """Carries out the requests of the epoch, at the share prices after its rewards."""
+    """Apply the epoch's queued stake requests, at the share prices after its rewards."""
     requests, ledger.requests = ledger.requests, []
     for request in requests:
         match request.kind:
@@ -76,7 +76,7 @@ def _with(held: tuple[int, ...], shard: int, more: int) -> tuple[int, ...]:
 
 
 def _unbond(ledger: Ledger, validator: int, shard: int, order: int, wei: int) -> None:
-    """Sets wei aside until its turn. At most `churn_bp` of all stake, with that which is unbonding, is released per epoch."""
+    """Put wei into the exit queue. Each epoch releases at most `churn_bp` of all stake, including stake that is unbonding."""
     everything = ledger.terms[Term.STAKES] + ledger.terms[Term.DELEGATED] + ledger.terms[Term.UNBONDING]
     room = max(everything * ledger.rules.churn_bp // BP, ledger.rules.bond_min)
     first = ledger.epoch + ledger.rules.unbonding
@@ -91,16 +91,16 @@ def _unbond(ledger: Ledger, validator: int, shard: int, order: int, wei: int) ->
 
 
 def leave(ledger: Ledger) -> None:
-    """Unbonds the whole stake of owners who have asked for it."""
+    """Unbond the whole stake of every owner who is leaving."""
     for i, v in enumerate(ledger.validators):
         if v.leaving and v.stake:
             _reduce(ledger, i, v.stake)
 
 
 def release(ledger: Ledger, on_duty: Container[int]) -> None:
-    """Pays lots whose time has come. An owner who leaves waits while its validator is on duty for a shard.
+    """Pay out stake that has finished unbonding. A leaving owner waits while its validator still has a seat on a shard.
 
-    An owner gets one payment for all lots: a block sends only so many receipts.
+    Each owner gets one combined payment, because a block can send only a limited number of receipts.
     """
     kept, owed = [], Counter[int]()
     for lot in ledger.lots:
@@ -120,9 +120,9 @@ def release(ledger: Ledger, on_duty: Container[int]) -> None:
 
 
 def slash(ledger: Ledger, validator: int, proposer: int, height: int, percent: int, reward_percent: int) -> None:
-    """Cuts own stake, pool and all that still unbonds alike. Only the owner's part pays the proposer who includes the evidence.
+    """Cut a validator's own, delegated and unbonding stake by `percent`. Reward the proposer from the owner's part only.
 
-    Otherwise an owner with much delegated stake would gain by betraying its own validator.
+    Otherwise an owner with much delegated stake would profit from reporting its own validator.
     """
     v = ledger.validators[validator]
     own, pool = v.stake * percent // 100, v.pool * percent // 100

@@ -1,4 +1,4 @@
-"""Voting weights and seats, which follow the stakes slowly and seldom (PROTOCOL 7, Votes)."""
+"""Voting weights and seat eligibility, which follow stakes slowly and in rare steps (docs/reference/protocol/economy.md#voting-weights)."""
 
 from __future__ import annotations
 
@@ -7,13 +7,13 @@ from consensus.shuffling import compute_shuffled_index
 from primitives.economy import BP
 
 DRIFT = 10
-"""Weights are set anew only if one of them would change by more than one part in so many: each change makes a new committee."""
+"""Weights are updated only if one would change by more than 1/DRIFT, because every update creates a new committee."""
 UNTRUSTED = 1
-"""Wei that a validator votes with until it has cast half of its votes in an epoch, and once it has been idle."""
+"""Voting weight, in wei, of an idle validator, or of a new one that has not yet cast half of an epoch's votes."""
 
 
 def update_trust(ledger: Ledger) -> None:
-    """Counts the epochs in which validators hardly voted."""
+    """Restore the trust of validators that cast at least half of their votes. Lower it by one for those below a quarter."""
     for i, v in enumerate(ledger.validators):
         due, seen = ledger.votes_due[i], ledger.votes_seen[i]
         if due and 2 * seen >= due:
@@ -25,7 +25,7 @@ def update_trust(ledger: Ledger) -> None:
 
 
 def update_seating(ledger: Ledger, seed: bytes) -> None:
-    """Lets further validators take part in the draw of the shards' committees, a few at a time."""
+    """Make a few more trusted validators eligible for shard seats, and remove those that are inactive or idle."""
     for i, v in enumerate(ledger.validators):
         if v.seated and not (v.works and v.trust):
             ledger.change(i, seated=0)
@@ -38,7 +38,7 @@ def update_seating(ledger: Ledger, seed: bytes) -> None:
 
 
 def next_weights(ledger: Ledger) -> dict[int, int]:
-    """Votes on the beacon chain by validator, for the next epoch that is frozen."""
+    """Return the beacon voting weights, by validator, for the next epoch to be frozen."""
     old = ledger.weights
     able = {i: v.total if v.trust else UNTRUSTED for i, v in enumerate(ledger.validators) if v.works}
     kept = {i: weight if able[i] > UNTRUSTED else UNTRUSTED for i, weight in old.items() if i in able}
@@ -52,9 +52,9 @@ def next_weights(ledger: Ledger) -> dict[int, int]:
 
 
 def _handed_over(weights: dict[int, int], stakes: dict[int, int]) -> dict[int, int]:
-    """Weights once all validators with more than one wei have gone. Empty if none has trust: then the committee stays.
+    """Return the weights for the case that no validator with real weight remains. Empty if none is trusted: the committee stays.
 
-    Those with trust get equal weights at once. Otherwise a deposit without a node would weigh as much, and no weight could ever grow.
+    Trusted validators get equal weights at once. Otherwise a deposit without a node would weigh as much, and no weight could grow.
     """
     trusted = {i: stakes[i] for i in weights if stakes[i] > UNTRUSTED}
     return weights | dict.fromkeys(trusted, min(trusted.values())) if trusted else {}
@@ -65,7 +65,7 @@ def _grows(ledger: Ledger) -> bool:
 
 
 def _grown(weights: dict[int, int], stakes: dict[int, int], ledger: Ledger) -> dict[int, int]:
-    """Weights that rise gain a part of all weights together, in equal parts. What one does not need goes to the others."""
+    """Raise weights towards stakes. The total growth is capped and shared equally, and unused shares go to the other validators."""
     kept = sum(weights.values())
     most = kept * ledger.rules.weight_max_bp // BP if len(stakes) >= 4 else max(stakes.values(), default=0)
     rest = kept // ledger.rules.growth

@@ -1,4 +1,4 @@
-"""Years of an economy without a chain: the same end of an epoch, again and again."""
+"""Simulates years of the economy without a chain, by repeating the end-of-epoch rules."""
 
 from __future__ import annotations
 
@@ -16,33 +16,33 @@ from primitives.types import ZERO_ADDRESS, ZERO_ROOT
 
 VALIDATORS = 4
 OWN_PERCENT = 10
-"""Of all stake belongs to the validators' owners."""
+"""Percentage of all stake that belongs to the validators' owners."""
 ROWS_PER_YEAR = 12
 ADJUSTMENT_EPOCHS = 30
-"""Delegators who follow the yield make up one part in so many of the difference per epoch."""
+"""Yield-driven delegators close 1/ADJUSTMENT_EPOCHS of the gap to their target stake in each epoch."""
 
 Curve = tuple[tuple[float, float], ...]
-"""Pairs of a yield and the part of all coins that is staked at it, in percent, by rising yield."""
+"""Points of a demand curve: (yield, share of all coins staked at that yield), both in percent, sorted by yield."""
 
 
 @dataclass(frozen=True)
 class Scenario:
-    """An economy whose users always behave alike."""
+    """The inputs of an economy simulation, in which user behaviour stays constant."""
 
     rules: EconomyRules
     coins: int
-    """At the start."""
+    """Total supply at the start, in coins."""
     fees: int
-    """Coins of base fees per epoch."""
+    """Base fees paid per epoch, in coins."""
     staked: float
-    """Percent of all coins at the start."""
+    """Percentage of all coins that is staked at the start."""
     follows: Curve = ()
-    """Empty: whoever has staked stays, with all rewards."""
+    """The curve by which staking responds to the yield. If empty, stakers stay and compound their rewards."""
 
 
 @dataclass(frozen=True)
 class Row:
-    """Where the coins are at a time, in wei, and the yield of delegations in percent per year."""
+    """A snapshot of the simulated economy: balances in wei, and the delegators' yield in percent per year."""
 
     epoch: int
     supply: int
@@ -52,12 +52,12 @@ class Row:
     delegators: int
     treasury: int
     others: int
-    """Accounts that stake nothing, and what is on its way."""
+    """Wei that is neither staked nor in the treasury: ordinary accounts and value in transit."""
     yield_percent: float
 
 
 def simulate(scenario: Scenario, years: int) -> Iterator[Row]:
-    """The start, and then twelve rows per year."""
+    """Simulate `years` years. Yield a row for the start, then twelve rows per year."""
     ledger, year = _ledger(scenario), scenario.rules.year
     yield_percent, start = 0.0, _row(ledger, 0.0)
     for epoch in range(1, years * year + 1):
@@ -101,7 +101,7 @@ def _ledger(scenario: Scenario) -> Ledger:
 
 
 def _staked_at(curve: Curve, yield_percent: float) -> float:
-    """Percent of all coins, on the straight lines between the pairs of the curve."""
+    """Return the percentage of coins staked at this yield, by linear interpolation of the curve."""
     for (low, first), (high, second) in pairwise(curve):
         if yield_percent <= high:
             return first + (second - first) * max(yield_percent - low, 0.0) / (high - low)
@@ -109,7 +109,7 @@ def _staked_at(curve: Curve, yield_percent: float) -> float:
 
 
 def _follow(ledger: Ledger, percent: float) -> None:
-    """Delegators stake more or less, until so many percent of all coins are staked."""
+    """Queue delegations or undelegations that move the staked share of all coins towards `percent`."""
     staked = ledger.terms[Term.STAKES] + ledger.terms[Term.DELEGATED]
     wei = (int(ledger.coins * percent / 100) - staked) // ADJUSTMENT_EPOCHS // VALIDATORS
     for i, v in enumerate(ledger.validators):

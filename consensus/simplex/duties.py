@@ -1,4 +1,4 @@
-"""What a validator does in the view it is in: propose, judge proposals, and keep the timers (PROTOCOL 2, Rules and Pacing)."""
+"""A validator's duties in its current view: propose, validate proposals and run timers (docs/reference/protocol/consensus.md#pacing)."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from primitives.votes import Certificate, Proposal, VoteKind, Wake
 
 
 def act(state: State, turn: Turn) -> None:
-    """Does what the current moment asks for and sets the next one; doing it twice changes nothing."""
+    """Perform the duties that are due and set the next deadline. Calling it twice changes nothing."""
     state.deadline_ms = None
     if state.ended:
         return
@@ -77,9 +77,9 @@ def _may_propose(state: State) -> bool:
 
 
 def _propose(state: State, turn: Turn, schedule: Schedule, parent: Certificate, block: BlockInfo, sees_work: bool) -> None:
-    """At `due` has a block built, or proposes the boundary again, whose body others hold or pull by its root.
+    """Request a block once it is due, or propose the boundary block again, without its body.
 
-    A block that will have work is announced before that, so that it can be filled until it is due.
+    Before that, emit `Prepare` if there is work, so that the block can be filled while the leader waits.
     """
     if not _may_propose(state):
         return
@@ -97,7 +97,7 @@ def _propose(state: State, turn: Turn, schedule: Schedule, parent: Certificate, 
 
 
 def publish(state: State, turn: Turn, parent: Certificate, root: Root, block: bytes) -> None:
-    """Votes for an own block with every local validator and proposes it."""
+    """Sign notarize votes for this node's own block with every local validator, and broadcast the proposal."""
     leader = state.leader(state.view).index
     votes = voting.sign(state, turn, VoteKind.NOTARIZE, state.view, root)
     proposal = Proposal(block, parent, next(vote for vote in votes if vote.validator == leader))
@@ -111,9 +111,10 @@ def publish(state: State, turn: Turn, parent: Certificate, root: Root, block: by
 
 
 def on_built(state: State, turn: Turn, view: int, parent_root: Root, block: bytes | None, info: BlockInfo | None) -> None:
-    """Proposes what was built, if it still is this view and nothing was voted meanwhile.
+    """Propose a freshly built block, unless the view has changed or this node has voted in it.
 
-    Whether a block is the boundary may be known only once it is executed: nothing is built on it then, and it is proposed again.
+    The parent may turn out to be the boundary block only once it is executed. Then the new block is dropped, and the boundary is proposed
+    again.
     """
     parent = state.building_on
     if state.ended or view != state.view or parent is None or parent.root != parent_root:
@@ -127,11 +128,11 @@ def on_built(state: State, turn: Turn, view: int, parent_root: Root, block: byte
         publish(state, turn, parent, info.root, block)
 
 
-# Judging others ----------------------------------------------------------------------------------
+# Validating proposals ----------------------------------------------------------------------------
 
 
 def _watch_leader(state: State, turn: Turn, leader: int) -> None:
-    """Nullifies with a leader that nullified itself, and at once where it was silent all through the last views."""
+    """Vote nullify at once if the leader nullified its own view, or was silent throughout the last `skip_views` views."""
     if not state.local or state.has_voted(VoteKind.NULLIFY):
         return
     position = state.committee.position(leader)
@@ -147,7 +148,7 @@ def _watch_leader(state: State, turn: Turn, leader: int) -> None:
 
 
 def _reject(state: State, turn: Turn, entry: Entry, reason: ConsensusReason) -> None:
-    """Gives up on a proposal its leader signed: whoever relayed it is not to blame."""
+    """Reject a proposal and vote nullify. No peer is penalized, because the leader signed it and peers only relayed it."""
     entry.stage = Stage.SETTLED
     state.proposals.release(entry)
     turn.reject(None, reason)
@@ -155,7 +156,7 @@ def _reject(state: State, turn: Turn, entry: Entry, reason: ConsensusReason) -> 
 
 
 def _try_check(state: State, turn: Turn, entry: Entry) -> None:
-    """Rule 1: hands a proposal on for checking once its parent and every nullification in between are here."""
+    """Request validation of a proposal once its parent and all nullifications in between are present (rule 1). Fetch missing ones."""
     info = state.block(entry.vote.root)
     if info is not None and not _fits(state, turn, entry, info):
         return
@@ -177,9 +178,9 @@ def _try_check(state: State, turn: Turn, entry: Entry) -> None:
 
 
 def _fits(state: State, turn: Turn, entry: Entry, info: BlockInfo) -> bool:
-    """Whether a block whose body is here may be proposed in this view; parents it does not build on are dropped.
+    """Return whether the block may be proposed in this view, and drop parent certificates that it does not build on.
 
-    Above a boundary only the boundary itself is proposed, carrying its own notarization (PROTOCOL 3).
+    After a boundary block, only that block may be proposed again, with its own notarization as the parent.
     """
     again = info.view != state.view
     if again and not state.is_boundary(info):
@@ -198,7 +199,7 @@ def _fits(state: State, turn: Turn, entry: Entry, info: BlockInfo) -> bool:
 
 
 def on_checked(state: State, turn: Turn, root: Root, view: int, verdict: Verdict) -> None:
-    """Votes as the check came out, if it still is this view and the block was checked on the parent it names."""
+    """Vote according to the verdict, if the view is still current and the block was validated against the parent that it names."""
     entry = state.proposals.find(view, root)
     if state.ended or view != state.view or entry is None or entry.stage != Stage.CHECKING:
         return
@@ -220,7 +221,7 @@ def on_checked(state: State, turn: Turn, root: Root, view: int, verdict: Verdict
 
 
 def _timers(state: State, turn: Turn, schedule: Schedule, leads: bool, sees_work: bool) -> list[int]:
-    """Fires what is over and says when the rest is; a block being checked is given until the advance timer."""
+    """Fire expired timers and return the timers' deadlines. A block under validation has until the advance timer."""
     now, moments = turn.now_ms, []
     proposals = state.proposals.of(state.view)
     if leads and _may_propose(state):
@@ -230,7 +231,7 @@ def _timers(state: State, turn: Turn, schedule: Schedule, leads: bool, sees_work
         if now >= schedule.wake:
             state.sent_wake = True
             turn.add(Broadcast(Wake(state.instance, state.view)))
-    # an own block that is being sealed is on its way: others give up the view without this vote, and alone nobody waits
+    # A leader that is still building does not time itself out: others can nullify without its vote, and a lone validator delays nobody.
     is_awaited = state.building_on is not None or any([entry.stage is Stage.CHECKING for entry in proposals])
     if not is_awaited and not state.has_voted(VoteKind.NOTARIZE):
         moments.append(schedule.proposal_timer)
@@ -248,7 +249,7 @@ def _timers(state: State, turn: Turn, schedule: Schedule, leads: bool, sees_work
 
 
 def _resend_ms(state: State, schedule: Schedule) -> int:
-    """Next moment of rule 6: nothing came past `due`, or the newest notarized block is not final."""
+    """Return when to retransmit (rule 6): 4 delta after the block was due, or after a notarization that is not final yet."""
     interval = RESEND_DELTAS * schedule.delta
     moment = max(schedule.due, state.resent_ms) + interval
     newest = state.certificates.notarized[state.certificates.newest]
@@ -259,7 +260,7 @@ def _resend_ms(state: State, schedule: Schedule) -> int:
 
 
 def _follow(state: State, turn: Turn, schedule: Schedule) -> int:
-    """Who has no vote here asks for what it may have missed."""
+    """On a non-voting node, fetch certificates when the view is overdue. Return the time of the next attempt."""
     interval = RESEND_DELTAS * schedule.delta
     if turn.now_ms >= max(schedule.due, state.resent_ms) + interval:
         state.resent_ms = turn.now_ms

@@ -1,4 +1,4 @@
-"""The engine: one instance of stake-weighted Simplex at one node, from events to effects (PROTOCOL 2)."""
+"""The Simplex engine: one instance on one node, turning events into effects (docs/reference/protocol/consensus.md#simplex)."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ from primitives.votes import Certificate, Instance, VoteKind
 
 
 class Simplex:
-    """A pure machine; time comes in as local monotonic ms, votes go out only behind the records that bind them."""
+    """A pure state machine for one consensus instance. Times are local monotonic ms. Votes are persisted before they are sent."""
 
     def __init__(
         self,
@@ -55,12 +55,12 @@ class Simplex:
         first_view: int = 1,
         careful_below: int = 0,
     ) -> None:
-        """Sets up an instance that starts from the finalized block `base`.
+        """Create an instance that starts from the finalized block `base`.
 
-        `local` are the validators that vote here: none for a follower, or where the vote log was lost. `records` is what
-        `Persist` wrote in this instance before a restart. `verified` may be shared with whoever checks certificates too. No vote is
-        cast below `first_view`, and none of those views is waited for: what happened in them was taken back (docs/decisions/0015).
-        Below `careful_below` only nullify votes are cast, because earlier votes may be lost.
+        `local` lists the validators that vote here: none on a follower, or after the vote log was lost. `records` holds what `Persist`
+        wrote in this instance before a restart. `verified` may be shared with other code that verifies certificates.
+        Views below `first_view` were reverted, and are neither voted in nor waited for (docs/decisions/0015-developer-controls.md).
+        Below `careful_below` only nullify votes are cast, because earlier votes may have been lost.
 
         Raises:
             InvalidEncoding: the records are damaged or not of this instance.
@@ -74,41 +74,40 @@ class Simplex:
         if instances - {instance}:
             raise InvalidEncoding(EncodingReason.MALFORMED, "a record of another instance")
 
-    # Questions -----------------------------------------------------------------------------------
+    # Queries -------------------------------------------------------------------------------------
 
     @property
     def instance(self) -> Instance:
-        """The instance this engine runs."""
         return self._state.instance
 
     @property
     def committee(self) -> Committee:
-        """Who votes in it."""
+        """The validators that vote in this instance."""
         return self._state.committee
 
     @property
     def view(self) -> View:
-        """The view it is in; 0 before `start`."""
+        """The current view, or 0 before `start`."""
         return self._state.view
 
     @property
     def ended(self) -> bool:
-        """The instance's boundary is final: nothing is voted for any more, peers that are behind are answered."""
+        """Whether the instance's boundary block is final. An ended instance casts no votes, but still responds to lagging peers."""
         return self._state.ended
 
     @property
     def deadline_ms(self) -> int | None:
-        """When the next `Tick` is due."""
+        """Time at which the next `Tick` is due, in local ms."""
         return self._state.deadline_ms
 
     @property
     def delta_ms(self) -> int:
-        """Delta after back-off."""
+        """The assumed network delay in ms, including back-off."""
         return self._state.delta_ms
 
     @property
     def silent(self) -> tuple[ValidatorIndex, ...]:
-        """Members of whom no vote is here of the newest views; for people, as votes that are not verified count."""
+        """Committee members without a vote in the recent views. For display only, because unverified votes count too."""
         state = self._state
         views = range(max(1, state.view - state.parameters.skip_views), state.view + 1)
         return tuple(
@@ -119,11 +118,11 @@ class Simplex:
 
     @property
     def newest_finalization(self) -> Certificate | None:
-        """The newest finalization held, whether its blocks are here or not; None while only the base is final."""
+        """The newest finalization, even if its blocks are still missing. None while only the base block is final."""
         return self._state.certificates.newest_finalization
 
     def with_all_votes(self, certificate: Certificate) -> Certificate:
-        """The same certificate with all good votes that are here: those that came after the quorum are paid too."""
+        """Return the certificate extended by all valid votes received, so that votes that came after the quorum earn rewards too."""
         state = self._state
         if certificate.instance != state.instance or certificate.kind == VoteKind.BASE:
             return certificate
@@ -135,17 +134,17 @@ class Simplex:
 
     @property
     def newest_notarization(self) -> Certificate:
-        """The newest notarization or finalization held, or the base certificate."""
+        """The newest notarization or finalization, or else the base certificate."""
         return self._state.certificates.notarized[self._state.certificates.newest]
 
     def certificates(self, first: int, last: int) -> tuple[Certificate, ...]:
-        """Certificates held of these views, for a peer that asks; at most `CERTIFICATES_PER_RESPONSE_MAX`, the lowest views first."""
+        """Return the certificates of views `first` to `last` for a peer: at most `CERTIFICATES_PER_RESPONSE_MAX`, lowest views first."""
         return tuple(islice(self._state.certificates.between(first, last), CERTIFICATES_PER_RESPONSE_MAX))
 
     # Events --------------------------------------------------------------------------------------
 
     def start(self, now_ms: int) -> list[Effect]:
-        """Enters the first view, or takes up where the records end (PROTOCOL 2, Durability)."""
+        """Enter the first view, or resume from the persisted records. Return the resulting effects."""
         assert self._state.view == 0, "an engine starts once"
         turn = Turn(now_ms)
         self._state.certificates.start(now_ms)
@@ -154,7 +153,7 @@ class Simplex:
         return turn.effects()
 
     def abstain(self) -> None:
-        """Casts no vote, proposes nothing and says nothing of its own again, for good; follows as one without validators does."""
+        """Stop voting, proposing and retransmitting for good. The engine keeps following the chain like a non-validator."""
         state = self._state
         state.local.clear()
         state.own_votes.clear()
@@ -165,7 +164,7 @@ class Simplex:
         for vote in restored.votes:
             state.decided[vote.kind, vote.view] = Root(vote.root)
             state.own_votes[vote.view, vote.kind, vote.validator] = vote
-        # Finalizations first: below them the votes that were cast are no longer on record, so none may be cast again.
+        # Finalizations first: votes below them have been deleted from the log, so none may be cast there again.
         for certificate in sorted(restored.certificates, key=lambda c: (c.kind != VoteKind.FINALIZE, c.view)):
             if certificate.view >= state.certificates.final and not state.certificates.has(certificate.view, certificate.kind):
                 intake.accept(state, turn, certificate, stored=True)
@@ -189,11 +188,11 @@ class Simplex:
             voting.resend(state, turn)
 
     def handle(self, event: Event, now_ms: int) -> list[Effect]:
-        """Reacts to one event; everything in the answer happens after its `Persist` effects are synced."""
+        """Handle one event and return its effects. The caller must sync the `Persist` effects before it performs the others."""
         return self.handle_all(deque((event,)), now_ms)
 
     def handle_all(self, events: deque[Event], now_ms: int) -> list[Effect]:
-        """Reacts to events that came together, taken out of `events`, and settles once; none is looked at beyond a peer's misdeed."""
+        """Pop and handle a batch of events, and return their effects. Stop after a peer's fault, leaving the rest in `events`."""
         assert self._state.view > 0, "start comes first"
         turn = Turn(now_ms)
         while events:
@@ -224,7 +223,7 @@ class Simplex:
                 pass
 
     def _settle(self, turn: Turn) -> None:
-        """Counts votes and acts until neither leads to the other; each round more than the first is owed to a vote cast in it."""
+        """Alternate between counting votes and performing duties until no new vote is cast."""
         state = self._state
         intake.form_certificates(state, turn)
         duties.act(state, turn)
@@ -233,7 +232,7 @@ class Simplex:
             duties.act(state, turn)
 
     def _on_finalized(self, turn: Turn, certificate: Certificate) -> None:
-        """Rule 5, once the blocks are here: what lies below is pruned, delta is as at first, a final boundary ends the instance."""
+        """Prune all records below a block that became final (rule 5). End the instance if the block is its boundary."""
         state = self._state
         assert certificate.instance == state.instance
         view = certificate.view

@@ -1,4 +1,4 @@
-"""What an engine is told, what it wants done, and what it may ask about its chain (PROTOCOL 2)."""
+"""The engine's interface: its input events, its output effects, and its queries about the chain."""
 
 from __future__ import annotations
 
@@ -13,48 +13,48 @@ from primitives.types import Height, Root, ValidatorIndex, View
 from primitives.votes import Certificate, Proposal, Vote, Wake
 
 Peer = str
-"""Name of the peer that delivered a message, as the node knows it."""
+"""The node's name for the peer that delivered a message."""
 
 
 @dataclass(frozen=True, slots=True)
 class BlockInfo:
-    """What agreement needs to know of a block."""
+    """The facts about a block that consensus needs."""
 
     root: Root
     parent: Root
     height: Height
     view: View
-    """The view it was built in; a re-proposal keeps it."""
+    """View in which the block was built. Proposing it again does not change this."""
     epoch: int
-    """c of the instance it was built in."""
+    """First epoch of the consensus instance in which the block was built."""
     proposer: ValidatorIndex
     is_boundary: bool
-    """It is the last block of the instance it was built in (PROTOCOL 3)."""
+    """Whether this is the last block of its consensus instance (docs/reference/protocol/beacon.md#epochs-and-committees)."""
 
 
 class ChainView(Protocol):
-    """Pure questions about one chain, answered by the node's core."""
+    """Read-only queries that the engine makes about its chain. The node's core implements them."""
 
     def block(self, root: Root) -> BlockInfo | None:
-        """The block, when its body is held here, executed or not."""
+        """Return the block's info if this node has its body, executed or not."""
 
     def sees_work(self, parent: Root) -> bool:
-        """Whether a child of `parent` would have something to do (PROTOCOL 2, Pacing)."""
+        """Return whether a child of `parent` would have anything to include (docs/reference/protocol/consensus.md#pacing)."""
 
     def wants_now(self, parent: Root) -> bool:
-        """Whether a child of `parent` was asked for without waiting: by a developer who has the network alone."""
+        """Return whether a developer has requested a child of `parent` immediately. Only single-node networks allow this."""
 
     def interval_ms(self, parent: Root) -> int | None:
-        """Time from `parent` to its child, with work or without, that such a developer has set; None: the pace of the network."""
+        """Return the fixed block interval that a developer has set, or None to use the network's normal pacing."""
 
 
 class Verdict(Enum):
-    """What checking a proposed block came to; while it is undecided there is no answer."""
+    """The result of validating a proposed block. An undecided block has no verdict yet."""
 
     VALID = "valid"
     INVALID = "invalid"
     REFUSED = "refused"
-    """Perhaps valid, but not to be voted for (PROTOCOL 3 and 5)."""
+    """The block may be valid, but a voting rule forbids voting for it."""
 
 
 # Events ------------------------------------------------------------------------------------------
@@ -62,7 +62,7 @@ class Verdict(Enum):
 
 @dataclass(frozen=True, slots=True)
 class Tick:
-    """The moment of `deadline_ms` has come."""
+    """Event: the engine's `deadline_ms` has been reached."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -91,7 +91,7 @@ class CertificateReceived:
 
 @dataclass(frozen=True, slots=True)
 class WakeReceived:
-    """A peer sees work."""
+    """A peer reports that it has work for the next block."""
 
     peer: Peer
     wake: Wake
@@ -99,19 +99,19 @@ class WakeReceived:
 
 @dataclass(frozen=True, slots=True)
 class BlockBuilt:
-    """Answer to `Build`."""
+    """The response to a `Build` effect."""
 
     view: View
     parent_root: Root
     block: bytes | None
-    """None when building failed."""
+    """The encoded block, or None if building failed."""
     info: BlockInfo | None
-    """Of the block; None when building failed."""
+    """The new block's info, or None if building failed."""
 
 
 @dataclass(frozen=True, slots=True)
 class BlockChecked:
-    """Answer to `Check`; if the block could be read, `ChainView.block` knows it from now on, whatever the verdict."""
+    """The response to a `Check` effect. From now on `ChainView.block` knows the block if it was decodable, whatever the verdict."""
 
     root: Root
     view: View
@@ -120,12 +120,12 @@ class BlockChecked:
 
 @dataclass(frozen=True, slots=True)
 class ChainChanged:
-    """Blocks arrived or work changed: everything is to be considered again."""
+    """Event: blocks arrived or the pending work changed, so the engine should re-evaluate its duties."""
 
 
 @dataclass(frozen=True, slots=True)
 class BlockFinalized:
-    """The block of a finalization and all its ancestors are held here and final."""
+    """Event: this node has the block of a finalization and all its ancestors, and they are final."""
 
     certificate: Certificate
 
@@ -140,30 +140,30 @@ Event = (
 
 @dataclass(frozen=True, slots=True)
 class Persist:
-    """Write a record of this instance, or delete it; synced before anything of the same turn leaves the process."""
+    """Effect: write a record, or delete it if `value` is None. It must be synced before any message of the same turn is sent."""
 
     key: bytes
-    """Unique within the instance."""
+    """The record's key, unique within the instance."""
     value: bytes | None
 
 
 @dataclass(frozen=True, slots=True)
 class PersistBlock:
-    """Write a block's body; synced like `Persist`."""
+    """Effect: write a block's body. It must be synced before any message of the same turn is sent."""
 
     root: Root
 
 
 @dataclass(frozen=True, slots=True)
 class Broadcast:
-    """Send to everyone on this chain."""
+    """Effect: gossip a message to all nodes of this chain."""
 
     message: Proposal | Vote | Certificate | Wake
 
 
 @dataclass(frozen=True, slots=True)
 class SendTo:
-    """Send to one peer."""
+    """Effect: send a certificate to one peer."""
 
     peer: Peer
     message: Certificate
@@ -171,21 +171,21 @@ class SendTo:
 
 @dataclass(frozen=True, slots=True)
 class Prepare:
-    """`Build` will follow for this view once the block is due: work on it may begin. Nothing answers it."""
+    """Effect: start filling a block, because `Build` will follow when it is due. There is no response."""
 
     parent_root: Root
     view: View
     leader: ValidatorIndex
     due_ms: int
-    """When it is due, as far as that is known; local, monotonic."""
+    """Expected time at which the block is due, in local monotonic ms."""
 
 
 @dataclass(frozen=True, slots=True)
 class Build:
-    """Build a block for `view`, which a local validator leads; answered by `BlockBuilt`."""
+    """Effect: build a block for a view that a local validator leads. The response is `BlockBuilt`."""
 
     parent: Certificate
-    """Goes into the block where blocks carry it."""
+    """The parent's certificate. Beacon blocks include it."""
     parent_root: Root
     view: View
     leader: ValidatorIndex
@@ -193,38 +193,38 @@ class Build:
 
 @dataclass(frozen=True, slots=True)
 class Check:
-    """Check a proposed block; answered by `BlockChecked` once it can be decided."""
+    """Effect: validate a proposed block. The response is `BlockChecked`, once there is a verdict."""
 
     root: Root
     block: bytes
-    """Encoded; empty, or not what `root` names, when it has to be pulled by its root."""
+    """The encoded block. If it is empty or does not match `root`, the block must be fetched by its root."""
     view: View
     parent: Certificate
     """Certificate of the parent, or of the block itself for a re-proposal."""
     leader: ValidatorIndex
     is_reproposal: bool
-    """The block is the boundary again: valid as it is, not executed again."""
+    """Whether this is the boundary block proposed again, which is valid without being executed again."""
     peer: Peer | None
-    """Who delivered the block; to blame when its bytes are not what `root` names."""
+    """The peer that delivered the block. It is penalized if the bytes do not match `root`."""
 
 
 @dataclass(frozen=True, slots=True)
 class CertificateAdded:
-    """A notarization or finalization is held for the first time: execute or finalize on it."""
+    """Effect: a new notarization or finalization was stored, so its block should be executed or finalized."""
 
     certificate: Certificate
 
 
 @dataclass(frozen=True, slots=True)
 class FetchBlock:
-    """Pull a block's body, trying several peers."""
+    """Effect: fetch a block's body, trying several peers."""
 
     root: Root
 
 
 @dataclass(frozen=True, slots=True)
 class FetchCertificates:
-    """Pull the certificates of these views, both ends included, trying several peers."""
+    """Effect: fetch the certificates of an inclusive range of views, trying several peers."""
 
     from_view: View
     to_view: View
@@ -232,7 +232,7 @@ class FetchCertificates:
 
 @dataclass(frozen=True, slots=True)
 class Penalize:
-    """A message was refused; `reason.fault` says whether the peer is to blame."""
+    """Effect: a peer's message was rejected. `reason.fault` says whether the peer is at fault."""
 
     peer: Peer
     reason: Reason
@@ -240,14 +240,14 @@ class Penalize:
 
 @dataclass(frozen=True, slots=True)
 class EvidenceFound:
-    """A validator contradicted itself; both votes are verified."""
+    """Effect: a validator signed two contradicting votes. Both signatures are verified."""
 
     evidence: Evidence
 
 
 @dataclass(frozen=True, slots=True)
 class Observe:
-    """A metric of the engine moved: counters end in `_total` and `value` is added, others are set to it."""
+    """Effect: update a metric. `value` is added to counters, whose names end in `_total`, and replaces the value of gauges."""
 
     name: str
     value: int

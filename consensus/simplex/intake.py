@@ -1,4 +1,4 @@
-"""Messages from peers: each is checked in the order it becomes possible, then taken up or refused with a reason (PROTOCOL 2)."""
+"""Validation of peers' consensus messages, each accepted or rejected with a reason (docs/reference/protocol/consensus.md#simplex)."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ _OUTCOMES = {VoteKind.NOTARIZE: "notarized", VoteKind.NULLIFY: "nullified", Vote
 
 
 def _is_ours(state: State, turn: Turn, peer: Peer, instance: Instance) -> bool:
-    """Whether a message is of this running instance; one of an ended instance is answered."""
+    """Return whether a message belongs to this running instance. If the instance has ended, send the peer its finalization."""
     if instance != state.instance:
         later = instance.chain == state.instance.chain and instance.epoch > state.instance.epoch
         turn.reject(peer, ConsensusReason.FUTURE_INSTANCE if later else ConsensusReason.OTHER_INSTANCE)
@@ -33,7 +33,7 @@ def _is_ours(state: State, turn: Turn, peer: Peer, instance: Instance) -> bool:
 
 
 def _is_near(state: State, turn: Turn, peer: Peer, view: int) -> bool:
-    """Whether a view is not too far ahead to be kept for."""
+    """Return whether `view` is at most `VIEWS_AHEAD_MAX` ahead of the current view. Otherwise reject the message."""
     if view <= state.view + VIEWS_AHEAD_MAX:
         return True
     turn.limit("views_ahead_max")
@@ -42,7 +42,7 @@ def _is_near(state: State, turn: Turn, peer: Peer, view: int) -> bool:
 
 
 def apply(turn: Turn, outcome: Outcome) -> None:
-    """Reports what the vote book found."""
+    """Turn the vote book's findings into effects: penalties, limit hits and evidence."""
     for peer in outcome.blamed:
         turn.reject(peer, ConsensusReason.BAD_VOTE_SIGNATURE)
     if outcome.over_limit:
@@ -53,7 +53,7 @@ def apply(turn: Turn, outcome: Outcome) -> None:
 
 
 def on_vote(state: State, turn: Turn, peer: Peer, vote: Vote) -> None:
-    """Takes up a vote; its signature is verified with its quorum, or at once where it contradicts another."""
+    """Handle a peer's vote. Its signature is verified together with its quorum, or at once if it contradicts another vote."""
     if not _is_ours(state, turn, peer, vote.instance):
         return
     if vote.kind not in _OUTCOMES or vote.view < 1 or (vote.kind == VoteKind.NULLIFY) != (vote.root == ZERO_ROOT):
@@ -72,7 +72,7 @@ def on_vote(state: State, turn: Turn, peer: Peer, vote: Vote) -> None:
 
 
 def add_vote(state: State, turn: Turn, vote: Vote, position: int, peer: Peer, verified: bool) -> None:
-    """Puts a vote where it is counted."""
+    """Add a vote to the vote book and queue it for counting."""
     outcome = state.votes.add(vote, position, peer, verified)
     apply(turn, outcome)
     if outcome.kept:
@@ -82,7 +82,7 @@ def add_vote(state: State, turn: Turn, vote: Vote, position: int, peer: Peer, ve
 
 
 def form_certificates(state: State, turn: Turn) -> None:
-    """Makes certificates of the words that got votes and now have a quorum."""
+    """Count the newly added votes, and form a certificate wherever they complete a quorum."""
     while state.uncounted:
         view, kind, root = state.uncounted.popleft()
         if state.ended or view <= state.certificates.final or state.certificates.has(view, kind):
@@ -96,7 +96,7 @@ def form_certificates(state: State, turn: Turn) -> None:
 
 
 def on_certificate(state: State, turn: Turn, peer: Peer, certificate: Certificate) -> bool:
-    """Takes up a certificate of any view; True when it, or one that says more, is now held."""
+    """Handle a peer's certificate of any view. Return True if it, or a stronger one, is now stored."""
     if not _is_ours(state, turn, peer, certificate.instance):
         return False
     if certificate.kind in _OUTCOMES and certificate.view < state.certificates.final:
@@ -105,7 +105,7 @@ def on_certificate(state: State, turn: Turn, peer: Peer, certificate: Certificat
     if certificate.kind in _OUTCOMES and certificate.view >= 1 and state.certificates.has(certificate.view, certificate.kind):
         return True
     if certificate.kind in _OUTCOMES and certificate.view < state.first_view:
-        # of a past that was taken back here: whoever followed it still has it, and it was true
+        # This node reverted that view. Peers that followed it still have the certificate, and are not at fault.
         turn.reject(peer, ConsensusReason.STALE_VIEW)
         return False
     fork_version, genesis_root = state.parameters.fork_version, state.genesis_root
@@ -119,7 +119,7 @@ def on_certificate(state: State, turn: Turn, peer: Peer, certificate: Certificat
 
 
 def accept(state: State, turn: Turn, certificate: Certificate, stored: bool = False) -> None:
-    """Acts on a verified certificate that was not held (rules 3 to 5); `stored`: it was read back after a restart."""
+    """Store a new, verified certificate and act on it (rules 3 to 5). `stored` means that it was read from disk after a restart."""
     view, kind = certificate.view, VoteKind(certificate.kind)
     state.certificates.add(certificate, turn.now_ms)
     state.activity.certificate(view, positions_of(certificate.participation))
@@ -143,12 +143,12 @@ def accept(state: State, turn: Turn, certificate: Certificate, stored: bool = Fa
 
 
 def delete_certificates(turn: Turn, certificates: Iterable[Certificate]) -> None:
-    """Deletes the records of certificates."""
+    """Delete the persisted records of these certificates."""
     turn.add(*(Persist(journal.certificate_key(certificate), None) for certificate in certificates))
 
 
 def _obtain_body(state: State, turn: Turn, certificate: Certificate) -> None:
-    """Gets the body of a certified block, out of a proposal that waits here if there is one."""
+    """Obtain a certified block's body: from a pending proposal if there is one, otherwise from peers."""
     entry = state.proposals.find(certificate.view, certificate.root)
     if entry is None or not entry.block:
         state.fetch_block(turn, certificate.root)
@@ -157,7 +157,7 @@ def _obtain_body(state: State, turn: Turn, certificate: Certificate) -> None:
 
 
 def request_check(state: State, turn: Turn, entry: Entry, parent: Certificate) -> None:
-    """Has a proposed block checked on `parent`."""
+    """Emit a `Check` effect to validate a proposed block against `parent`."""
     vote = entry.vote
     entry.stage, entry.checked = Stage.CHECKING, parent
     is_reproposal, leader = parent.root == vote.root, ValidatorIndex(vote.validator)
@@ -165,7 +165,7 @@ def request_check(state: State, turn: Turn, entry: Entry, parent: Certificate) -
 
 
 def on_proposal(state: State, turn: Turn, peer: Peer, proposal: Proposal) -> None:
-    """Takes up a proposal of the current view or one soon to come; of an earlier view only the body may still be of use."""
+    """Handle a peer's proposal. Queue it if its view is current or near. From a past view, use only the body of a notarized block."""
     vote = proposal.vote
     if not _is_ours(state, turn, peer, vote.instance):
         return
@@ -197,7 +197,7 @@ def on_proposal(state: State, turn: Turn, peer: Peer, proposal: Proposal) -> Non
 
 
 def _check_proposal(state: State, proposal: Proposal) -> int:
-    """Checks form and turn; the leader's position.
+    """Check a proposal's form and that the view's leader signed it. Return the leader's committee position.
 
     Raises:
         InvalidConsensusMessage: PROPOSAL_WITHOUT_VOTE, PARENT_MISMATCH, NOT_IN_COMMITTEE or NOT_THE_LEADER.
@@ -221,6 +221,6 @@ def _add_proposal(state: State, turn: Turn, peer: Peer, proposal: Proposal) -> N
 
 
 def on_wake(state: State, turn: Turn, peer: Peer, wake: Wake) -> None:
-    """Notes that somebody sees work in this view or one soon to come."""
+    """Record that a peer has work for the current view or a near one."""
     if _is_ours(state, turn, peer, wake.instance) and wake.view >= state.view and _is_near(state, turn, peer, wake.view):
         state.woken.add(wake.view)

@@ -1,7 +1,7 @@
-"""What an engine keeps on disk, and how it reads it back (PROTOCOL 2, Durability).
+"""The engine's on-disk records, and how to read them back after a restart (docs/reference/protocol/consensus.md#simplex).
 
-Keys: `w` the entered view, `p` the newest own proposal, `v/` + view + kind + validator a vote, `c/` + view + (0 | 1) a
-notarization or finalization | a nullification. Numbers are big endian, values are SSZ.
+Keys: `w` is the entered view, `p` this node's newest proposal, `v/` + view + kind + validator a vote, and `c/` + view + 0 a notarization or
+finalization (1: a nullification). Numbers are big-endian. Values are SSZ.
 """
 
 from __future__ import annotations
@@ -22,62 +22,62 @@ CERTIFICATE_PREFIX = b"c/"
 
 @dataclass(frozen=True, slots=True)
 class EnteredView(Container):
-    """The view a validator is in."""
+    """The persisted record of a validator's current view."""
 
     view: Uint64
 
 
 @dataclass(frozen=True, slots=True)
 class Restored:
-    """The records of one instance."""
+    """The decoded on-disk records of one consensus instance."""
 
     view: int
-    """0 when the instance was never entered."""
+    """The last view entered, or 0 if the instance was never started."""
     votes: tuple[Vote, ...]
-    """By rising view, kind and validator."""
+    """This node's own votes, sorted by view, kind and validator."""
     certificates: tuple[Certificate, ...]
-    """By rising view."""
+    """Stored certificates, sorted by view."""
     proposal: Proposal | None
 
 
 def vote_key(view: int, kind: int, validator: int) -> bytes:
-    """Key of an own vote."""
+    """Return the database key of a local validator's vote."""
     return VOTE_PREFIX + view.to_bytes(8, "big") + kind.to_bytes(1, "big") + validator.to_bytes(4, "big")
 
 
 def certificate_key(certificate: Certificate) -> bytes:
-    """Key of a certificate; a finalization takes the place of its notarization."""
+    """Return the database key of a certificate. A finalization overwrites the notarization of its view."""
     nullifies = certificate.kind == VoteKind.NULLIFY
     return CERTIFICATE_PREFIX + certificate.view.to_bytes(8, "big") + nullifies.to_bytes(1, "big")
 
 
 def binds(key: bytes) -> bool:
-    """Whether a record must outlive all others of its instance, lest a validator contradict itself: a vote, or the view it was in."""
+    """Return whether `key` is a vote or the entered view. These must be deleted last, or a validator could contradict itself."""
     return key == VIEW_KEY or key.startswith(VOTE_PREFIX)
 
 
 def persist_view(view: int) -> Persist:
-    """Record of the entered view."""
+    """Return the effect that persists the entered view."""
     return Persist(VIEW_KEY, EnteredView(view).encode())
 
 
 def persist_proposal(proposal: Proposal) -> Persist:
-    """Record of the own proposal, the newest only."""
+    """Return the effect that persists this node's proposal, replacing the previous one."""
     return Persist(PROPOSAL_KEY, proposal.encode())
 
 
 def persist_vote(vote: Vote) -> Persist:
-    """Record of an own vote."""
+    """Return the effect that persists a local validator's vote."""
     return Persist(vote_key(vote.view, vote.kind, vote.validator), vote.encode())
 
 
 def persist_certificate(certificate: Certificate) -> Persist:
-    """Record of a certificate."""
+    """Return the effect that persists a certificate."""
     return Persist(certificate_key(certificate), certificate.encode())
 
 
 def read_records(records: Mapping[bytes, bytes]) -> Restored:
-    """Reads back what was persisted.
+    """Decode the persisted records of one instance.
 
     Raises:
         InvalidEncoding: the records are damaged; the validators must then stay silent until the next instance.
@@ -93,5 +93,5 @@ def read_records(records: Mapping[bytes, bytes]) -> Restored:
         elif key.startswith(CERTIFICATE_PREFIX):
             certificates.append(Certificate.decode(value))
         else:
-            raise InvalidEncoding(EncodingReason.UNKNOWN_KIND, f"no record of an engine has the key {key.hex()}")
+            raise InvalidEncoding(EncodingReason.UNKNOWN_KIND, f"unknown consensus record key {key.hex()}")
     return Restored(view, tuple(votes), tuple(certificates), proposal)

@@ -1,28 +1,28 @@
-"""Bounds of one engine's memory and traffic; meeting one is observable as `simplex_limit_hits_total` with the limit's name."""
+"""Bounds on one engine's memory and traffic. `simplex_limit_hits_total` counts the hits by limit name."""
 
 from __future__ import annotations
 
 VIEWS_AHEAD_MAX = 16
-"""Views above the current one for which votes, proposals and wakes are kept; certificates are taken at any distance."""
+"""How many views ahead votes, proposals and wake messages are accepted. Certificates are accepted at any distance."""
 VOTE_VIEWS_BEHIND_MAX = 64
-"""Views below the current one for which votes are kept while nothing is final."""
+"""How many past views retain their votes while nothing becomes final."""
 ROOTS_PER_VOTER_MAX = 2
-"""Different blocks one validator's votes of one kind and view are kept for: two prove what there is to prove."""
+"""Maximum number of conflicting votes stored per validator, kind and view. Two are enough as evidence."""
 PROPOSALS_PER_VIEW_MAX = 3
-"""Different proposals of one view."""
+"""Maximum number of distinct proposals stored per view."""
 PARENTS_PER_PROPOSAL_MAX = 4
-"""Parent certificates kept for one proposed block, the newest; its leader's vote does not cover them, so a relay could swap them."""
+"""Maximum number of parent certificates stored per proposed block. The leader does not sign them, so a relay could swap them."""
 PROPOSAL_BYTES_HELD_MAX = 16 * 1024 * 1024
-"""Block bytes held in waiting proposals; above it only the rest of a proposal is kept and the block is pulled by its root."""
+"""Maximum total size of the blocks in pending proposals. Further blocks are dropped from their proposals and fetched later by root."""
 CERTIFIED_VIEWS_MAX = 65_536
-"""Views above the newest finalization whose certificates are kept; the oldest go first."""
+"""Maximum number of certificates stored above the newest finalization. The oldest are evicted first."""
 RESEND_VIEWS_MAX = 64
-"""Newest views whose own votes are sent again."""
+"""Number of recent views for which a node retransmits its votes."""
 RESPONDED_PEERS_MAX = 1024
-"""Peers remembered as answered lately."""
+"""Maximum number of peers tracked to rate-limit the finalizations sent to lagging peers."""
 REPORTED_MAX = 4096
-"""Validators and views remembered as reported for evidence."""
+"""Maximum number of (view, validator) pairs tracked to avoid reporting the same evidence twice."""
 CERTIFICATES_PER_RESPONSE_MAX = 256
-"""Certificates handed out for one request."""
+"""Maximum number of certificates returned for one peer request."""
 RECENT_REQUESTS_MAX = 1024
-"""Requests remembered as made lately."""
+"""Maximum number of recent fetch requests tracked to avoid repeating them."""

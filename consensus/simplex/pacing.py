@@ -1,4 +1,4 @@
-"""When a view's moments are, how delta backs off, and which leaders have fallen silent (PROTOCOL 2, Pacing)."""
+"""View deadlines, back-off of the assumed network delay (delta), and silent leaders (docs/reference/protocol/consensus.md#pacing)."""
 
 from __future__ import annotations
 
@@ -9,10 +9,10 @@ from typing import NamedTuple
 from primitives.parameters import Parameters
 
 DELTA_MAX_MS = 16_000
-"""Upper limit of delta, unless it starts above. Views must grow until slow machines can execute a block in one; with 4 s they did not."""
+"""Cap on the back-off of delta. Views must grow until slow machines can execute a block within one, and a cap of 4 s was too low."""
 SETBACKS_PER_DOUBLING = 3
 LATE_SETBACKS = 2
-"""Of a view that was notarized and never finalized. Less than a third of the leaders cannot keep delta up with such views."""
+"""Back-off steps added by a view that was notarized but never finalized. Under a third of the leaders cannot keep delta high this way."""
 BOUNDARY_WAIT_DELTAS = 2
 PROPOSAL_TIMER_DELTAS = 2
 ADVANCE_TIMER_DELTAS = 3
@@ -20,7 +20,7 @@ RESEND_DELTAS = 4
 
 
 def delta_ms(parameters: Parameters, setbacks: int) -> int:
-    """Delta after back-off, in ms."""
+    """Return the assumed network delay in ms: the base value, doubled for every `SETBACKS_PER_DOUBLING` setbacks."""
     base: int = parameters.delta_ms
     if setbacks < SETBACKS_PER_DOUBLING:
         return base
@@ -29,37 +29,37 @@ def delta_ms(parameters: Parameters, setbacks: int) -> int:
 
 
 class EndedView(NamedTuple):
-    """A view that is over."""
+    """A view that has ended, and how it ended."""
 
     view: int
     nullified: bool
     lasted_ms: int
-    """From the moment its block was due."""
+    """Time from when the view's block was due until the view ended."""
 
 
 class Backoff:
-    """How long views must be, learned from how the last ones ended.
+    """Adapts the assumed network delay (delta) to how recent views ended.
 
-    A nullified view is a setback. One that was notarized and never finalized counts as two: some validators gave it up before its votes
-    came. A finalization within delta takes one setback back, so that delta stays near what the network needs.
+    A nullified view is one setback. A view that was notarized but never finalized is two, because some validators timed out before its
+    votes arrived. A finalization within delta removes one setback, so delta stays near what the network needs.
     """
 
     def __init__(self, parameters: Parameters) -> None:
         self._parameters = parameters
         self._settled = 0
-        """Setbacks up to the newest finalization."""
+        """Number of setbacks accumulated up to the newest finalization."""
         self._ended: list[EndedView] = []
-        """Views left since then."""
+        """Views that have ended since the newest finalization."""
         self._max = SETBACKS_PER_DOUBLING * ((DELTA_MAX_MS - 1) // parameters.delta_ms).bit_length()
-        """Setbacks that bring delta to its maximum; more would only delay its way back."""
+        """Number of setbacks at which delta reaches its cap. Counting more would only delay recovery."""
 
     def leave(self, ended: EndedView) -> None:
-        """A view is over."""
+        """Record that a view has ended."""
         self._ended.append(ended)
         del self._ended[: -self._max - 1]
 
     def finalize(self, view: int) -> None:
-        """A finalization of a view is held."""
+        """Record a view's finalization, and remove one setback if the view took no longer than delta."""
         lasted_ms = next((ended.lasted_ms for ended in self._ended if ended.view == view), 0)
         setbacks = self._sum(ended for ended in self._ended if ended.view < view)
         self._ended = [ended for ended in self._ended if ended.view > view]
@@ -70,19 +70,19 @@ class Backoff:
 
     @property
     def delta_ms(self) -> int:
-        """Delta for the view that runs now. The finalization of the view before may be on its way still."""
+        """Delta for the current view. A notarized previous view is no setback yet, because its finalization may still arrive."""
         pending = bool(self._ended) and not self._ended[-1].nullified
         return delta_ms(self._parameters, self._sum(self._ended[:-1] if pending else self._ended))
 
 
 @dataclass(frozen=True, slots=True)
 class Schedule:
-    """The moments of one view, all in local ms."""
+    """The deadlines of one view, in local ms."""
 
     due: int
-    """The leader proposes."""
+    """Time at which the leader should propose."""
     wake: int
-    """Who sees work and no proposal tells the leader."""
+    """Time at which a validator that has work but no proposal sends the leader a wake message."""
     proposal_timer: int
     advance_timer: int
     delta: int
@@ -92,11 +92,11 @@ def compute_schedule(
     parameters: Parameters, delta: int, entered_ms: int, parent_seen_ms: int, work_seen_ms: int | None, above_boundary: bool,
     requested_ms: int | None = None, interval_ms: int | None = None,
 ) -> Schedule:  # fmt: skip
-    """Moments of a view.
+    """Compute the deadlines of a view.
 
-    `delta` is after back-off; `parent_seen_ms` is when a notarization of the parent was first held, `work_seen_ms` the moment
-    this node first saw work (None: it sees none), so `due` never lies in the past when it is set. `requested_ms` is the moment since
-    which a block is wanted without waiting for `block_time_ms` (None: it is not). `interval_ms` stands in for both times between blocks.
+    `delta` includes back-off. `parent_seen_ms` is when the parent's notarization was first seen. `work_seen_ms` is when this node first saw
+    work, if any, so that `due` is never set in the past. `requested_ms` is when a developer requested an immediate block, if at all.
+    `interval_ms` overrides both `block_time_ms` and `idle_block_time_ms`.
     """
     if above_boundary:
         wait = min(parameters.block_time_ms, BOUNDARY_WAIT_DELTAS * delta)
@@ -120,7 +120,7 @@ def compute_schedule(
 
 
 class Activity:
-    """Who was heard in the newest views whose certificate was held here; spans a restart only as far as it is heard again."""
+    """Tracks which committee members voted in recent views, to detect silent leaders. It is not persisted across restarts."""
 
     def __init__(self, skip_views: int) -> None:
         self._skip_views = skip_views
@@ -128,24 +128,24 @@ class Activity:
         self._last_seen: dict[int, int] = {}
 
     def certificate(self, view: int, positions: Iterable[int]) -> None:
-        """A certificate of `view` by these members is held."""
+        """Record a certificate of `view`, signed by the members at these positions."""
         self._certified.add(view)
         for position in positions:
             self.vote(view, position)
 
     def vote(self, view: int, position: int) -> None:
-        """A good vote of this member in `view` is held."""
+        """Record a verified vote in `view` by the member at `position`."""
         self._last_seen[position] = max(self._last_seen.get(position, 0), view)
 
     def span(self, view: int) -> range:
-        """The views a leader must have been silent in for `view` to be skipped; empty when not all are certified here."""
+        """Return the views in which a leader must have been silent for `view` to be skipped. Empty if a certificate for one is missing."""
         views = range(view - self._skip_views, view)
         return views if self._certified.issuperset(views) else range(0)
 
     def seen_since(self, view: int, position: int) -> bool:
-        """Whether the member was heard in `view` or later."""
+        """Return whether the member voted in `view` or later."""
         return self._last_seen.get(position, 0) >= view
 
     def enter(self, view: int) -> None:
-        """Forgets what no later view can ask for."""
+        """Drop the views that are too old to matter from `view` on."""
         self._certified = {v for v in self._certified if v >= view - self._skip_views}

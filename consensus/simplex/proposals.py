@@ -1,4 +1,4 @@
-"""Proposals of the views at hand: their form, and how far each has come (PROTOCOL 2, Proposal)."""
+"""Pending proposals of the current and upcoming views, and their stateless validation (docs/reference/protocol/consensus.md#simplex)."""
 
 from __future__ import annotations
 
@@ -13,74 +13,74 @@ from primitives.votes import Certificate, Proposal, Vote, VoteKind
 
 
 class Stage(Enum):
-    """How far a proposal has come here."""
+    """The processing stage of a proposal on this node."""
 
     WAITING = "waiting"
-    """Its parent or a nullification in between is missing: undecided, not invalid."""
+    """The parent block or a nullification in between is missing. The proposal is undecided, not invalid."""
     CHECKING = "checking"
     SETTLED = "settled"
-    """Voted for, invalid or refused; the vote log knows which votes followed."""
+    """The proposal was voted for, invalid or refused. The vote log records which votes followed."""
 
 
 @dataclass(slots=True)
 class Entry:
-    """A block a leader voted for in its view, and the parents it came with.
+    """A proposed block with its leader's vote, and the parent certificates that came with it.
 
-    The leader's vote does not cover the parent certificate, so whoever relays a proposal could swap it: all that came are
-    kept until the block itself says which is meant.
+    The leader does not sign the parent certificate, so a relay could swap it. All candidates are stored until the block shows which one is
+    right.
     """
 
     vote: Vote
     block: bytes
-    """Encoded; empty once handed on, or when it has to be pulled by its root."""
+    """The encoded block. Empty once it was passed on for validation, or if it must be fetched by its root."""
     parents: list[tuple[Certificate, Peer | None]]
-    """With who delivered them; None for our own. Newest first."""
+    """Candidate parent certificates, newest first, each with the peer that delivered it (None: this node)."""
     block_from: Peer | None
-    """Who delivered the block, to blame if it is not the one voted for: a parent may have come from another."""
+    """The peer that delivered the block, penalized if it does not match the vote. Parent certificates may come from other peers."""
     stage: Stage = Stage.WAITING
     checked: Certificate | None = None
-    """The parent it is being checked on."""
+    """The parent certificate against which the block is being validated."""
 
 
 def check_form(proposal: Proposal, base: Certificate) -> None:
-    """Checks what a proposal must look like whatever is held here; signatures and the leader are not looked at.
+    """Check a proposal's structure. This checks neither signatures nor the leader, and needs no state but the base certificate.
 
     Raises:
         InvalidConsensusMessage: PROPOSAL_WITHOUT_VOTE or PARENT_MISMATCH.
     """
     vote, parent = proposal.vote, proposal.parent
     if vote.kind != VoteKind.NOTARIZE or vote.root == ZERO_ROOT or vote.view < 1:
-        raise InvalidConsensusMessage(ConsensusReason.PROPOSAL_WITHOUT_VOTE, "the leader's own notarize vote belongs to a proposal")
+        raise InvalidConsensusMessage(ConsensusReason.PROPOSAL_WITHOUT_VOTE, "a proposal must carry its leader's notarize vote")
     if parent.instance != vote.instance or parent.view >= vote.view:
-        raise InvalidConsensusMessage(ConsensusReason.PARENT_MISMATCH, "the parent is of an earlier view of the same instance")
+        raise InvalidConsensusMessage(ConsensusReason.PARENT_MISMATCH, "the parent must be from an earlier view of the same instance")
     if parent.kind == VoteKind.BASE:
         if parent != base:
             raise InvalidConsensusMessage(ConsensusReason.PARENT_MISMATCH, "not the base of this instance")
     elif parent.kind not in (VoteKind.NOTARIZE, VoteKind.FINALIZE):
-        raise InvalidConsensusMessage(ConsensusReason.PARENT_MISMATCH, "a parent is notarized or finalized")
+        raise InvalidConsensusMessage(ConsensusReason.PARENT_MISMATCH, "the parent must be notarized or finalized")
 
 
 class ProposalBook:
-    """Proposals by view; bounded in views by the engine, in number and bytes here."""
+    """Pending proposals by view. This class bounds their number and size. The engine bounds the range of views."""
 
     def __init__(self) -> None:
         self._entries: dict[int, list[Entry]] = {}
         self._bytes = 0
 
     def of(self, view: int) -> list[Entry]:
-        """The proposals of a view, in order of arrival."""
+        """Return the proposals of a view, in order of arrival."""
         return self._entries.get(view, [])
 
     def find(self, view: int, root: bytes) -> Entry | None:
-        """The proposal of this block."""
+        """Return the proposal of block `root` in `view`, or None."""
         return next((entry for entry in self.of(view) if entry.vote.root == root), None)
 
     def full(self, view: int) -> bool:
-        """Whether no further block of this view is taken."""
+        """Return whether the view already has the maximum number of proposals."""
         return len(self.of(view)) >= PROPOSALS_PER_VIEW_MAX
 
     def add(self, proposal: Proposal, peer: Peer | None) -> bool:
-        """Keeps a proposal whose leader's vote is verified; False when its block was left out for `PROPOSAL_BYTES_HELD_MAX`."""
+        """Store a proposal whose leader's vote is verified. Return False if its body was dropped for `PROPOSAL_BYTES_HELD_MAX`."""
         entry = self.find(proposal.vote.view, proposal.vote.root)
         if entry is not None:
             self._add_parent(entry, proposal.parent, peer)
@@ -100,12 +100,12 @@ class ProposalBook:
         del entry.parents[PARENTS_PER_PROPOSAL_MAX:]
 
     def release(self, entry: Entry) -> bytes:
-        """Hands out an entry's block, which is then no longer held here."""
+        """Remove the encoded block from an entry and return it."""
         block, entry.block = entry.block, b""
         self._bytes -= len(block)
         return block
 
     def prune(self, below: int) -> None:
-        """Forgets all views below `below`."""
+        """Drop the proposals of all views below `below`."""
         for view in [view for view in self._entries if view < below]:
             self._bytes -= sum(len(entry.block) for entry in self._entries.pop(view))

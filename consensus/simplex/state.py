@@ -1,4 +1,4 @@
-"""What an engine knows at one moment; the rules in the modules beside this one read and change it."""
+"""The engine's mutable state, which the rule modules of this package read and update."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ _Key = TypeVar("_Key")
 
 
 class State:
-    """One instance at one node."""
+    """The mutable state of one consensus instance on one node."""
 
     def __init__(
         self,
@@ -42,7 +42,7 @@ class State:
         self.instance, self.committee, self.seed, self.base = instance, committee, seed, base
         self.scheme, self.genesis_root, self.parameters, self.chain, self.verified = scheme, genesis_root, parameters, chain, verified
         self.local = {index: p for index in local if (p := committee.position(index)) is not None and scheme.can_sign(index)}
-        """Positions of the validators that vote here, by registry index."""
+        """Committee positions of the validators that vote on this node, by registry index."""
         self.votes = VoteBook(instance, committee, scheme, parameters.fork_version, genesis_root)
         self.certificates = CertificateBook(instance, base.root, first_view)
         self.first_view, self.careful_below = first_view, careful_below
@@ -53,79 +53,79 @@ class State:
         self.entered_ms = 0
         self.entered_by: Certificate | None = None
         self.due_ms = 0
-        """When the block of this view was due, as far as that was known when it was last looked at."""
+        """Time at which the current view's block is due, as last computed."""
         self.backoff = pacing.Backoff(parameters)
         self.ended = False
-        """The boundary of this instance is final."""
+        """Whether this instance's boundary block is final."""
         self.decided: dict[tuple[int, int], Root] = {}
-        """What was voted for here above the newest finalization, by (kind, view); all local validators vote alike."""
+        """Roots that this node voted for above the newest finalization, by (kind, view). All local validators vote alike."""
         self.own_votes: dict[tuple[int, int, int], Vote] = {}
-        """By (view, kind, validator), above the newest finalization."""
+        """This node's signed votes above the newest finalization, by (view, kind, validator)."""
         self.own_proposal: Proposal | None = None
         self.work_seen_ms: int | None = None
         self.requested_ms: int | None = None
-        """Since when a block is wanted without waiting."""
+        """Time at which a developer requested an immediate block, or None."""
         self.woken: set[int] = set()
         self.sent_wake = False
-        """A wake was sent in this view."""
+        """Whether this node has sent a wake message in the current view."""
         self.building_on: Certificate | None = None
-        """Parent of the block asked for in this view."""
+        """Parent certificate of the block that this node requested with `Build` in the current view."""
         self.prepared: Root | None = None
-        """Root of the parent on which a block was announced in this view."""
+        """Parent root for which `Prepare` was emitted in the current view."""
         self.resent_ms = 0
         self.uncounted: deque[tuple[int, int, Root]] = deque()
-        """Words (view, kind, root) that got a vote since they were last counted."""
+        """The (view, kind, root) triples that received a vote since they were last checked for a quorum."""
         self.deadline_ms: int | None = None
         self._responded: OrderedDict[Peer, int] = OrderedDict()
         self._requested: OrderedDict[object, int] = OrderedDict()
         self._leader: tuple[int, Member] | None = None
 
-    # Questions -----------------------------------------------------------------------------------
+    # Queries -------------------------------------------------------------------------------------
 
     @property
     def delta_ms(self) -> int:
-        """Delta after back-off."""
+        """The assumed network delay in ms, including back-off."""
         return self.backoff.delta_ms
 
     @property
     def vote_floor(self) -> int:
-        """Lowest view whose votes are kept: late ones still tell who is alive and who contradicts itself."""
+        """The lowest view whose votes are stored. Late votes still show which validators are alive and which contradict themselves."""
         late = self.view - self.parameters.skip_views
         return max(self.view - VOTE_VIEWS_BEHIND_MAX, min(self.certificates.final, late))
 
     def leader(self, view: int) -> Member:
-        """Whose turn a view is."""
+        """Return the leader of a view."""
         if self._leader is None or self._leader[0] != view:
             self._leader = (view, self.committee.leader(self.seed, self.instance.chain, view))
         return self._leader[1]
 
     def has_voted(self, kind: VoteKind, view: int | None = None) -> bool:
-        """Whether a vote of this kind was cast here in `view` (default: the current one)."""
+        """Return whether this node cast a vote of this kind in `view`, by default the current one."""
         return (kind, self.view if view is None else view) in self.decided
 
     def block(self, root: bytes) -> BlockInfo | None:
-        """The block, when its body is held here."""
+        """Return the block's info if this node has its body."""
         return self.base if root == self.base.root else self.chain.block(Root(root))
 
     def is_boundary(self, block: BlockInfo) -> bool:
-        """Whether the block is this instance's last; the base may be the last of the instance before."""
+        """Return whether the block is the last of this instance. The base block, which may have ended the previous instance, is not."""
         return block.is_boundary and block.epoch == self.instance.epoch and block.root != self.base.root
 
-    # Traffic that is limited in time -------------------------------------------------------------
+    # Rate-limited traffic ------------------------------------------------------------------------
 
     def send_finalization(self, turn: Turn, peer: Peer) -> None:
-        """Sends a peer that is behind the newest finalization, at most once a delta (PROTOCOL 2, rule 7)."""
+        """Send the newest finalization to a lagging peer, at most once per delta (rule 7)."""
         finalization = self.certificates.newest_finalization
         if finalization is not None and _rate_limit(self._responded, peer, turn.now_ms, self.parameters.delta_ms, RESPONDED_PEERS_MAX):
             turn.add(SendTo(peer, finalization))
 
     def fetch_block(self, turn: Turn, root: bytes) -> None:
-        """Asks for a block's body."""
+        """Request a block's body from peers, unless it was requested recently."""
         if self._may_request(turn, root):
             turn.add(FetchBlock(Root(root)))
 
     def fetch_certificates(self, turn: Turn, first: int, last: int) -> None:
-        """Asks for the certificates of these views."""
+        """Request the certificates of views `first` to `last` from peers, unless they were requested recently."""
         if first <= last and self._may_request(turn, (first, last)):
             turn.add(FetchCertificates(View(first), View(last)))
 

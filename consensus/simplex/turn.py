@@ -1,4 +1,4 @@
-"""The effects of one event, in the order that keeps a validator from contradicting itself after a crash."""
+"""Ordering of an event's effects, so that a crash cannot make a validator contradict itself."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from primitives.errors import Fault, Reason
 
 
 class Turn:
-    """Collects what one event leads to; whatever is durable comes out first (PROTOCOL 2, Durability)."""
+    """Collects the effects of one batch of events, and returns disk writes ahead of all others."""
 
     def __init__(self, now_ms: int) -> None:
         self.now_ms = now_ms
@@ -15,10 +15,10 @@ class Turn:
         self._visible: list[Effect] = []
         self._sent: set[Broadcast] = set()
         self.blames = False
-        """A peer is to blame for something."""
+        """Whether a peer was found at fault in this turn."""
 
     def add(self, *effects: Effect) -> None:
-        """Takes up effects, each kind in the order given; one message is sent once a turn."""
+        """Append effects in order. A message is broadcast at most once per turn."""
         for effect in effects:
             if isinstance(effect, (Persist, PersistBlock)):
                 self._durable.append(effect)
@@ -30,20 +30,20 @@ class Turn:
             self._visible.append(effect)
 
     def count(self, name: str, value: int = 1, **labels: str) -> None:
-        """Observes a metric."""
+        """Emit a metric update."""
         self._visible.append(Observe(name, value, labels))
 
     def reject(self, peer: Peer | None, reason: Reason) -> None:
-        """Refuses a message; `peer` is None for our own."""
+        """Count a rejected message and report the peer that sent it. `peer` is None if there is no peer to blame."""
         self.count("simplex_rejected_total", reason=reason.code)
         if peer is not None:
             self.add(Penalize(peer, reason))
             self.blames = self.blames or reason.fault is Fault.PEER
 
     def limit(self, name: str) -> None:
-        """Says that a named limit was met."""
+        """Count a hit of the named limit."""
         self.count("simplex_limit_hits_total", limit=name)
 
     def effects(self) -> list[Effect]:
-        """Everything collected."""
+        """Return all collected effects, disk writes first."""
         return [*self._durable, *self._visible]

@@ -1,4 +1,4 @@
-"""Votes by view, counted by stake: aggregated first, verified once, searched only on failure (PROTOCOL 2, Signatures and Evidence)."""
+"""Vote storage and counting. Votes are aggregated and verified together, and searched for bad signatures only on failure."""
 
 from __future__ import annotations
 
@@ -15,33 +15,33 @@ from primitives.types import Root
 from primitives.votes import Certificate, Instance, Vote, vote_signing_root
 
 Ballot = tuple[int, bytes]
-"""Kind and root of a vote: what it says about its view."""
+"""The kind and block root of a vote. Votes with equal ballots in one view form a certificate."""
 
 
 @dataclass(slots=True)
 class Entry:
-    """A vote that is kept."""
+    """A stored vote, with its origin and whether its signature is verified."""
 
     vote: Vote
     position: int
     peer: Peer | None
-    """Who delivered it; None for our own."""
+    """The peer that delivered the vote, or None for this node's own."""
     verified: bool
 
 
 @dataclass(slots=True)
 class Outcome:
-    """What adding or counting votes came to."""
+    """The findings from adding or counting votes."""
 
     kept: bool = False
     over_limit: bool = False
     evidence: Evidence | None = None
     blamed: list[Peer] = field(default_factory=list)
-    """Deliverers of votes whose signature turned out bad."""
+    """Peers that delivered votes with invalid signatures."""
 
 
 class VoteBook:
-    """The votes of one instance; bounded by committee, kinds, `ROOTS_PER_VOTER_MAX` and the views the engine admits."""
+    """The votes of one instance. The committee size, `ROOTS_PER_VOTER_MAX` and the engine's window of views bound their number."""
 
     def __init__(self, instance: Instance, committee: Committee, scheme: SignatureScheme, fork_version: int, genesis_root: Root) -> None:
         self._instance, self._committee, self._scheme = instance, committee, scheme
@@ -51,19 +51,19 @@ class VoteBook:
         self._reported: dict[tuple[int, int], None] = {}
 
     def message(self, view: int, kind: int, root: bytes) -> bytes:
-        """What is signed for this word."""
+        """Return the signing root of a vote with this view, kind and block root."""
         ballots = self._signing_roots.setdefault(view, {})
         if (kind, root) not in ballots:
             ballots[kind, root] = vote_signing_root(self._fork_version, self._genesis_root, self._instance, view, kind, root)
         return ballots[kind, root]
 
     def verify(self, vote: Vote, position: int) -> bool:
-        """Whether a vote's signature is its member's, checked now."""
+        """Verify a vote's signature against the key of the member at `position`."""
         message = self.message(vote.view, vote.kind, vote.root)
         return self._scheme.verify(self._committee.members[position].public_key, message, vote.signature)
 
     def _check(self, entry: Entry, outcome: Outcome) -> bool:
-        """Verifies an entry once; a bad one is removed and its deliverer blamed."""
+        """Return whether a stored vote's signature is valid, verifying it once. Remove a bad vote and blame the peer that delivered it."""
         entry.verified = entry.verified or self.verify(entry.vote, entry.position)
         if not entry.verified:
             mine = self._votes.get(entry.vote.view, {}).get(entry.position, [])
@@ -74,10 +74,7 @@ class VoteBook:
         return entry.verified
 
     def add(self, vote: Vote, position: int, peer: Peer | None, verified: bool = False) -> Outcome:
-        """Keeps a vote of the member at `position`, unless it is known or turns out forged or too many.
-
-        Votes that cannot both be honest are verified one by one before either is believed.
-        """
+        """Store a member's vote unless it is a duplicate, forged or over the limit. Verify contradicting votes before trusting either."""
         outcome = Outcome()
         entry = Entry(vote, position, peer, verified)
         mine = self._votes.setdefault(vote.view, {}).setdefault(position, [])
@@ -113,7 +110,7 @@ class VoteBook:
         return [e for position in sorted(by_member) for e in by_member[position] if e.vote.kind == kind and e.vote.root == root]
 
     def form_certificate(self, view: int, kind: int, root: bytes, outcome: Outcome) -> Certificate | None:
-        """The certificate of this word, once verified votes make a quorum; forged ones met on the way go to `outcome`."""
+        """Return a certificate if valid votes for this kind and root form a quorum. Report forged votes in `outcome`."""
         entries = self._entries(view, (kind, root))
         while self._committee.has_quorum([entry.position for entry in entries]):
             message = self.message(view, kind, root)
@@ -127,7 +124,7 @@ class VoteBook:
         return None
 
     def _aggregate(self, entries: list[Entry], message: bytes) -> bytes | None:
-        """The entries' aggregate signature, all of them verified by it; None when one of them is bad."""
+        """Return the votes' aggregate signature and mark them as verified, or return None if any is invalid."""
         try:
             signature = self._scheme.aggregate(tuple(entry.vote.signature for entry in entries))
         except InvalidSignature:
@@ -141,7 +138,7 @@ class VoteBook:
         return signature
 
     def _search(self, entries: list[Entry], message: bytes, outcome: Outcome) -> None:
-        """Finds the bad votes among `entries` by halving."""
+        """Find and remove the invalid votes among `entries` by bisection."""
         if len(entries) == 1:
             self._check(entries[0], outcome)
             return
@@ -150,14 +147,14 @@ class VoteBook:
                 self._search(half, message, outcome)
 
     def has_verified(self, view: int, position: int, kind: int, outcome: Outcome) -> bool:
-        """Whether a vote of this kind by this member is here and good; verified now if it was not."""
+        """Return whether this member has a valid vote of this kind in `view`, verifying it if necessary."""
         for entry in self._of(view, position):
             if entry.vote.kind == kind and self._check(entry, outcome):
                 return True
         return False
 
     def has_verified_in(self, views: range, position: int, outcome: Outcome) -> bool:
-        """Whether any good vote of this member in these views is here; verified now if none was."""
+        """Return whether this member has a valid vote in any of these views, verifying votes if necessary."""
         return any(self._check(entry, outcome) for view in views for entry in self._of(view, position))
 
     def _of(self, view: int, position: int) -> tuple[Entry, ...]:
@@ -165,11 +162,11 @@ class VoteBook:
         return () if by_member is None else tuple(by_member.get(position, ()))
 
     def has_vote(self, view: int, position: int) -> bool:
-        """Whether any vote in the name of this member is here, verified or not."""
+        """Return whether any vote in this member's name is stored for `view`, verified or not."""
         return bool(self._of(view, position))
 
     def prune(self, below: int) -> None:
-        """Forgets all views below `below`."""
+        """Drop the votes of all views below `below`."""
         for book in (self._votes, self._signing_roots):
             for view in [view for view in book if view < below]:
                 del book[view]
@@ -179,7 +176,7 @@ class VoteBook:
 
 
 def _same_ballot(entries: list[Entry], vote: Vote) -> Entry | None:
-    """The entry, if any, that says what this vote says."""
+    """Return the entry with the same kind and root as `vote`, or None."""
     for entry in entries:
         if entry.vote.kind == vote.kind and entry.vote.root == vote.root:
             return entry

@@ -1,4 +1,4 @@
-"""Casting votes and entering views: what changes a validator's own position (PROTOCOL 2, rules 1 to 4)."""
+"""Casting votes and entering views: rules 1 to 4 and 6 of the protocol (docs/reference/protocol/consensus.md#simplex)."""
 
 from __future__ import annotations
 
@@ -13,11 +13,11 @@ from primitives.votes import Certificate, Vote, VoteKind
 
 
 def sign(state: State, turn: Turn, kind: VoteKind, view: int, root: Root) -> tuple[Vote, ...]:
-    """Decides on a vote, signs it with every local validator and makes it durable; sending it is the caller's."""
+    """Sign a vote with every local validator and persist it. Return the votes, which the caller must broadcast."""
     assert not state.ended, "an ended instance is not voted in"
-    assert view >= state.first_view, "nothing is said anew of views that were taken back"
+    assert view >= state.first_view, "no votes in reverted views"
     assert view > state.certificates.final, "votes below a finalization are no longer on record"
-    assert not state.has_voted(kind, view), "one vote of a kind a view"
+    assert not state.has_voted(kind, view), "at most one vote of each kind per view"
     assert kind != VoteKind.NULLIFY or not state.has_voted(VoteKind.FINALIZE, view)
     assert kind != VoteKind.FINALIZE or not state.has_voted(VoteKind.NULLIFY, view)
     state.decided[kind, view] = root
@@ -37,26 +37,26 @@ def sign(state: State, turn: Turn, kind: VoteKind, view: int, root: Root) -> tup
 
 
 def cast(state: State, turn: Turn, kind: VoteKind, view: int, root: Root) -> None:
-    """Signs a vote with every local validator and sends it; nothing where none is local."""
+    """Sign a vote with every local validator and broadcast it. Do nothing on a node without validators."""
     if state.local:
         turn.add(*(Broadcast(vote) for vote in sign(state, turn, kind, view, root)))
 
 
 def notarize(state: State, turn: Turn, root: Root) -> None:
-    """Rule 1: at most one a view; allowed after nullify."""
+    """Vote to notarize a block, at most once per view (rule 1). This is allowed after a nullify vote."""
     if not state.has_voted(VoteKind.NOTARIZE) and state.view >= state.careful_below:
         cast(state, turn, VoteKind.NOTARIZE, state.view, root)
 
 
 def nullify(state: State, turn: Turn, cause: str) -> None:
-    """Rule 2: never after finalize; allowed after notarize."""
+    """Vote to nullify the current view (rule 2). This is allowed after a notarize vote, never after a finalize vote."""
     if state.local and not state.has_voted(VoteKind.NULLIFY) and not state.has_voted(VoteKind.FINALIZE):
         turn.count("simplex_nullify_votes_total", cause=cause)
         cast(state, turn, VoteKind.NULLIFY, state.view, ZERO_ROOT)
 
 
 def finalize(state: State, turn: Turn, notarization: Certificate) -> None:
-    """Rule 3: on a notarization, even of a view left meanwhile, unless nullify was voted in it."""
+    """Vote to finalize a notarized block, even of a past view, unless this node voted to nullify that view (rule 3)."""
     view = notarization.view
     if view < max(state.first_view, state.careful_below) or view <= state.certificates.final:
         return
@@ -65,7 +65,7 @@ def finalize(state: State, turn: Turn, notarization: Certificate) -> None:
 
 
 def enter(state: State, turn: Turn, view: int, certificate: Certificate | None) -> None:
-    """Enters a view because of a certificate; None at the start of an instance."""
+    """Enter `view`. `certificate` is the one that ended the previous view, or None at the start of an instance."""
     assert view > state.view, "views never go back"
     if certificate is not None and state.view:
         state.backoff.leave(EndedView(state.view, certificate.kind == VoteKind.NULLIFY, turn.now_ms - state.due_ms))
@@ -80,7 +80,7 @@ def enter(state: State, turn: Turn, view: int, certificate: Certificate | None) 
 
 
 def resend(state: State, turn: Turn) -> None:
-    """Rule 6: the same bytes again, so that what was lost on the way cannot stop the chain."""
+    """Retransmit this node's certificates, proposal and votes unchanged, so that lost messages cannot stall the chain (rule 6)."""
     state.resent_ms = turn.now_ms
     turn.count("simplex_resends_total")
     certificates, votes = state.certificates, state.own_votes

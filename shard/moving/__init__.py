@@ -1,6 +1,6 @@
-"""Contracts that move between shards, outside of the EVM (PROTOCOL 6, "Contracts that move").
+"""The parts of contract moves between shards that live outside the EVM (docs/reference/protocol/receipts.md#contract-moves).
 
-A node that runs the target shard copies code and storage by hash (shard/sync/storage.py) from the request on. `records.lacking` says what
-the shard has to have. A block that opens a group is valid only where all of it is here: elsewhere `execute` raises STORAGE_MISSING, and
-the node tries the block again once `is_whole` holds. A proposer leaves the transaction in the pool until then.
+From the request on, nodes of the target shard copy code and storage by hash (shard/sync/storage.py). `records.required_storage` lists what
+they need. A block that opens a moved contract can be executed only once all of it is stored. Until then `execute` raises STORAGE_MISSING
+and the node retries later, and a proposer leaves the transaction in the pool.
 """

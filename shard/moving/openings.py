@@ -1,6 +1,6 @@
-"""How often a proposer tries to open a contract from another shard.
+"""Limits how often a proposer tries to open a contract that moved here from another shard.
 
-A corrupted shard may give the storage to one validator alone. All others could not judge its blocks, and it would lose each of its turns.
+A corrupted shard may give the storage to one validator only. Nobody else could validate its blocks, so it would lose every turn.
 """
 
 from __future__ import annotations
@@ -10,22 +10,22 @@ from collections.abc import Callable
 from shard.results import BlockResult
 
 PAUSE_BLOCKS = 16
-"""After a block of one's own that opens a contract, unless the block becomes final."""
+"""Number of blocks that a proposer waits before it retries opening a moved contract, if its first block did not become final."""
 
 
 class OpeningThrottle:
-    """Of one executor, which puts one block together at a time."""
+    """Throttles one executor's attempts to open moved contracts. The executor builds one block at a time."""
 
     def __init__(self, is_whole: Callable[[bytes, bytes], bool]) -> None:
-        """`is_whole` says whether all of a storage root and of a code hash is here."""
+        """`is_whole(storage_root, code_hash)` returns whether a contract's storage and code are completely stored here."""
         self._is_whole = is_whole
         self._opening: set[bytes] = set()
-        """Storage roots that the block under way opens."""
+        """Storage roots of the contracts that the block being built opens."""
         self._proposed: dict[bytes, BlockResult] = {}
-        """The last block of one's own that opened a storage root, as long as it is not final."""
+        """For each storage root, this node's last proposed block that opened it, until that block is final."""
 
     def begin(self, height: int) -> Callable[[bytes, bytes], bool]:
-        """What a new block at `height` asks instead of `is_whole`."""
+        """Start a new block at `height`. Return a predicate for whether it may open a contract, given storage root and code hash."""
         self._opening = set()
         self._proposed = {root: block for root, block in self._proposed.items() if height < block.number + PAUSE_BLOCKS}
 
@@ -38,9 +38,9 @@ class OpeningThrottle:
         return may_open
 
     def seal(self, block: BlockResult) -> None:
-        """The block under way is proposed."""
+        """Record that the block being built was proposed, which pauses further attempts to open the same storage."""
         self._proposed |= dict.fromkeys(self._opening, block)
 
     def accept(self, block_hash: bytes) -> None:
-        """A block is final. So the others have the storage that it opened, and other contracts with the same storage can open."""
+        """Lift the pause on the storage that a now final block opened. Other nodes evidently have that storage."""
         self._proposed = {root: block for root, block in self._proposed.items() if block.hash != block_hash}

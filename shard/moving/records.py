@@ -1,4 +1,4 @@
-"""Moves as the storage of Mover has them."""
+"""Reads the records of contract moves from the Mover contract's storage."""
 
 from __future__ import annotations
 
@@ -13,74 +13,74 @@ from primitives.hashing import keccak256
 from shard.contracts import MOVER, MOVER_CONTRACT
 
 ReadWord = Callable[[bytes, int], int]
-"""(account, slot) -> word."""
+"""A function that returns the storage word at (account, slot)."""
 PENDING_MOVES_MAX = 256
-"""Moves that are looked at, the newest first: others wait until some of these have ended."""
+"""Maximum number of pending moves that are read, newest first. Older ones wait until some of these have finished."""
 GROUP_MAX, ASSETS_MAX = 8, 8
 
 
 class Stage(IntEnum):
-    """How far a move is on one shard."""
+    """The stage of a contract move, as one shard sees it."""
 
     REQUESTED = 1
-    """The group can leave once its notice is over."""
+    """The move was requested. The contracts can leave once the notice period is over."""
     LEFT = 2
     ACCEPTED = 3
-    """The target has taken the group in, so that tokens can follow."""
+    """The target shard has accepted the contracts, so their tokens can follow."""
     ARRIVED = 4
-    """Here. The group waits for its storage, for its tokens, and for somebody who opens it."""
+    """The contracts have arrived here, and wait for their storage, their tokens, and a transaction that opens them."""
     RETURNED = 5
-    """Back here, because it did not open in time. It waits as an arrived one."""
+    """The contracts came back because the target did not open them in time. They wait to be opened here."""
     OPENED = 6
     CANCELLED = 7
 
 
 class MovedContract(msgspec.Struct, frozen=True):
-    """A contract as it left its shard. The coins travel with it."""
+    """A contract's account at the time it left its shard. Its balance moves with it."""
 
     address: bytes
     nonce: int
     code_hash: bytes
     storage_root: bytes
     coins: bytes
-    """Wei, as `shard.views.big` writes it."""
+    """The contract's balance in wei, encoded by `shard.views.big`."""
 
 
 class Move(msgspec.Struct, frozen=True):
-    """A move that has not ended on this shard."""
+    """A contract move that is still pending on this shard."""
 
     id: bytes
     stage: Stage
     shard: int
-    """The other one: where the group goes, or where it came from."""
+    """The other shard of the move: its target or its source."""
     due: int
-    """First block in which the group can leave, or be sent back."""
+    """First block in which the contracts can leave, or be sent back."""
     group: tuple[bytes, ...]
     assets: tuple[bytes, ...]
-    """Tokens that were listed here; empty on the target."""
+    """Token contracts listed for the move on the source shard. Empty on the target."""
     contracts: tuple[MovedContract, ...]
-    """What has arrived."""
+    """The accounts of the contracts that have arrived on this shard."""
 
 
 class RequiredStorage(msgspec.Struct, frozen=True):
-    """Storage and code that a shard has to have before a contract can open there. Peers send it, too, so its form is checked."""
+    """The storage and code that a shard needs before a moved contract can open. Peers send this record too, so lengths are validated."""
 
     contract: Annotated[bytes, msgspec.Meta(min_length=20, max_length=20)]
     code_hash: Annotated[bytes, msgspec.Meta(min_length=32, max_length=32)]
     storage_root: Annotated[bytes, msgspec.Meta(min_length=32, max_length=32)]
     source: int
-    """The shard whose nodes have both."""
+    """The shard whose nodes have the storage and code."""
 
 
 def pending_moves(read: ReadWord) -> tuple[Move, ...]:
-    """The newest moves that have not ended here. `read` is the storage after a block."""
+    """Return the newest moves that are pending on this shard. `read` reads the storage after some block."""
     return tuple(_read_move(read, move_id) for move_id in islice(_ids(read), PENDING_MOVES_MAX))
 
 
 def required_storage(read: ReadWord, *, is_complete: bool = False) -> tuple[RequiredStorage, ...]:
-    """What has arrived here and is not open yet, whether its storage is here already or not.
+    """Return the storage and code needed by contracts that have arrived but are not open yet, whether already downloaded or not.
 
-    With `is_complete`, all moves are looked at and not only the newest: a block may open any of them.
+    With `is_complete`, read all moves rather than only the newest, because a block may open any of them.
     """
     ids = islice(_ids(read), None if is_complete else PENDING_MOVES_MAX)
     arrived = (_read_move(read, move_id) for move_id in ids if stage_of(read, move_id) == Stage.ARRIVED)
@@ -88,19 +88,19 @@ def required_storage(read: ReadWord, *, is_complete: bool = False) -> tuple[Requ
 
 
 def _ids(read: ReadWord) -> Iterator[bytes]:
-    """Ids of the moves that have not ended here, from the end of Mover's list."""
+    """Yield the ids of the moves that are pending on this shard, from the end of Mover's list."""
     slots = MOVER_CONTRACT.slots
     for position in reversed(range(read(MOVER, slots["count"]))):
         yield _hash(read(MOVER, _slot(slots["underWay"], position)))
 
 
 def stage_of(read: ReadWord, move_id: bytes) -> int:
-    """How far a move is on this shard, whether it has ended or not; 0 for one that was never here."""
+    """Return a move's `Stage` on this shard, even if it has finished, or 0 if it is unknown here."""
     return read(MOVER, _first(move_id))
 
 
 def route_of(read: ReadWord, move_id: bytes, here: int) -> tuple[int, int]:
-    """The shard where a move was requested, and its target. `here` is this shard."""
+    """Return a move's source and target shards. `here` is the shard that `read` reads."""
     other, sender = read(MOVER, _first(move_id) + 1), read(MOVER, _first(move_id) + 4)
     return (here, other) if sender else (other, here)
 
@@ -110,7 +110,7 @@ def _first(move_id: bytes) -> int:
 
 
 def _slot(variable: int, key: int) -> int:
-    # A HashMap of Vyper: keccak of its slot, then the key.
+    # Vyper's HashMap layout: keccak of the variable's slot followed by the key.
     return int.from_bytes(keccak256(variable.to_bytes(32, "big") + key.to_bytes(32, "big")), "big")
 
 
@@ -120,7 +120,7 @@ def _read_move(read: ReadWord, move_id: bytes) -> Move:
     def word(place: int) -> int:
         return read(MOVER, (first + place) % 2**256)
 
-    # The fields of `Move` in mover.vy. An array has its length first, and room for as many as it may hold.
+    # The fields of `Move` in mover.vy. An array stores its length first, then room for its maximum number of elements.
     stage, shard, due = word(0), word(1), word(2)
     group, assets = 7, 8 + GROUP_MAX
     contracts = assets + 1 + ASSETS_MAX

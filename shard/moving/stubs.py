@@ -1,7 +1,7 @@
-"""What stands at an address while its contract is on its way or lives on another shard: code that refuses all calls.
+"""Stub code that replaces a contract while it is moving, or after it has moved to another shard.
 
-It reverts with `Moving(uint32 shard)` or `Moved(uint32 shard)`. Only for Mover it calls others, in the contract's name. Behind it is the
-contract's own code as long as the contract may come back. So the engines need no rule for closed contracts.
+The stub reverts with `Moving(uint32 shard)` or `Moved(uint32 shard)`, so the engines need no rule for closed contracts. Only for Mover does
+it forward calls, in the contract's name. The original code is appended for as long as the contract may come back.
 """
 
 from __future__ import annotations
@@ -11,7 +11,7 @@ from typing import NamedTuple
 from primitives.hashing import keccak256
 
 ACCOUNTS_OPCODE = 0x0C
-"""The code of the account that works for Mover. The instruction exists nowhere else."""
+"""The opcode that makes up the code of Mover's helper account. It is invalid in all other code."""
 MOVING, MOVED = (keccak256(f"{name}(uint32)".encode())[:4] for name in ("Moving", "Moved"))
 
 _HEAD = bytes.fromhex(
@@ -35,22 +35,22 @@ STUB_BYTES = _SHARD_AT + 4 + len(_TAIL)
 
 
 class Stub(NamedTuple):
-    """What such code says."""
+    """The decoded stub code that stands in for a moving or moved contract."""
 
     error: bytes
-    """`MOVING` or `MOVED`."""
+    """Selector of the error with which the stub reverts: `MOVING` or `MOVED`."""
     shard: int
     behind: bytes
-    """The contract's own code, or nothing."""
+    """The contract's original code, appended to the stub. May be empty."""
 
 
 def encode_stub(error: bytes, shard: int, behind: bytes = b"") -> bytes:
-    """The code of a sign."""
+    """Return the bytecode of a stub that reverts with `error` and `shard`, followed by the code in `behind`."""
     return b"".join((_HEAD, error, _MIDDLE, shard.to_bytes(4, "big"), _TAIL, behind))
 
 
 def decode_stub(code: bytes) -> Stub | None:
-    """The sign that an account's code is; None for any other code."""
+    """Decode an account's code as the stub of a moving or moved contract. Return None for any other code."""
     error, shard = code[_SELECTOR_AT : _SELECTOR_AT + 4], code[_SHARD_AT : _SHARD_AT + 4]
     if not code.startswith(_HEAD) or code[:STUB_BYTES] != encode_stub(error, int.from_bytes(shard, "big")):
         return None

@@ -1,6 +1,6 @@
-"""Which contracts should live on another shard: bundles of contracts that belong together, moved while that pays.
+"""Suggests contract moves: groups related contracts, then greedily moves groups while the saving exceeds the cost.
 
-The method is the one that served best in experiments on synthetic load (docs/guide/placement.md).
+This method did best in experiments on synthetic load (docs/guide/placement.md).
 """
 
 from __future__ import annotations
@@ -16,84 +16,84 @@ from shard.placement.names import address_of, is_users_name, name_of, shard_of, 
 from shard.placement.prices import SWITCH_GAS, Limits
 
 HORIZON = 8
-"""Epochs in which a move has to save twice its cost."""
+"""Number of epochs within which a move must save twice its cost."""
 OVERLOAD, SHARE_MAX = 3, 1.1
-"""How many times its gas a load counts that is above this many times the mean of the shards."""
+"""Gas above `SHARE_MAX` times the shards' mean load is penalized by the factor `OVERLOAD`."""
 ROOM = 0.5
-"""Part of the gas limit up to which blocks have room, so that no load is too much."""
+"""Fraction of the gas limit below which a shard never counts as overloaded."""
 SLOT_GAS = 24_200
-"""To read a storage slot and write it elsewhere."""
+"""Gas to read one storage slot and write it on another shard."""
 SLOTS_MIN, USES_PER_SLOT = 40, 3
-"""How many slots a contract is thought to have: some, and more the more it is used."""
+"""A contract's storage is estimated as `SLOTS_MIN` slots, plus one slot per `USES_PER_SLOT` calls."""
 MOVES_MAX, GROUP_MAX = 8, 8
-"""Moves of one answer, and contracts of one move."""
+"""Maximum number of moves suggested at once, and of contracts per move."""
 GROUPS_MAX = 256
-"""Groups that are looked at, those with the most expensive edges to other shards first."""
+"""Maximum number of contract groups considered. Those with the most expensive cross-shard edges come first."""
 EDGE_COUNT_MIN = 5
-"""Calls and changes per epoch. Contracts that meet less often do so by chance."""
+"""Minimum interactions per epoch for two contracts to count as related. Rarer ones are treated as chance."""
 EDGES_MAX, ALONE_MAX = 2_048, 64
-"""Most expensive edges that are looked at, and busiest contracts that may move alone."""
+"""Number of the most expensive edges considered, and of the busiest contracts considered for moving alone."""
 
 Places = dict[bytes, int]
 
 
 class State(NamedTuple):
-    """Figures of the network, for one epoch."""
+    """The network's traffic per epoch, before or after a suggested move."""
 
     transactions: int
     crossing: int
-    """Of them, those that need a message between shards."""
+    """Number of transactions that need a cross-shard message."""
     gas: tuple[int, ...]
-    """By shard."""
+    """Gas used per epoch, by shard."""
 
 
 class Move(NamedTuple):
-    """Advice for contracts that belong together."""
+    """A suggestion to move a group of related contracts to another shard."""
 
     contracts: tuple[bytes, ...]
-    """Names, which say where they are."""
+    """The contracts to move, each as its current shard number followed by its address."""
     target: int
     cost: int
-    """Gas, once."""
+    """One-time cost of the move, in gas."""
     saving: int
-    """Gas per epoch."""
+    """Gas that the move saves per epoch."""
     before: State
     after: State
 
     @property
     def epochs(self) -> int:
-        """After so many it has paid for itself."""
+        """Number of epochs until the move has paid for itself."""
         return max(1, -(-self.cost // self.saving))
 
 
 @dataclass(slots=True)
 class Graph:
-    """What is known of all shards together."""
+    """The network's contracts as a graph, whose edges are weighted by the cost of placing two contracts on different shards."""
 
     shards: int
     gas: dict[bytes, int] = field(default_factory=dict)
-    """By contract."""
+    """Gas used per epoch, by contract."""
     slots: dict[bytes, int] = field(default_factory=dict)
     near: dict[bytes, dict[bytes, float]] = field(default_factory=lambda: defaultdict(dict))
-    """What it costs an epoch to have two on different shards."""
+    """For each pair of contracts, the gas per epoch that it costs to have them on different shards."""
     crossings: dict[bytes, dict[bytes, int]] = field(default_factory=lambda: defaultdict(dict))
-    """How many transactions of an epoch that touches."""
+    """For each pair of contracts, the transactions per epoch that cross shards if the two are apart."""
     loads: list[int] = field(default_factory=list)
-    """All gas, by shard."""
+    """Total gas per epoch, by shard."""
     transactions: int = 0
     crossing: int = 0
     room: float = 0
-    """Gas per epoch that a shard takes easily."""
+    """Gas per epoch below which a shard never counts as overloaded."""
 
     def join(self, a: bytes, b: bytes, price: float, count: int) -> None:
-        """Adds to what two have in common."""
+        """Add a cost and a transaction count to the edge between `a` and `b`."""
         for one, other in ((a, b), (b, a)):
             self.near[one][other] = self.near[one].get(other, 0) + price
             self.crossings[one][other] = self.crossings[one].get(other, 0) + count
 
 
 def graph_of(loads: Mapping[int, ShardLoad], shards: int, limits: Limits, everywhere: Collection[bytes] = ()) -> Graph:
-    """Joins what shards know. `everywhere` are addresses of contracts that are the same on all shards."""
+    """Merge the shards' load reports into one graph. `everywhere` lists contracts that are identical on all shards, which are left out."""
     graph = Graph(shards, loads=[round(gas_of(loads[shard].totals)) if shard in loads else 0 for shard in range(shards)])
     graph.transactions = round(sum(load.totals.transactions for load in loads.values()))
     graph.crossing = round(sum(load.totals.crossing for load in loads.values()))
@@ -124,7 +124,7 @@ def graph_of(loads: Mapping[int, ShardLoad], shards: int, limits: Limits, everyw
 
 
 def bundles(graph: Graph, limit: float) -> list[list[bytes]]:
-    """Contracts that belong together, joined from the most expensive edge on. None has more gas than `limit`."""
+    """Group related contracts, merging along the most expensive edges first. No merge takes a group above `limit` gas."""
     strength = {name: sum(near.values()) for name, near in graph.near.items()}
     root, weight, size = {name: name for name in graph.gas}, dict(graph.gas), dict.fromkeys(graph.gas, 1)
 
@@ -150,7 +150,7 @@ def bundles(graph: Graph, limit: float) -> list[list[bytes]]:
 
 
 class _Search:
-    """Moves groups one by one, the one that saves most first."""
+    """A greedy search that repeatedly moves the contract group with the largest net saving."""
 
     def __init__(self, graph: Graph) -> None:
         self._graph, self._loads = graph, list(graph.loads)
@@ -162,7 +162,7 @@ class _Search:
         self._crossing = graph.crossing
 
     def _cut_cost(self, group: list[bytes]) -> float:
-        """What its edges to other shards cost."""
+        """Return the cost of the group's edges that cross shards, in gas per epoch."""
         near, now = self._graph.near, self._now
         return sum(price for name in group for other, price in near.get(name, {}).items() if now[other] != now[name])
 
@@ -170,7 +170,7 @@ class _Search:
         return OVERLOAD * max(0.0, load - max(SHARE_MAX * self._mean, self._graph.room))
 
     def moves(self) -> list[Move]:
-        """The advice."""
+        """Return the profitable moves, best first."""
         found: list[Move] = []
         while len(found) < MOVES_MAX:
             best: tuple[float, list[bytes], int, int, float] | None = None
@@ -190,7 +190,7 @@ class _Search:
         return found
 
     def _targets(self, group: list[bytes]) -> set[int]:
-        """Where most of its other neighbours are, where most of it is, and the emptiest shard."""
+        """Return a group's candidate shards: where most of its neighbours are, where most of its own gas is, and the least loaded one."""
         pull, own, inside = [0.0] * self._graph.shards, [0] * self._graph.shards, set(group)
         for name in group:
             own[self._now[name]] += 1 + self._graph.gas[name]
@@ -201,7 +201,7 @@ class _Search:
         return {max(shards, key=pull.__getitem__), max(shards, key=own.__getitem__), min(shards, key=self._loads.__getitem__)}
 
     def _gain(self, leaving: list[bytes], target: int) -> float:
-        """Gas that it saves per epoch."""
+        """Return the gas per epoch saved by moving these contracts to `target`."""
         gain, coming, inside = 0.0, 0, set(leaving)
         left = dict.fromkeys(range(self._graph.shards), 0)
         for name in leaving:
@@ -220,7 +220,7 @@ class _Search:
         return gain + sum(self._over(self._loads[home]) - self._over(self._loads[home] - gas) for home, gas in left.items() if gas)
 
     def _cut(self, names: list[bytes]) -> int:
-        """Transactions that cross because of these contracts."""
+        """Return the number of transactions that cross shards because of these contracts."""
         inside, found = set(names), 0
         for name in names:
             for other, count in self._graph.crossings.get(name, {}).items():
@@ -230,7 +230,7 @@ class _Search:
 
     def _apply(self, leaving: list[bytes], target: int, cost: int, gain: float) -> Move:
         before, cut = self._state(), self._cut(leaving)
-        # first the one because of which the others move
+        # List first the contract that is the main reason for the move.
         leaving = sorted(leaving, key=lambda name: -self._cut_cost([name]))
         for name in leaving:
             self._loads[self._now[name]] -= self._graph.gas[name]
@@ -240,11 +240,11 @@ class _Search:
         return Move(tuple(leaving), target, cost, max(1, round(gain)), before, self._state())
 
     def _state(self) -> State:
-        # a transaction with several calls crosses once
+        # A transaction with several cross-shard calls counts only once.
         crossing = min(max(0, self._crossing), self._graph.transactions)
         return State(self._graph.transactions, crossing, tuple([max(0, load) for load in self._loads]))
 
 
 def advise(graph: Graph) -> list[Move]:
-    """The moves that pay, the best first. Each follows from the ones before it."""
+    """Return the profitable contract moves, best first. Each assumes that the earlier ones were made."""
     return _Search(graph).moves() if graph.shards > 1 else []

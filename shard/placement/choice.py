@@ -1,4 +1,4 @@
-"""The shard for a new contract: where the contracts are that it uses, or else the one with the least load."""
+"""Chooses the shard for a new contract: next to the contracts that it uses, or else the least loaded one."""
 
 from __future__ import annotations
 
@@ -10,35 +10,31 @@ from shard.placement.measure import ShardLoad
 from shard.placement.prices import Limits
 
 NEARLY_FULL = 0.9
-"""Of a limit, from which on a reason warns of it."""
+"""Fraction of a block limit at which the advice warns that the chosen shard is nearly full."""
 NAMES = {"gas": "gas", "inbound": "receipts from other shards", "calls": "calls from other shards"}
 
 
 class Dependency(NamedTuple):
-    """A contract that the new one uses, and the shards where it is."""
+    """An existing contract that a new contract uses, and the shards on which it is deployed."""
 
     address: bytes
     shards: tuple[int, ...]
     is_shared: bool = False
-    """Whether it is the same on every shard."""
+    """Whether the contract is identical on every shard."""
 
 
 class Choice(NamedTuple):
-    """A shard, and why."""
+    """The shard recommended for a new contract, with the reasons as sentences."""
 
     shard: int
     reasons: tuple[str, ...]
 
 
 def choose(own: Mapping[int, int], uses: Sequence[Dependency], loads: Mapping[int, ShardLoad], shards: int, limits: Limits) -> Choice:
-    """The shard for a new contract.
+    """Recommend a shard for a new contract.
 
-    Args:
-        own: how many contracts the deployer has on each shard. They decide if the used ones do not.
-        uses: contracts that it calls, or that call it.
-        loads: by shard, as far as they are known.
-        shards: number of them.
-        limits: of a block.
+    `uses` lists the contracts that it calls or is called by. `own` counts the deployer's contracts per shard, and breaks ties. `loads` has
+    the load of the shards for which it is known.
     """
     placed = [one for one in uses if not one.is_shared]
     count = {shard: sum(shard in one.shards for one in placed) for shard in range(shards)}

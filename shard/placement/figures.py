@@ -1,4 +1,4 @@
-"""What a network's load looks like: figures for each shard, and the time that messages take."""
+"""Summary figures of a network's load: each shard's utilization, and message latencies."""
 
 from __future__ import annotations
 
@@ -11,28 +11,28 @@ from shard.placement.prices import Limits
 
 
 class Bottleneck(NamedTuple):
-    """The limit of a block that a shard comes closest to, on average."""
+    """The block limit that a shard comes closest to, on average."""
 
     limit: str
-    """gas, inbound (receipts of other shards) or calls (calls of other shards)."""
+    """Name of the limit: "gas", "inbound" (receipts from other shards) or "calls" (calls from other shards)."""
     used: float
-    """Gas per block."""
+    """Average gas per block that counts against the limit."""
     most: int
-    """Gas that a block can hold."""
+    """The limit's value, in gas per block."""
 
     @property
     def share(self) -> float:
-        """How full it is, from 0 to 1 and sometimes more."""
+        """The fraction of the limit that is used. It can exceed 1."""
         return self.used / self.most
 
 
 def gas_of(totals: Totals) -> float:
-    """All gas."""
+    """Return the total gas of user transactions, inbound credits and inbound calls."""
     return totals.users_gas + totals.credits_gas + totals.calls_gas
 
 
 def fullest(totals: Totals, limits: Limits) -> Bottleneck:
-    """The fullest limit of a shard."""
+    """Return the block limit that a shard comes closest to."""
     blocks = max(1.0, totals.blocks)
     used = {
         "gas": (gas_of(totals) / blocks, limits.gas),
@@ -43,9 +43,9 @@ def fullest(totals: Totals, limits: Limits) -> Bottleneck:
 
 
 def latencies(loads: Mapping[int, ShardLoad]) -> dict[tuple[int, int], float]:
-    """Mean seconds from the block that sent a message to the block that took it in, by source and destination.
+    """Return the mean seconds from the block that sent a message to the block that delivered it, by (source, destination).
 
-    Only the newest messages count, and only those that both shards remember.
+    Only recent messages that both shards still report are counted.
     """
     sent = {(source, destination, nonce): at for source, load in loads.items() for destination, nonce, at in load.sent}
     found: dict[tuple[int, int], list[int]] = {}

@@ -1,6 +1,6 @@
-"""Counts load and affinity over the final blocks of one shard.
+"""Measures one shard's load and the affinity between contracts, over its final blocks.
 
-All counts lose three tenths at each new epoch of the beacon chain. They are told as what one epoch brings.
+All counts decay by 30 % at each new beacon epoch, and are reported as averages per epoch.
 """
 
 from __future__ import annotations
@@ -16,16 +16,16 @@ from shard.placement.prices import SWITCH_GAS, Limits
 from shard.placement.record import BlockLoad, Run
 
 KEEP_TENTHS = 7
-"""What is left of a count after an epoch."""
+"""Tenths of each count that remain after one epoch's decay."""
 EDGES_MAX, CONTRACTS_MAX, USERS_MAX = 49_152, 16_384, 32_768
-"""Together at most 16 MB."""
+"""Maximum sizes of the tables of edges, contracts and users. Together they take at most 16 MB."""
 SHARE_LEFT = 0.75
-"""Of a full table, what stays when there is no more room; the entries with the least gas go."""
+"""Fraction of a full table that survives eviction. The entries with the least gas are evicted."""
 MESSAGES_REMEMBERED = 64
-"""Newest messages in each direction whose times are known."""
+"""Number of recent messages per direction whose timestamps are stored, to measure latency."""
 COUNT_END = 2**63
 CONTRACTS_REPORTED, EDGES_REPORTED = 512, 512
-"""Entries of one answer."""
+"""Maximum number of contracts and of edges in one load report."""
 
 _FIELD = 40
 _MASK = (1 << _FIELD) - 1
@@ -33,12 +33,12 @@ _USE, _USE_BY_USER = 1 << _FIELD, 1 << _FIELD | 1
 
 
 def _packed(gas: int, first: int, second: int) -> int:
-    """Three counts in one number, which takes a third of the memory."""
+    """Pack three counts into one integer, which takes a third of the memory."""
     return gas << 2 * _FIELD | first << _FIELD | second
 
 
 def _person(name: bytes) -> int:
-    """Enough of a user's address to tell people apart."""
+    """Return a short key for a user: the first 8 bytes of the address."""
     return int.from_bytes(name[1:9], "big")
 
 
@@ -47,65 +47,65 @@ def _unpacked(value: int) -> tuple[int, int, int]:
 
 
 class ContractLoad(msgspec.Struct, frozen=True, array_like=True):
-    """A contract of the shard."""
+    """One contract's load per epoch."""
 
     address: bytes
     gas: int
     uses: int
-    """Calls, by whomever."""
+    """Number of calls to the contract from any caller."""
     people: int
-    """Of them, transactions of the shard's users."""
+    """Number of calls to the contract that were transactions of the shard's own users."""
 
 
 class Edge(msgspec.Struct, frozen=True, array_like=True):
-    """Two contracts that belong together, or the people of a shard and a contract. See `shard.placement.names`."""
+    """The traffic between two contracts, or between a shard's users and a contract. `shard.placement.names` encodes both ends."""
 
     a: bytes
     b: bytes
     calls: int
     gas: int
-    """Of the calls. Between shards, their gas limits."""
+    """Gas used by the calls along this edge. Cross-shard calls count with their gas limits."""
     changes: int
-    """How often a user went from one to the other."""
+    """Number of times that a user's consecutive transactions went from one of the two contracts to the other."""
 
 
 class Totals(msgspec.Struct, array_like=True):
-    """What all blocks came to."""
+    """Gas and transaction counts, summed over a shard's blocks."""
 
     blocks: float = 0
     users_gas: float = 0
     credits_gas: float = 0
     calls_gas: float = 0
     counted: float = 0
-    """Gas that calls from other shards counted."""
+    """Gas that inbound cross-shard calls counted against their block limit."""
     transactions: float = 0
     crossing: float = 0
     split: float = 0
 
 
 class ShardLoad(msgspec.Struct, frozen=True, array_like=True):
-    """What a shard knows of its load. Counts are what an epoch brings; in the first one, what it has brought so far."""
+    """A shard's load report. Counts are averages per epoch, or the totals so far during the first epoch."""
 
     shard: int
     height: int
-    """Of the newest block that is counted."""
+    """Height of the newest block included in the counts."""
     epochs: float
-    """How many epochs the counts are a mean of, with older ones counting less."""
+    """Effective number of epochs that the counts average over. Older epochs weigh less."""
     totals: Totals
     contracts: tuple[ContractLoad, ...]
-    """Those with the most gas."""
+    """The contracts that used the most gas."""
     edges: tuple[Edge, ...]
-    """The most expensive ones."""
+    """The edges that cost the most if their ends are on different shards."""
     sent: tuple[tuple[int, int, int], ...]
-    """Newest messages: destination, nonce, time of the block in seconds since 1970."""
+    """Recently sent messages, as (destination, nonce, block time in Unix seconds)."""
     came: tuple[tuple[int, int, int], ...]
-    """Likewise, by source, of those that were delivered here."""
+    """Recently delivered messages, as (source, nonce, block time in Unix seconds)."""
     first: int = 0
-    """Height of the first block that was counted. 0: none was."""
+    """Height of the first block included in the counts, or 0 if there is none."""
 
 
 def is_well_formed(load: ShardLoad, shard: int, shards: int) -> bool:
-    """Whether figures that a peer sent for a shard can be worked with. They may still be false."""
+    """Return whether a peer's load report for `shard` is within all bounds. Its figures may still be false."""
     names = [name for edge in load.edges for name in (edge.a, edge.b)]
     counts = [load.height, load.first, load.epochs, *msgspec.structs.astuple(load.totals)]
     counts += [count for one in load.contracts for count in (one.gas, one.uses, one.people)]
@@ -120,27 +120,27 @@ def is_well_formed(load: ShardLoad, shard: int, shards: int) -> bool:
 
 
 class LoadMeter:
-    """The counts of one shard. One thread adds blocks; others may ask for `load` meanwhile."""
+    """Accumulates one shard's load from its final blocks. One thread adds blocks, while others may call `load`."""
 
     def __init__(self, shard: int, limits: Limits, epoch_length: int) -> None:
         self.shard, self._limits, self._epoch_length = shard, limits, epoch_length
         self.totals, self.height, self.first = Totals(), 0, 0
         self._epoch: int | None = None
         self._epochs_before, self._epoch_part = 0.0, 0.0
-        """Weight of the epochs that are over, and how much of this one has passed."""
+        """Decayed weight of the finished epochs, and the elapsed fraction of the current one."""
         self._contracts: dict[bytes, int] = {}
-        """By address: gas, uses, those by people."""
+        """Packed (gas, calls, calls by users) for each contract address."""
         self._edges: dict[bytes, int] = {}
-        """By the names of both: gas, calls, changes."""
+        """Packed (gas, calls, user switches) for each pair of contract names."""
         self._last: dict[int, bytes] = {}
-        """By the first bytes of a user's address: the contract used last."""
+        """The contract that each user called last, keyed by a prefix of the user's address."""
         self._sent: deque[tuple[int, int, int]] = deque(maxlen=MESSAGES_REMEMBERED)
         self._came: deque[tuple[int, int, int]] = deque(maxlen=MESSAGES_REMEMBERED)
         self.dropped = 0
-        """Entries that there was no room for."""
+        """Number of entries evicted from full tables."""
 
     def see(self, height: int, block: BlockLoad) -> None:
-        """Adds a final block."""
+        """Add a final block to the counts."""
         epoch, place = divmod(block.beacon_height, self._epoch_length)
         if self._epoch is None:
             self._epoch = epoch
@@ -163,7 +163,7 @@ class LoadMeter:
         self._evict()
 
     def _add_runs(self, block: BlockLoad) -> None:
-        """Adds up a block first, because its transactions mostly use the same contracts."""
+        """Add a block's contract calls to the tables. Sum them per block first, because its transactions mostly use the same contracts."""
         prefix = name_of(self.shard, b"")
         names = [prefix + address for address in block.addresses]
         uses, pairs, last = dict[int, int](), dict[tuple[int, int], int](), self._last
@@ -237,8 +237,8 @@ class LoadMeter:
             self.dropped += 1
 
     def load(self) -> ShardLoad:
-        """The counts of a settled epoch."""
-        # copied at once, because another thread adds to them
+        """Return the shard's load report, with all counts averaged per epoch."""
+        # Copy the tables in one step, because another thread updates them.
         contracts, edges = dict(self._contracts), dict(self._edges)
         epochs = max(1.0, self._epochs_before + self._epoch_part)
         busiest = nlargest(CONTRACTS_REPORTED, contracts, key=contracts.__getitem__)

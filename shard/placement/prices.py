@@ -1,4 +1,4 @@
-"""What placement costs, in gas. Gas with a limit of its own counts by its share of that limit (docs/guide/placement.md)."""
+"""The gas costs of cross-shard traffic. Gas with a block limit of its own is scaled by that limit (docs/guide/placement.md)."""
 
 from __future__ import annotations
 
@@ -9,23 +9,23 @@ from primitives.parameters import Parameters
 CREDIT_SENT, CREDIT_TAKEN = 50_000, 21_000
 CALL_SENT, CALL_TAKEN, RESULT_TAKEN = 100_000, 21_000, 50_000
 SWITCH_GAS = CREDIT_SENT + CREDIT_TAKEN
-"""Of a user who changes to a contract on another shard and sends coins ahead."""
+"""Gas that it costs a user to switch to a contract on another shard, by sending coins there first."""
 
 
 class Limits(NamedTuple):
-    """Gas that a block can hold."""
+    """The gas limits of a shard block."""
 
     gas: int
     inbound: int
-    """Of that, receipts of other shards."""
+    """The part of a block's gas limit available to receipts from other shards."""
     calls: int
-    """Of that, calls of other shards."""
+    """The part of a block's inbound gas available to calls from other shards."""
 
     @classmethod
     def of(cls, parameters: Parameters) -> Limits:
-        """The limits of a network."""
+        """Return the block limits set by a network's parameters."""
         return cls(parameters.gas_limit, parameters.inbound_gas_max, parameters.inbound_call_gas_max)
 
     def price_of_calls(self, calls: float, gas: float) -> float:
-        """Of calls between contracts on two shards, which use so much gas."""
+        """Return the cost in gas of `calls` cross-shard calls that use `gas` in total."""
         return calls * CALL_SENT + ((CALL_TAKEN + RESULT_TAKEN) * calls + gas) * self.gas / self.calls

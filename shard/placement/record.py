@@ -1,4 +1,4 @@
-"""What a block says about load and affinity, in a bounded form that is stored with it."""
+"""The bounded record of gas use and contract calls that is stored with each block."""
 
 from __future__ import annotations
 
@@ -12,83 +12,78 @@ from shard.inbound import counted_gas, is_call
 from shard.placement.names import is_system_address
 
 STEPS_MAX = 4_096
-"""Transactions that ran a contract, calls between contracts and messages that one block keeps. Totals include the others."""
+"""Maximum number of contract transactions, inner calls and messages itemized per block. The block's totals include the rest."""
 
 CallStep = tuple[int, int, int, int]
-"""Caller, called contract, number of calls, gas."""
+"""Calls between two contracts in one transaction: (caller, callee, number of calls, gas)."""
 Sent = tuple[int, int, int, int, int, int]
-"""Destination, nonce, kind, sender, receiver, gas limit of a message."""
+"""A sent message: (destination, nonce, kind, sender, receiver, gas limit)."""
 Delivered = tuple[int, int]
-"""Source and nonce of the message that a transaction delivers."""
+"""The (source, nonce) of the message that a transaction delivers."""
 
 
 class Run(msgspec.Struct, frozen=True, array_like=True, gc=False):
-    """A transaction that ran a contract. Accounts are places in `BlockLoad.addresses`."""
+    """A transaction that ran a contract. Accounts are indices into `BlockLoad.addresses`."""
 
     sender: int
     contract: int
     gas: int
-    """Without the gas of `calls`."""
+    """Gas used by the transaction, excluding the inner calls listed in `calls`."""
     calls: tuple[CallStep, ...] = ()
     sent: tuple[Sent, ...] = ()
     came: Delivered | None = None
 
 
 class Gas(msgspec.Struct, frozen=True, array_like=True, gc=False):
-    """Gas of a block, by where its cause is."""
+    """A block's gas use, split by origin."""
 
     users: int = 0
-    """Transactions of the shard's own users."""
+    """Gas used by transactions of the shard's own users."""
     credits: int = 0
-    """Coins from other shards."""
+    """Gas used to credit coins from other shards."""
     calls: int = 0
-    """Calls and results from other shards."""
+    """Gas used by calls and results from other shards."""
 
 
 class BlockLoad(msgspec.Struct, frozen=True, array_like=True, gc=False):
-    """The load of one block."""
+    """The record of one block's gas use, contract calls and cross-shard messages."""
 
     beacon_height: int
-    """Of the beacon block that it refers to."""
+    """Height of the beacon block that this block references."""
     timestamp: int
-    """Seconds since 1970."""
+    """The block's timestamp, in Unix seconds."""
     gas: Gas
     counted: int
-    """Gas that its calls from other shards count against their limit."""
+    """Gas that the block's inbound cross-shard calls count against their limit."""
     transactions: int
-    """Of users."""
+    """Number of user transactions in the block."""
     crossing: int
-    """Of them, those that sent a message to another shard."""
+    """Number of user transactions that sent a message to another shard."""
     split: int
-    """Of those, the ones in which a contract called one on another shard."""
+    """Number of user transactions in which a contract called a contract on another shard."""
     addresses: tuple[bytes, ...]
     runs: tuple[Run, ...]
     left_out: int
-    """Transactions that are in the totals only."""
+    """Number of transactions that exceeded `STEPS_MAX`, and so appear only in the totals."""
 
 
 class RecordedPage(msgspec.Struct, frozen=True, array_like=True):
-    """Records of successive blocks."""
+    """One page of the load records of consecutive blocks."""
 
     blocks: tuple[tuple[int, bytes], ...]
-    """Height and MessagePack of a `BlockLoad`."""
+    """Pairs of a block height and its MessagePack-encoded `BlockLoad`."""
     next: int | None
-    """Height at which the next page begins. None: there is no other one."""
+    """Height at which the next page starts, or None on the last page."""
 
 
 def load_of(
     beacon_height: int, timestamp: int, outcomes: Sequence[TransactionOutcome], inbound: Sequence[CrossShardReceipt],
     sent: Iterable[tuple[bytes, CrossShardReceipt]], receipt_gas_max: int,
 ) -> BlockLoad:  # fmt: skip
-    """The load of an executed block.
+    """Return the load record of an executed block.
 
-    Args:
-        beacon_height: of the beacon block that it refers to.
-        timestamp: its own.
-        outcomes: of all its transactions, inbound receipts first.
-        inbound: those receipts.
-        sent: messages to other shards, each with the hash of its transaction.
-        receipt_gas_max: parameter of the network.
+    `outcomes` covers all its transactions, starting with the `inbound` receipts. `sent` pairs each outgoing receipt with its transaction's
+    hash. `beacon_height` is the height of the referenced beacon block.
     """
     messages: dict[bytes, list[CrossShardReceipt]] = {}
     for transaction, receipt in sent:
@@ -130,7 +125,7 @@ def _run(outcome: TransactionOutcome, sent: Sequence[CrossShardReceipt], came: D
         return Run(sender, entry, gas, (), (), came)
     calls: list[CallStep] = []
     for caller, called, count, used in outcome.calls or ():
-        # what every shard has is work of its caller
+        # The gas of precompiles and system contracts is attributed to their caller.
         if called[0] or not is_system_address(called):
             gas -= used
             calls.append((number(caller, len(places)), number(called, len(places)), count, used))

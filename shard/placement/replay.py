@@ -1,8 +1,8 @@
-"""Replays recorded load for other places of contracts.
+"""Replays recorded load with contracts placed on other shards, to estimate the effect of moving them.
 
-A recorded transaction has its sender, the contracts that ran and their gas. Calls that other shards delivered belong to the transaction
-that sent them. For given places, each transaction is charged as the protocol would: calls between shards need messages, and people send
-coins ahead to the shard of the next contract that they use. Everything else stays as it was recorded.
+A recorded transaction has a sender, the contracts that ran, and their gas. Calls delivered on other shards belong to the transaction that
+sent them. The replay charges as the protocol would: cross-shard calls need messages, and users send coins ahead to the shard of the next
+contract that they use. Everything else stays as recorded.
 """
 
 from __future__ import annotations
@@ -18,14 +18,14 @@ from shard.placement.prices import CALL_SENT, CALL_TAKEN, CREDIT_SENT, CREDIT_TA
 from shard.placement.record import BlockLoad, Run
 
 USER = b""
-"""Caller of the first contract of a transaction."""
+"""The placeholder for the user as the caller of a transaction's first contract."""
 USERS_MAX = 65_536
-"""People whose shard is remembered. The oldest are thought to be new when they come again."""
+"""Maximum number of users whose current shard is tracked. An evicted user is treated as new."""
 
 Call = tuple[bytes, bytes, int, int]
-"""Caller or PERSON, called contract, number of calls, gas."""
+"""A recorded call: (caller or `USER`, callee, number of calls, gas)."""
 Places = Mapping[bytes, int]
-"""Shards of contracts that are not where their name says."""
+"""The new shard of each moved contract, by its current name."""
 
 
 class Transaction(NamedTuple):
@@ -33,42 +33,42 @@ class Transaction(NamedTuple):
 
     person: bytes
     shard: int
-    """Where it was sent."""
+    """The shard to which the transaction was sent."""
     calls: tuple[Call, ...]
 
 
 class RecordedLoad(NamedTuple):
-    """The load of some time."""
+    """The recorded load of all shards over a period."""
 
     blocks: tuple[int, ...]
-    """By shard."""
+    """Number of recorded blocks, by shard."""
     transactions: tuple[Transaction, ...]
-    """Those that ran a contract."""
+    """The user transactions that ran a contract, in time order."""
     others: tuple[int, ...]
-    """Gas of everything else, by shard."""
+    """Gas that the replay does not reassign, by shard."""
     total: int
-    """All transactions of users."""
+    """Total number of user transactions."""
     crossing: int
-    """Of them, those that sent coins to other people on other shards."""
+    """Number of transfers to other users on other shards. They cross shards under any placement."""
     left_out: int
-    """Transactions with contracts that the record does not have."""
+    """Number of contract transactions that the blocks' records did not itemize."""
 
 
 class Outcome(NamedTuple):
-    """What a load comes to for given places."""
+    """The result of replaying recorded load under one placement of contracts."""
 
     gas: tuple[int, ...]
-    """By shard."""
+    """Total gas used, by shard."""
     fullest: tuple[Bottleneck, ...]
     transactions: int
     crossing: int
     split: int
     blocks: float
-    """That the load needs at least, until the fullest shard is done."""
+    """Minimum number of blocks that the busiest shard needs to process the load."""
 
 
 def join_blocks(blocks: Mapping[int, Iterable[BlockLoad]], shards: int) -> RecordedLoad:
-    """Puts the records of all shards together: transactions in the order of their blocks' times."""
+    """Merge the block records of all shards into one load, with the transactions ordered by block time."""
     delivered: dict[tuple[int, int, int], tuple[Run, list[bytes], int]] = {}
     sent: list[tuple[int, int, int, Run, list[bytes]]] = []
     counts, gas = [0] * shards, [0] * shards
@@ -93,7 +93,7 @@ def join_blocks(blocks: Mapping[int, Iterable[BlockLoad]], shards: int) -> Recor
             found = delivered.get((shard, destination, nonce))
             if kind in CALL_KINDS and found is not None:
                 calls += _calls_of(found[0], found[1], USER if sender == run.sender else names[sender])
-                # charged again by the replay
+                # The replay charges this again.
                 gas[shard] -= CALL_SENT
             elif kind not in CALL_KINDS and to == run.sender:
                 gas[shard] -= CREDIT_SENT
@@ -114,7 +114,7 @@ def _calls_of(run: Run, names: list[bytes], caller: bytes) -> Iterable[Call]:
 
 
 class _Ledger:
-    """Gas by shard, each kind for its own limit."""
+    """Gas used during a replay, by shard and by the block limit that it counts against."""
 
     def __init__(self, recorded: RecordedLoad) -> None:
         self.gas, self.credits, self.calls = list(recorded.others), Counter[int](), Counter[int]()
@@ -129,13 +129,9 @@ class _Ledger:
 
 
 def replay(recorded: RecordedLoad, places: Places, limits: Limits, everywhere: frozenset[bytes] = frozenset()) -> Outcome:
-    """Charges every transaction for given places.
+    """Charge every recorded transaction as if the contracts in `places` had moved, and return the totals.
 
-    Args:
-        recorded: the load.
-        places: new shards by the names of contracts. The others stay.
-        limits: of a block.
-        everywhere: addresses of contracts that are the same on all shards, so that a call of one is always local.
+    `everywhere` lists the addresses of contracts that are identical on all shards, so that calls to them are always local.
     """
     ledger, user_shards = _Ledger(recorded), dict[bytes, int]()
     crossing = recorded.crossing
@@ -143,7 +139,7 @@ def replay(recorded: RecordedLoad, places: Places, limits: Limits, everywhere: f
     for person, shard, calls in recorded.transactions:
         first, is_split = calls[0][1], False
         entry = _place(first, places)
-        # who called by message goes on to do so; others send coins ahead
+        # Users who called through a message keep doing so. The others send coins ahead.
         home = shard if shard_of(first) != shard else entry
         source = user_shards.pop(person, shard)
         user_shards[person] = home

@@ -1,4 +1,4 @@
-"""What does not move along with a contract, found in its code and its edges."""
+"""Detects contract behaviour that would break or change if the contract moved to another shard."""
 
 from __future__ import annotations
 
@@ -7,13 +7,13 @@ from collections.abc import Iterator
 NUMBER, CHAINID, PUSH1, PUSH32 = 0x43, 0x46, 0x60, 0x7F
 TRANSFER_FROM = bytes.fromhex("23b872dd")
 COMPARISONS = frozenset({0x03, 0x10, 0x11, 0x14, 0x18})
-"""Soon after a selector, they show that the contract has the function and does not call it."""
+"""Comparison opcodes. Right after a selector, one shows that the contract implements that function rather than calling it."""
 OWNER = bytes.fromhex("8da5cb5b")
 """Selector of `owner()`."""
 
 
 def steps(code: bytes) -> Iterator[tuple[int, bytes]]:
-    """Instructions with the bytes that they push."""
+    """Yield each opcode in the bytecode, with the bytes that it pushes."""
     place = 0
     while place < len(code):
         opcode = code[place]
@@ -23,13 +23,7 @@ def steps(code: bytes) -> Iterator[tuple[int, bytes]]:
 
 
 def warnings_of(code: bytes, chain_id: int, sends_messages: bool) -> list[str]:
-    """Warnings for a contract that would live on another shard.
-
-    Args:
-        code: of the contract.
-        chain_id: of the shard where it is now.
-        sends_messages: whether it calls contracts on other shards.
-    """
+    """Return warnings about moving a contract, given its code, its current chain id, and whether it calls other shards."""
     listed = list(steps(code))
     opcodes, pushed = {opcode for opcode, _ in listed}, {word.lstrip(b"\0") for _, word in listed if word}
     spends = any(
@@ -49,5 +43,5 @@ def warnings_of(code: bytes, chain_id: int, sends_messages: bool) -> list[str]:
 
 
 def has_owner(code: bytes) -> bool:
-    """Whether the contract seems to have a function `owner()`."""
+    """Return whether the bytecode appears to have an `owner()` function."""
     return any(word == OWNER for _, word in steps(code))

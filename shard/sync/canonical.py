@@ -1,7 +1,7 @@
-"""What the storage of a contract consists of on every honest shard.
+"""Checks that a storage trie from another shard is in canonical form, as an honest shard would write it.
 
-A corrupted shard can write other tries, and the hashes of their nodes prove nothing else. Reading or changing one could end the executor,
-or lead each node to another state. So a trie that comes from another shard has to be the only one with its words.
+A corrupted shard can build other tries whose hashes still match. Reading or changing one could crash the executor, or lead nodes to
+different states. So an imported trie must be the one canonical trie of its contents.
 """
 
 from __future__ import annotations
@@ -16,18 +16,14 @@ from shard.transactions.rlp import encode_number
 KEY_NIBBLES = 64
 WORD_BYTES = 32
 HASHED_BYTES = 32
-"""A node of so many bytes stands below its parent by its hash, and a shorter one itself."""
+"""A trie node of at least this size is referenced by its hash. A shorter one is embedded in its parent."""
 ROOT = 0
-"""The place of the uppermost node. A place is twice the number of nibbles above a node, and one more where only a branch may be."""
+"""Position code of the root node. A position code is twice the node's depth in nibbles, plus 1 if the node must be a branch."""
 Item = bytes | list["Item"]
 
 
 def nodes_below(data: bytes, place: int) -> list[tuple[bytes, int]]:
-    """Hash and place of each node below one of a storage trie, in the order of the keys.
-
-    Raises:
-        InvalidEncoding: no honest shard has such a node there.
-    """
+    """Return the hash and position code of each child of a storage trie node, in key order. Raise `InvalidEncoding` if not canonical."""
     if len(data) > NODE_BYTES_MAX:
         raise InvalidEncoding(EncodingReason.TOO_LARGE, f"a trie node of {len(data)} bytes, at most {NODE_BYTES_MAX}")
     found: list[tuple[bytes, int]] = []
@@ -72,7 +68,7 @@ def _refer(child: Item, place: int, found: list[tuple[bytes, int]]) -> None:
 
 
 def _is_word(value: Item) -> bool:
-    """Zeros are not stored."""
+    """Return whether `value` is the canonical RLP of a nonzero storage word. Zeros are never stored."""
     if not isinstance(value, bytes):
         return False
     word = rlp.decode(value)

@@ -1,4 +1,4 @@
-"""Beginning a shard in the middle: state and headers of a final block from peers, in place of all the blocks before it."""
+"""Joining a shard at a recent final block, by downloading its state and headers instead of executing all earlier blocks."""
 
 from __future__ import annotations
 
@@ -19,38 +19,38 @@ from shard.sync.state import StateSync
 from shard.views import big
 
 ACCOUNTS_PER_STEP = 5000
-"""Balances added up in one call."""
+"""Number of account balances summed per call when computing the shard's supply."""
 GAS_AND_TIME_LIMIT = 1 << 63
 
 
 class ShardJoin:
-    """Brings an executor that stands at genesis to a later block."""
+    """Brings an executor from genesis to a later block by state sync."""
 
     def __init__(self, executor: ShardExecutor) -> None:
         self._executor = executor
         self._headers: tuple[ShardHeader, ...] = ()
-        """Of the block to begin with, then those before it."""
+        """Header of the target block, followed by those of its ancestors."""
         self._summary = b""
         self._state: StateSync | None = None
         self._counted, self._supply = b"", 0
-        """Up to which account the balances are added up, and their sum in wei."""
+        """The last account key included in the supply so far, and that running total in wei."""
 
     def begin(self, above: bytes, headers: Sequence[bytes], summary: bytes) -> None:
-        """Chooses the block: the parent of `above`.
+        """Set the sync target to the parent of the block `above`.
 
         Args:
             above: hash of a block that is known to be final.
-            headers: its own header, its parent's, and so on downwards.
-            summary: SSZ of the Summary after the parent.
+            headers: that block's header, followed by those of its ancestors.
+            summary: the SSZ-encoded Summary after the parent.
 
         Raises:
-            InvalidBlock: the headers are no chain that ends in `above`, the Summary is not the parent's, or no valid block has them.
-            InvalidEncoding: they are none.
+            InvalidBlock: the headers do not chain to `above` or are out of bounds, or the Summary is not the parent's.
+            InvalidEncoding: a header or the Summary is malformed.
         """
         decoded = [decode_header(header) for header in headers]
         hashes = [above, *(header.parent_hash for header in decoded)]
         if len(decoded) < 2 or any(header.hash() != expected for header, expected in zip(decoded, hashes, strict=False)):
-            raise InvalidBlock(BlockReason.WRONG_PARENT, "the headers are no chain that ends in the block that was asked for")
+            raise InvalidBlock(BlockReason.WRONG_PARENT, "the headers do not form a chain that ends in the requested block")
         if any(child.number != parent.number + 1 for child, parent in itertools.pairwise(decoded)):
             raise InvalidBlock(BlockReason.WRONG_HEIGHT, "the headers have gaps")
         if len(decoded) <= min(ANCESTORS_MAX, decoded[0].number):
@@ -67,7 +67,7 @@ class ShardJoin:
         self._state.reset_requests()
 
     def _check_form(self, headers: Sequence[ShardHeader], summary: Summary) -> None:
-        """The beacon chain has checked the recorded block alone. A corrupted committee may have written anything before it."""
+        """Validate the headers and Summary. The beacon chain checked only the crosslinked block, and its ancestors may be corrupt."""
         if {len(summary.outgoing), len(summary.incoming)} != {self._executor.parameters.shard_count + 1}:
             raise InvalidBlock(BlockReason.BAD_BODY, "a Summary has as many channels as there are chains")
         for header in headers:
@@ -79,16 +79,13 @@ class ShardJoin:
             headers[0].extra()
 
     def step(self, asked: Sequence[Part], nodes: bytes, requests: int) -> JoinStep:
-        """Takes in an answer, and says what to ask for next.
+        """Process a response and return the next requests, at most `requests` of them.
 
-        Args:
-            asked: what the answer is for; empty: there is none.
-            nodes: the answer, as `shard.sync.nodes.join` makes it.
-            requests: how many more may be sent.
+        `asked` lists the parts that were requested, and is empty if there is no response. `nodes` is encoded by `shard.sync.nodes.join`.
 
         Raises:
-            InvalidEncoding: the answer has something that nobody asked for.
-            InvalidBlock: the block names a state that is none.
+            InvalidEncoding: the response contains a node that was not requested.
+            InvalidBlock: the block's state is not a valid trie.
         """
         state = self._state
         assert state is not None, "begin comes first"
@@ -102,7 +99,7 @@ class ShardJoin:
         return JoinStep(tuple(state.next_requests(requests)), state.nodes, state.share, state.is_whole)
 
     def _count(self) -> bool:
-        """Adds up some balances. Returns whether it was the last of them."""
+        """Add the next batch of account balances to the supply. Return whether that was the last batch."""
         root = self._headers[0].state_root
         accounts = itertools.islice(self._executor.engine.iterate_accounts(root, self._counted), ACCOUNTS_PER_STEP)
         count = 0
@@ -111,7 +108,7 @@ class ShardJoin:
         return count < ACCOUNTS_PER_STEP
 
     def end(self) -> HeadInfo | None:
-        """Makes the block the newest one of the shard here, synced. None: this takes further calls, for the balances are added up first."""
+        """Make the target block the shard's durable head and return it. Return None while balances are still being summed: call again."""
         if not self._count():
             return None
         blocks = [self._block(header) for header in self._headers]

@@ -1,4 +1,4 @@
-"""Storage of contracts that move, at both ends: what of it is on its way, and copying it here."""
+"""Storage transfer for moving contracts: listing what will leave a shard, and copying what arrives."""
 
 from __future__ import annotations
 
@@ -15,11 +15,11 @@ from shard.sync.nodes import Part, split
 from shard.sync.storage import StorageCopy, is_whole
 
 COPIES_MAX = 4 * GROUP_MAX
-"""Contracts whose copies are remembered, so that the next copy of one costs only what has changed."""
+"""Maximum number of storage copies tracked. A tracked contract's next copy downloads only what has changed."""
 
 
 def leaving(executor: ShardExecutor) -> tuple[Leaving, ...]:
-    """Contracts that are about to leave a shard, as its newest final block has them."""
+    """Return the contracts that are about to leave the shard, as of its newest final block."""
     block, engine = executor.latest, executor.engine
     root = _state_root(block)
     found = []
@@ -36,36 +36,32 @@ def _state_root(block: StoredBlock) -> bytes:
 
 
 class StorageCopies:
-    """Of one shard's executor."""
+    """One shard executor's downloads of the storage of contracts that are moving to it."""
 
     def __init__(self, executor: ShardExecutor) -> None:
         self._executor = executor
         self._copies: dict[RequiredStorage, StorageCopy] = {}
-        """The newest last. A contract can have several at a time: its storage changes, and peers may name one that it never had."""
+        """Storage downloads in LRU order. A contract can have several, because its storage changes and peers may report false roots."""
 
     def under_way(self, block_hash: bytes | None) -> MovingStorage:
-        """What the shard lacks after a block. None: after the newest final one, and what is about to leave it then."""
+        """Return the storage that the shard is missing after a block. With None, use the final head and also list leaving contracts."""
         block = self._executor.latest if block_hash is None else self._executor.store.block(block_hash)
         if block is None:
             return MovingStorage((), ())
         database, read = self._executor.store.database, partial(self._executor.engine.storage, _state_root(block))
-        # a block is named only when its child could not be executed for lack of storage
+        # Callers name a block only when its child could not be executed because storage was missing.
         closed = required_storage(read, is_complete=block_hash is not None)
         arrived = tuple(one for one in closed if not is_whole(database, one.storage_root, one.code_hash))
         return MovingStorage(arrived, leaving(self._executor) if block_hash is None else ())
 
     def step(self, wanted: RequiredStorage, asked: Sequence[Part], nodes: bytes, requests: int, begins: bool) -> CopyStep:
-        """Takes in an answer about a contract, and says what to ask for next. See `StorageCopy.step`.
+        """Process a response for the contract `wanted`, and return the next requests, at most `requests` of them.
 
-        Args:
-            wanted: the contract.
-            asked: what the answer is for; empty: there is none.
-            nodes: the answer, as `shard.sync.nodes.join` makes it.
-            requests: how many more may be sent.
-            begins: nothing is under way any more.
+        `asked` lists the parts that were requested, and is empty if there is no response. `nodes` is encoded by `shard.sync.nodes.join`. A
+        true last argument forgets the outstanding requests of an earlier attempt.
 
         Raises:
-            InvalidEncoding: the answer has something that nobody asked for.
+            InvalidEncoding: the response contains a node that was not requested.
         """
         copy = self._copies.pop(wanted, None) or self._new_copy(wanted)
         self._copies[wanted] = copy
@@ -81,7 +77,7 @@ class StorageCopies:
         return copy.step(asked, found, requests)
 
     def _new_copy(self, wanted: RequiredStorage) -> StorageCopy:
-        """A new copy. It takes the place of a finished one of the same contract."""
+        """Create a storage download. It replaces a finished download of the same contract, and reuses its nodes."""
         before = next((one for one, copy in self._copies.items() if one.contract == wanted.contract and copy.is_done), None)
         finished = None if before is None else self._copies.pop(before)
         return StorageCopy(self._executor.store.database, wanted.storage_root, wanted.code_hash, finished)

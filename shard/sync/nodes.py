@@ -1,4 +1,4 @@
-"""What a state consists of: trie nodes and code by hash, each of which names what is below it."""
+"""The parts of a state (trie nodes and code, addressed by hash), their children, and their wire encoding."""
 
 from __future__ import annotations
 
@@ -14,31 +14,31 @@ from shard.engine.trie import expand
 
 EMPTY_CODE_HASH = keccak256(b"")
 _PLAIN_END = b"\xa0" + EMPTY_TRIE_ROOT + b"\xa0" + EMPTY_CODE_HASH
-"""How the leaf of an account without code and storage ends. Most leaves do, and need no decoding."""
+"""Suffix of the leaf of an account without code or storage. Most leaves have it, and need no decoding."""
 _LENGTH_BYTES = 3
 NODE_BYTES_MAX = 532
-"""A trie node with 16 hashes below it. Code may be longer, and whoever deploys it decides what it looks like."""
+"""Size of the largest trie node, a branch with 16 hashes. Code may be longer, and its deployer can make it look like a node."""
 
 
 class Kind(IntEnum):
-    """What is stored under a hash."""
+    """The kind of data stored under a hash."""
 
     ACCOUNTS = 0
-    """A node of the trie of accounts."""
+    """A node of the account trie."""
     STORAGE = 1
-    """A node of an account's storage."""
+    """A node of an account's storage trie."""
     CODE = 2
 
 
 Part = tuple[int, bytes]
-"""A `Kind` and a hash: one node or code."""
+"""A reference to one trie node or contract code: (`Kind`, hash)."""
 
 
 def parts_below(kind: int, data: bytes) -> list[Part]:
-    """What a node refers to, in the order of the keys. `data` is what its hash stands for.
+    """Return the parts that the trie node `data` refers to, in key order.
 
     Raises:
-        InvalidEncoding: it is no trie node; then whoever finalized the state made it so.
+        InvalidEncoding: `data` is not a trie node. The committee that finalized the state is at fault, not the sender.
     """
     if kind == Kind.CODE or (kind == Kind.ACCOUNTS and data.endswith(_PLAIN_END)):
         return []
@@ -76,7 +76,7 @@ def _collect(kind: int, item: Sequence[bytes | list[bytes]], found: list[Part]) 
 
 
 def _refer(kind: int, child: bytes | list[bytes], found: list[Part]) -> None:
-    """A child is named by its hash, or is here itself where that is shorter."""
+    """Collect a child reference, which is either a hash or a short node embedded in its parent."""
     if isinstance(child, bytes):
         found.append(_part(kind, child))
     else:
@@ -90,16 +90,12 @@ def _part(kind: int, key: bytes) -> Part:
 
 
 def join(nodes: Sequence[bytes]) -> bytes:
-    """Nodes as they travel: the length of each, in three bytes, before it."""
+    """Encode nodes for the wire, each prefixed with its length in three bytes."""
     return b"".join([len(node).to_bytes(_LENGTH_BYTES, "big") + node for node in nodes])
 
 
 def split(joined: bytes) -> list[bytes]:
-    """The nodes of `join`.
-
-    Raises:
-        InvalidEncoding: the last one is cut short.
-    """
+    """Decode a sequence of length-prefixed nodes. Raise `InvalidEncoding` if the last one is truncated."""
     nodes, at = [], 0
     while at < len(joined):
         first = at + _LENGTH_BYTES

@@ -1,4 +1,4 @@
-"""Reading a state out for a peer."""
+"""Reads trie nodes and code for a peer that is syncing state."""
 
 from __future__ import annotations
 
@@ -8,19 +8,15 @@ from primitives.errors import InvalidEncoding
 from shard.sync.nodes import Part, parts_below
 
 NODES_PER_PAUSE = 512
-"""Nodes read before block work may go first again: some 10 ms."""
+"""Number of nodes read, in about 10 ms, before yielding to block execution."""
 
 
 def read_parts(
     read: Callable[[bytes], bytes | None], wanted: Sequence[Part], bytes_max: int, pause: Callable[[], None] = lambda: None
 ) -> list[bytes]:
-    """The wanted nodes, each followed by all below it, as far as they are here and fit. Each comes once, and the first always fits.
+    """Return the `wanted` nodes, each followed by its subtree, up to `bytes_max` in total. The first node is always included.
 
-    Args:
-        read: a stored node or code by its hash.
-        wanted: where to begin.
-        bytes_max: of all nodes together.
-        pause: lets block work go first.
+    `read` looks up a node or code by hash. Missing and repeated nodes are skipped. `pause` lets block execution go first.
     """
     open_parts, seen = list(reversed(wanted)), set()
     found: list[bytes] = []
@@ -42,5 +38,5 @@ def read_parts(
         try:
             open_parts.extend(reversed(parts_below(part[0], data)))
         except InvalidEncoding:
-            continue  # a corrupted shard named it as a node: whoever asks sees that it is none
+            continue  # a corrupted shard referenced this as a node: the requester will see that it is not one
     return found

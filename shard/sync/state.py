@@ -1,7 +1,7 @@
-"""Storing a state that comes in parts from anybody: every node proves itself by its hash, which the one above it names.
+"""Downloads a state trie from untrusted peers. Each node is verified against the hash in its parent.
 
-A node is stored only when all below it is. So whatever is stored is whole, and after a crash or a change of target only what is
-missing is asked for. Anybody can deploy code that equals a trie node. So parts are told apart by kind and hash, and short code is marked.
+A node is stored only after its whole subtree. So after a crash or a change of target, only missing nodes are requested. Anybody can deploy
+code that equals a trie node, so parts are identified by kind and hash, and short code is marked as code.
 """
 
 from __future__ import annotations
@@ -16,42 +16,42 @@ from shard.executor.schema import CODE_TABLE, STATE_TABLE
 from shard.sync.nodes import NODE_BYTES_MAX, Kind, Part, parts_below
 
 PARTS_PER_REQUEST_MAX = 32
-"""Each comes with all below it, so a few fill an answer. The others wait for it and cannot be asked for elsewhere."""
+"""Maximum number of subtrees per request. A few fill a response, and the rest cannot be requested elsewhere until it arrives."""
 ALONE_PER_REQUEST_MAX = 256
 
 
 @dataclass(slots=True)
 class _Missing:
     share: float
-    """Part of all accounts that is below it."""
+    """Estimated fraction of all accounts that lie below this node."""
     is_requested: bool = False
 
 
 @dataclass(slots=True)
 class _Open:
-    """A node that came, and below which something is missing."""
+    """A downloaded trie node whose subtree is still incomplete."""
 
     data: bytes
     missing: int
 
 
 class StateSync:
-    """One state on its way into a database."""
+    """The download of one state trie into a database."""
 
     def __init__(self, database: Database, root: bytes, has_older: bool = False) -> None:
-        """`root` is the state root. `has_older`: a state of this shard is whole here, so most of this one is, too."""
+        """Start downloading state `root`. `has_older` means that an earlier state is fully stored, so most nodes are present."""
         self._database, self._has_older = database, has_older
         self._missing: dict[Part, _Missing] = {}
-        """The newest are asked for first, so that few nodes are open at a time."""
+        """Parts that still have to be downloaded. The newest are requested first, so that few subtrees are incomplete at a time."""
         self._open: dict[Part, _Open] = {}
         self._above: dict[Part, list[Part]] = {}
-        """By missing part: the open nodes that name it."""
+        """For each missing part, the downloaded nodes that refer to it."""
         self._marked: set[bytes] = set()
-        """Hashes of what is stored as code alone, as far as it has mattered."""
+        """Hashes seen so far that are stored only as code, not as trie nodes."""
         self.nodes = 0
-        """Nodes taken in."""
+        """Number of nodes received so far."""
         self.share = 0.0
-        """Part of all accounts that is here."""
+        """Estimated fraction of all accounts downloaded so far."""
         top = (int(Kind.ACCOUNTS), root)
         if self._is_stored(top):
             self.share = 1.0
@@ -60,16 +60,16 @@ class StateSync:
 
     @property
     def is_whole(self) -> bool:
-        """Whether all is stored."""
+        """Whether the whole state is stored."""
         return not self._missing and not self._open
 
     def reset_requests(self) -> None:
-        """No answer comes any more to what was asked for."""
+        """Forget all outstanding requests, so that their parts are requested again."""
         for wanted in self._missing.values():
             wanted.is_requested = False
 
     def next_requests(self, requests: int) -> list[tuple[Part, ...]]:
-        """What to ask for next, in at most so many requests."""
+        """Return the parts to request next, split into at most `requests` batches."""
         free = [part for part, wanted in reversed(self._missing.items()) if not wanted.is_requested]
         most = ALONE_PER_REQUEST_MAX if self._has_older else PARTS_PER_REQUEST_MAX
         size = min(most, max(1, -(-len(free) // max(1, requests))))
@@ -79,21 +79,21 @@ class StateSync:
         return [tuple(map(self._requested_as, chosen[at : at + size])) for at in range(0, len(chosen), size)]
 
     def _requested_as(self, part: Part) -> Part:
-        """With all below it, or as if it were code: then it comes alone. What is below a changed node is mostly here."""
+        """Return how to request a part. With an older state stored, request account nodes as code, which omits their subtrees."""
         kind, key = part
         return (int(Kind.CODE), key) if self._has_older and kind == Kind.ACCOUNTS else part
 
     def receive(self, requested: Sequence[Part], nodes: Sequence[bytes]) -> None:
-        """What came for a request. Of what did not come, the next `next_requests` tells again.
+        """Store the response to a request. Parts that it lacks are requested again later.
 
         Raises:
-            InvalidEncoding: a node that nobody named: all before it is kept.
-            InvalidBlock: BAD_STATE_ROOT: the state names something that is no node. Whoever sent that is not to blame.
+            InvalidEncoding: a node was not requested. The nodes before it are stored.
+            InvalidBlock: BAD_STATE_ROOT: the state refers to data that is not a trie node. The sender is not at fault.
         """
         writes: dict[Part, bytes] = {}
         try:
             if nodes and keccak256(nodes[0]) not in {key for _, key in requested}:
-                raise InvalidEncoding(EncodingReason.MALFORMED, "the answer does not begin with what was asked for")
+                raise InvalidEncoding(EncodingReason.MALFORMED, "the response does not start with a requested node")
             for data in nodes:
                 self._receive_one(data, writes)
         finally:
@@ -125,8 +125,8 @@ class StateSync:
             for part in wanted:
                 self._receive_part(part, data, writes)
         elif not any(part in self._open or part in writes or self._is_stored(part) for part in parts):
-            raise InvalidEncoding(EncodingReason.MALFORMED, f"nobody asked for node 0x{key.hex()}")
-        # else it came for another request, too
+            raise InvalidEncoding(EncodingReason.MALFORMED, f"unrequested node 0x{key.hex()}")
+        # Otherwise it already arrived in another response.
 
     def _receive_part(self, part: Part, data: bytes, writes: dict[Part, bytes]) -> None:
         try:
@@ -153,7 +153,7 @@ class StateSync:
             self._close(part, data, writes)
 
     def _close(self, part: Part, data: bytes, writes: dict[Part, bytes]) -> None:
-        """All below a node is here: it is written, and with it those above it that waited for it alone."""
+        """Write a node whose subtree is complete, and every ancestor that was waiting only for it."""
         whole = [(part, data)]
         while whole:
             part, data = whole.pop()
@@ -166,7 +166,7 @@ class StateSync:
                     whole.append((above, held.data))
 
     def _is_stored(self, part: Part) -> bool:
-        """Whether a part is here, with all below it."""
+        """Return whether a part and its whole subtree are stored."""
         kind, key = part
         if self._database.get(STATE_TABLE + key) is None:
             return False

@@ -1,8 +1,8 @@
-"""The storage and code of a contract that moves here: by hash, from anybody who has them.
+"""Downloads the storage and code of a contract that is moving to this shard, by hash, from any peer.
 
-All nodes are looked through from the top. What is here already is read, and the rest is asked for. So it goes on after a crash, and what
-changes while the contract is still at home costs only what differs. Code that somebody deployed here may equal a node. So a node that is
-stored says nothing about those below it, and a mark says that all are here.
+The trie is walked from the root: stored nodes are read, and the others are requested. So a copy resumes after a crash, and later changes on
+the source shard cost only the difference. Deployed code may equal a trie node, so a stored node proves nothing about its subtree. A
+separate marker records that the whole trie is stored.
 """
 
 from __future__ import annotations
@@ -19,68 +19,65 @@ from shard.sync.canonical import ROOT, nodes_below
 from shard.sync.nodes import EMPTY_CODE_HASH, Kind, Part
 
 CODE_BYTES_MAX = 24_576
-"""EIP-170."""
+"""Maximum size of a contract's code (EIP-170)."""
 STORAGE_NODES_MAX = 6 * 65_536
-"""A trie has 1.4 nodes for each slot, so this is four times what a move may take along."""
+"""Maximum number of trie nodes per copied contract. At 1.4 nodes per slot, this is four times the storage that a move allows."""
 NODES_PER_STEP_MAX = 1_024
-"""Nodes that are here and looked through between two answers: some 10 ms."""
+"""Maximum number of locally stored nodes walked per step, which takes about 10 ms."""
 PARTS_PER_REQUEST_MAX = 32
 
 
 def is_whole(database: Database, storage_root: bytes, code_hash: bytes) -> bool:
-    """Whether a contract can run here: its code and all of its storage are stored."""
+    """Return whether a contract's code and whole storage are stored, so that it can run on this node."""
     has_code = code_hash == EMPTY_CODE_HASH or database.get(STATE_TABLE + code_hash) is not None
     return has_code and (storage_root == EMPTY_TRIE_ROOT or database.get(WHOLE_TABLE + storage_root) is not None)
 
 
 class StorageCopy:
-    """One contract on its way into a database."""
+    """The download of one contract's storage and code into a database."""
 
     def __init__(self, database: Database, storage_root: bytes, code_hash: bytes, before: StorageCopy | None = None) -> None:
-        """`before` is a finished copy of the same contract as it was earlier."""
+        """Start the download. `before` is a finished download of an earlier state of the same contract, if there is one."""
         self._database, self._root = database, storage_root
         self._known: dict[bytes, int] = {} if before is None else before._whole()
-        """Nodes that are here with all below them, as `_name` calls them, and the place of each (`shard.sync.canonical`)."""
+        """Nodes whose whole subtree is stored, keyed by `_name`, each with its position code (see `shard.sync.canonical`)."""
         self._seen: dict[bytes, int] = {}
         self._unread: dict[Part, None] = {}
-        """Parts that may be here. The newest are read first."""
+        """Parts that have yet to be looked up in the local database. The newest are read first."""
         self._missing: dict[Part, bool] = {}
-        """Parts that are not, and whether they were asked for. The newest are asked for first, so that few are open at a time."""
+        """Parts to download, and whether each is requested. The newest go first, so that few subtrees are incomplete at a time."""
         self._is_refused = self.is_done = False
         self.nodes = 0
-        """Nodes and code that came from elsewhere."""
+        """Number of trie nodes and code blobs received from peers."""
         if storage_root != EMPTY_TRIE_ROOT and database.get(WHOLE_TABLE + storage_root) is None:
             self._find((int(Kind.STORAGE), storage_root))
         if code_hash != EMPTY_CODE_HASH:
             self._find((int(Kind.CODE), code_hash))
 
     def _whole(self) -> dict[bytes, int]:
-        """What the next copy of the same contract need not look through again."""
+        """Return the verified nodes that the next download of the same contract can skip."""
         found = self._known | self._seen
         return found if self.is_done and len(found) <= STORAGE_NODES_MAX // 2 else {}
 
     def reset_requests(self) -> None:
-        """No answer comes any more to what was asked for."""
+        """Forget all outstanding requests, so that their parts are requested again."""
         self._missing = dict.fromkeys(self._missing, False)
 
     def end_request(self, requested: Sequence[Part]) -> None:
-        """A request has ended. The next `step` asks again for what did not come."""
+        """Mark a request as finished, so that the next `step` requests its missing parts again."""
         self._missing |= {part: False for part in requested if part in self._missing}
 
     def step(self, requested: Sequence[Part], nodes: Sequence[bytes], requests: int) -> CopyStep:
-        """Takes in an answer, and says what to ask for next.
+        """Process a response and return the next requests, at most `requests` of them.
 
-        Args:
-            requested: what the answer is for; empty: there is none.
-            nodes: the answer; empty: whoever was asked does not have it.
-            requests: how many more may be sent.
+        `requested` is empty if there is no response. `nodes` is empty if the peer does not have the data.
 
         Raises:
-            InvalidEncoding: the answer has something that nobody asked for. All before it is kept.
+            InvalidEncoding: the response contains a node that was not requested. The nodes before it are stored.
         """
         try:
             if nodes and keccak256(nodes[0]) not in {key for _, key in requested}:
-                raise InvalidEncoding(EncodingReason.MALFORMED, "the answer does not begin with what was asked for")
+                raise InvalidEncoding(EncodingReason.MALFORMED, "the response does not start with a requested node")
             self._receive(nodes)
         finally:
             self.end_request(requested)
@@ -109,7 +106,7 @@ class StorageCopy:
                 parts = [(int(kind), key) for kind in (Kind.STORAGE, Kind.CODE)]
                 missing = [part for part in parts if part in self._missing or part in self._unread]
                 if not missing and not any(_name(part) in self._seen or _name(part) in self._known for part in parts):
-                    raise InvalidEncoding(EncodingReason.MALFORMED, f"nobody asked for node 0x{key.hex()}")
+                    raise InvalidEncoding(EncodingReason.MALFORMED, f"unrequested node 0x{key.hex()}")
                 for part in missing:
                     self._missing.pop(part, None)
                     self._unread.pop(part, None)
@@ -122,7 +119,7 @@ class StorageCopy:
             self._database.write_batch(writes, sync=False)
 
     def _read_local(self) -> None:
-        """Reads some of the nodes that may be here."""
+        """Look up a batch of pending parts in the local database, and mark the absent ones for download."""
         for _ in range(NODES_PER_STEP_MAX):
             if not self._unread or self._is_refused:
                 return
@@ -134,7 +131,7 @@ class StorageCopy:
                 self._open(part, data)
 
     def _open(self, part: Part, data: bytes) -> None:
-        """Finds what is below a node. What its hash proves and no storage has comes from a corrupted source, not from whoever sent it."""
+        """Queue a node's children. An invalid node aborts the copy: it matches its hash, so the source shard is corrupt, not the sender."""
         if part[0] == Kind.CODE:
             self._is_refused |= len(data) > CODE_BYTES_MAX
             return
@@ -147,13 +144,13 @@ class StorageCopy:
             self._find((int(Kind.STORAGE), key), place)
 
     def _find(self, part: Part, place: int = ROOT) -> None:
-        """A part that belongs to the contract."""
+        """Queue a part of the contract for lookup, unless it was already seen at this position."""
         name = _name(part)
         known = self._seen.get(name, self._known.get(name))
         if known is not None:
             if known in (place, place | 1):
                 return
-            # The same node below another number of nibbles has keys of another length. At the same one it may have to be a branch now.
+            # The same node at another depth would give keys of another length. At the same depth, it may now have to be a branch.
             self._is_refused |= known | 1 != place
         self._seen[name] = place
         if part not in self._missing:
@@ -162,5 +159,5 @@ class StorageCopy:
 
 
 def _name(part: Part) -> bytes:
-    """Code may equal a node."""
+    """Return a part's dictionary key. Code gets a suffix, because it may have the same hash as a trie node."""
     return part[1] + b"c" if part[0] == Kind.CODE else part[1]

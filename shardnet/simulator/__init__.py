@@ -1,10 +1,13 @@
-"""A whole network in one process on simulated time: the second driver of `node.core` (design page ARCHITECTURE, Pure core).
+"""A deterministic simulator that runs a whole network in one process (docs/contributing/testing.md#simulated-networks).
 
-- `world`: the heap of events, the network, and what happens when; `faults`: what goes wrong
-- `node`: one simulated node: core, store, executors, crash and restart
-- `storage`: databases that lose what was not synced
-- `signatures`: keys, real or a deterministic stand-in; `workload`: what users send
-- `checks`: what must hold after every event
+`run` simulates one seed and returns a report. Tests script a `World` directly. `drawn` derives a whole network from a seed, and `seeds`
+runs many of those.
+
+`world` orders all events on a simulated clock, and `faults` delays and drops messages. Each `node` drives the real `node.core` over
+in-memory `storage` and `executors`, and sees the world only through `environment`. `workload` and `stakers` play the users. After every
+turn, `checks` tests the invariants on all honest nodes.
+
+All randomness comes from the seed, and nothing reads a real clock. So the same arguments always give the same digest.
 """
 
 from shardnet.simulator.faults import FAULTS

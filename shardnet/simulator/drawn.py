@@ -1,4 +1,4 @@
-"""Networks drawn from their seed: who breaks the rules, how long epochs are, whose committee changes, and what is a stand-in."""
+"""Random network configurations derived from a seed: misbehaving nodes, epoch length, committee changes and executors."""
 
 from __future__ import annotations
 
@@ -10,18 +10,18 @@ from primitives.parameters import Parameters
 from shardnet.simulator.world import NODES_PER_NEWCOMER, QUICK_ECONOMY, SimulationReport, World, newest_parameters, play
 
 REAL_EVERY_SEEDS = 250
-"""One seed in so many runs on real signatures and the reference EVM."""
+"""One in this many seeds runs with real BLS signatures and the reference EVM."""
 EPOCHS = (60, 60, 12, 8)
-"""Beacon heights of an epoch; the short ones are passed within a run."""
+"""Epoch lengths to choose from, in beacon blocks. The short ones end within a run."""
 CHANGES_SHARE = 0.5
-"""Of networks with short epochs: those whose committee changes for epoch 1."""
+"""Probability that a network with short epochs changes its committee for epoch 1."""
 SAMPLED_SHARE = 0.8
-"""Of the other networks with short epochs: those with sampled committees. They follow the newest rules, and nodes follow their seats."""
+"""Probability that a short-epoch network without a scripted committee change uses sampled committees and the newest rules."""
 
 
 @dataclass(frozen=True, slots=True)
 class DrawnNetwork:
-    """What a seed draws."""
+    """The network configuration that a seed selects at random."""
 
     personas: dict[int, str]
     epoch_length: int
@@ -37,13 +37,13 @@ class DrawnNetwork:
 
 
 def draw_personas(rng: random.Random, nodes: int) -> dict[int, str]:
-    """Draws personas for fewer than a third of the nodes, often for none."""
+    """Assign random misbehaviours to fewer than a third of the nodes, often to none."""
     count = rng.randint(0, (nodes - 1) // 3)
     return {index: rng.choice(PERSONA_NAMES) for index in sorted(rng.sample(range(nodes), count))}
 
 
 def draw(seed: int, nodes: int) -> DrawnNetwork:
-    """What a seed draws for so many validators."""
+    """Return the random configuration that `seed` selects for a network of `nodes` validators."""
     rng = random.Random(f"drawn {seed}")
     personas = draw_personas(rng, nodes)
     epoch_length, second = rng.choice(EPOCHS), None
@@ -51,17 +51,13 @@ def draw(seed: int, nodes: int) -> DrawnNetwork:
         leaving = rng.choice([node for node in range(nodes) if node not in personas])
         if 3 * len(personas) < nodes - 1:
             second = frozenset(range(nodes)) - {leaving}
-    # four seats bear one that breaks the rules
+    # A committee of four seats tolerates only one misbehaving validator.
     is_sampled = epoch_length < max(EPOCHS) and second is None and len(personas) <= 1 and rng.random() < SAMPLED_SHARE
     return DrawnNetwork(personas, epoch_length, second, seed % REAL_EVERY_SEEDS == 0, is_sampled)
 
 
 def run_drawn(seed: int, nodes: int = 7, shards: int = 2, views: int = 60, faults: str = "standard") -> SimulationReport:
-    """As `run`, of the network that a seed draws.
-
-    Raises:
-        AssertionError: a node met a bug; its notes tell how to run this again.
-    """
+    """Simulate the random network that `seed` selects. A node's bug raises `AssertionError`, with the replay command as a note."""
     drawn = draw(seed, nodes)
     parameters = Parameters(shard_count=shards, epoch_length=drawn.epoch_length)
     if drawn.is_sampled:

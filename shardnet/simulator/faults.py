@@ -1,4 +1,4 @@
-"""What goes wrong in a simulated network: by profile, and by script."""
+"""Fault profiles, and the model of a lossy network (docs/contributing/testing.md#fault-profiles)."""
 
 from __future__ import annotations
 
@@ -6,34 +6,34 @@ from dataclasses import dataclass
 from random import Random
 
 HEALED_DELAY_MS = (2, 40)
-"""Delay of messages once the faults have ended."""
+"""Range of message delays once the faults have ended."""
 SLOW_FACTOR = 10
 
 
 @dataclass(frozen=True, slots=True)
 class Faults:
-    """A profile of what goes wrong, until two thirds of the views are done."""
+    """A profile of network faults and crashes. They are active for the first two thirds of a run's views."""
 
     loss: float = 0.0
-    """Share of messages lost."""
+    """Fraction of messages that are lost."""
     delay_ms: tuple[int, int] = (2, 10)
-    """Drawn for each message, so that messages overtake one another."""
+    """Range from which each message's delay is drawn, so that messages can arrive out of order."""
     slow: float = 0.0
-    """Share of messages ten times slower."""
+    """Fraction of messages that are ten times slower."""
     duplicates: float = 0.0
-    """Share of gossip that arrives twice."""
+    """Fraction of gossip messages that arrive twice."""
     crashes: int = 0
-    """Half of them between two effects of a turn, the others at any moment; what was not synced is lost."""
+    """Number of node crashes, which lose unsynced writes. Half happen in the middle of a turn, the others at any time."""
     down_ms: tuple[int, int] = (2000, 15_000)
-    """How long a crashed node is away."""
+    """Range of a crashed node's downtime."""
     partitions: int = 0
-    """Times at which the network falls into two parts for a while."""
+    """Number of times that the network temporarily splits in two."""
     cuts: int = 0
-    """Times at which a link carries nothing one way for a while."""
+    """Number of times that a link temporarily drops all messages in one direction."""
     slow_links: int = 0
-    """Times at which a link is ten times slower one way for a while."""
+    """Number of times that a link is temporarily ten times slower in one direction."""
     skew_ms: int = 0
-    """Every node's clock is wrong by up to this, forward or back."""
+    """Maximum error of each node's wall clock, in either direction."""
 
 
 FAULTS = {
@@ -46,20 +46,20 @@ FAULTS = {
 
 
 class NetworkModel:
-    """The fate of each message, drawn from the world's one source of chance."""
+    """Decides each message's delay, loss or duplication, using the simulation's single random generator."""
 
     def __init__(self, faults: Faults, rng: Random) -> None:
         self.faults, self._rng = faults, rng
         self.is_healed = False
         self.island: frozenset[int] = frozenset()
-        """Nodes that the others cannot reach now."""
+        """Nodes that are currently partitioned from the others."""
         self.cut: set[tuple[int, int]] = set()
-        """Links (from, to) that carry nothing."""
+        """Links (from, to) that currently drop all messages."""
         self.slowed: set[tuple[int, int]] = set()
         """Links (from, to) that are ten times slower."""
 
     def delays(self, source: int, target: int) -> list[int]:
-        """Delay in ms of each copy of a gossiped message that arrives."""
+        """Return the delay in ms of each copy of a gossip message that arrives: none, one or two."""
         first = self.delay(source, target)
         again = None
         if not self.is_healed and self._rng.random() < self.faults.duplicates:
@@ -67,7 +67,7 @@ class NetworkModel:
         return [delay for delay in (first, again) if delay is not None]
 
     def delay(self, source: int, target: int) -> int | None:
-        """Delay of one message in ms; None when it is lost."""
+        """Return one message's delay in ms, or None if it is lost."""
         if self.is_healed:
             return self._draw(*HEALED_DELAY_MS)
         if (source in self.island) != (target in self.island) or (source, target) in self.cut or self._rng.random() < self.faults.loss:
@@ -77,7 +77,7 @@ class NetworkModel:
         return delay * SLOW_FACTOR if is_slow else delay
 
     def _draw(self, least: int, most: int) -> int:
-        """What `Random.randint` draws, by the same bits, in one call instead of three: every message asks."""
+        """Return the same value as `Random.randint`, with less call overhead, because this runs for every message."""
         count = most - least + 1
         bits, draw = count.bit_length(), self._rng.getrandbits
         drawn = draw(bits)
@@ -86,7 +86,7 @@ class NetworkModel:
         return least + drawn
 
     def heal(self) -> None:
-        """Ends all faults."""
+        """End all network faults."""
         self.is_healed, self.island = True, frozenset()
         self.cut.clear()
         self.slowed.clear()

@@ -1,4 +1,4 @@
-"""One simulated node: the real core over databases in memory, real executors, and a driver on simulated time."""
+"""A simulated node: the real core over in-memory databases, driven on simulated time."""
 
 from __future__ import annotations
 
@@ -34,18 +34,18 @@ from shardnet.simulator.executors import Disk, Executor
 from shardnet.simulator.storage import CrashingDatabase, SimulatedStore
 
 SYNC_MS = 3
-"""Simulated time of a synced write."""
+"""Simulated duration of a synced write."""
 EXECUTION_MS = (2, 25)
-"""Simulated time of each piece of an executor's work, drawn between these."""
+"""Range from which the simulated duration of each executor job is drawn."""
 WITHDRAWAL_MS = 2
-"""Simulated time until an execution that is withdrawn has ended."""
+"""Simulated time that it takes to cancel a block's execution."""
 LOOP_MS = 20
-"""How often a node looks at what has come from the network; all of it is one turn, as in the daemon."""
+"""Interval at which a node drains its inbox of network messages. As in the daemon, each batch is one turn."""
 
 
 @dataclass(slots=True, eq=False)
 class _Job:
-    """Something given to an executor."""
+    """A job queued on a simulated executor."""
 
     effect: Any
     cost_ms: int
@@ -53,7 +53,7 @@ class _Job:
 
 
 class _Link:
-    """A simulated executor as the rest of a node asks it; nothing ever waits."""
+    """Adapts a simulated executor to the node's asynchronous request interface. Requests complete without suspending."""
 
     def __init__(self, executor: Executor) -> None:
         self._executor = executor
@@ -89,11 +89,11 @@ class _Link:
             case reads.Account(bytes() as root, address):
                 nonce, balance = executor.account(address, root)
                 return AccountView(nonce, big(balance), b"")
-        raise AssertionError(f"the simulation asks for no {type(request).__name__}")
+        raise AssertionError(f"the simulator does not support {type(request).__name__}")
 
 
 def _finish(coroutine: Coroutine[Any, Any, Result]) -> Result:
-    """Result of a coroutine that waits for nothing."""
+    """Run a coroutine that never suspends, and return its result."""
     try:
         coroutine.send(None)
     except StopIteration as stop:
@@ -103,44 +103,44 @@ def _finish(coroutine: Coroutine[Any, Any, Result]) -> Result:
 
 
 class SimulatedNode:
-    """Number `index` of a world."""
+    """One node of a simulated network: the real core with simulated storage, executors and clocks."""
 
     def __init__(self, world: Environment[SimulatedNode], index: int, shards: Collection[int], *, is_validator: bool) -> None:
-        """`shards` are those it hosts; a node that is no validator follows and does not vote."""
+        """Create a node that hosts `shards`. A node that is not a validator follows the chains without voting."""
         self.world, self.index, self.name = world, index, f"node-{index}"
         self.validator = index if is_validator else None
-        """That it runs from its next start on, by registry index."""
+        """Registry index of the validator that this node runs from its next start on, or None."""
         self.store = SimulatedStore()
         self.disks: dict[int, Disk] = {shard: world.new_disk(shard, index) for shard in shards}
         self.executors: dict[int, Executor] = {}
         self.persona_type: type[Persona] | None = None
-        """How it breaks the rules. None: it is honest."""
+        """The misbehaviour that this node plays, or None if it is honest."""
         self.persona: Persona | None = None
-        """Made anew at each start, as in the daemon."""
+        """The running instance of `persona_type`. As in the daemon, each start creates a new one."""
         self.is_alive = False
         self.boot = 0
         self.skew_ms = 0
-        """How far ahead its wall clock is."""
+        """Offset by which this node's wall clock is ahead of simulated time."""
         self._armed_crash: tuple[int | None, int] | None = None
         self._inbox: list[fx.Event] = []
-        """What has come from the network since the node last looked."""
+        """Network events received since the inbox was last drained."""
         self._turns: deque[Callable[[], list[fx.Effect]]] = deque()
-        """What waits while an earlier turn's records are being synced."""
+        """Turns that wait while an earlier turn's records are being synced."""
         self._is_busy = False
         self._tick_ms: int | None = None
         self.follows_seats = False
-        """Whether it runs only the shards that its validator has a seat on."""
+        """Whether the node hosts only the shards on which its validator has a seat."""
         self.join_ms = 0
-        """Simulated time that it takes to get the state of a shard from others."""
+        """Simulated time that it takes to download a shard's state from peers."""
         self._rotated_at: BeaconState | None = None
-        """The final beacon state that it looked at last."""
+        """The final beacon state for which the hosted shards were last updated."""
         self._jobs: dict[int, deque[_Job]] = {}
-        """By shard, what its executor, which does one thing after another, was given and has not done."""
+        """Each shard executor's queue of unfinished jobs. An executor runs one job at a time."""
 
-    # -- life
+    # -- lifecycle
 
     def start(self) -> None:
-        """Opens what is on disk and takes part."""
+        """Start the node from the contents of its disks."""
         world, genesis = self.world, self.world.genesis
         self.is_alive, self.boot = True, self.boot + 1
         self._is_busy, self._tick_ms = False, None
@@ -173,42 +173,40 @@ class SimulatedNode:
         self._take_turn(self.core.start)
 
     def crash(self) -> None:
-        """What was written last and not synced is lost."""
+        """Stop the node abruptly, losing a random suffix of its unsynced writes."""
         self.is_alive = False
         databases: list[Disk | CrashingDatabase] = [self.store.database, *self.disks.values()]
         for database in databases:
             database.crash(self.world.rng.randint(0, database.unsynced))
 
     def arm_crash(self, effects_kept: int | None, down_ms: int) -> None:
-        """Has it crash in the next turn that writes what must be synced.
+        """Make the node crash in its next turn with a durable write, and stay down for `down_ms`.
 
-        Args:
-            effects_kept: effects of that turn that are carried out; None: it crashes before all is synced.
-            down_ms: how long it is away.
+        The crash comes after `effects_kept` of that turn's effects, or before the write is synced if that is None.
         """
         self._armed_crash = (effects_kept, down_ms)
 
     def disarm_crash(self) -> None:
-        """Takes back its `arm_crash`."""
+        """Cancel a crash that `arm_crash` has scheduled."""
         self._armed_crash = None
 
     def _clocks(self) -> fx.Now:
         return fx.Now(self.world.now_ms, self.world.genesis.timestamp * 1000 + self.world.now_ms + self.skew_ms)
 
     def later(self, delay_ms: int, action: Any, *arguments: Any) -> None:
-        """Does something unless the node has crashed meanwhile."""
+        """Schedule `action` after `delay_ms`. It is skipped if the node crashes in the meantime."""
         boot = self.boot
         self.world.at(self.world.now_ms + delay_ms, lambda: self.is_alive and self.boot == boot and action(*arguments))
 
     # -- turns
 
     def receive(self, event: fx.Event) -> None:
-        """One event."""
+        """Handle one event in a turn of its own."""
         if self.is_alive:
             self._take_turn(lambda: self.core.handle(event, self._clocks()))
 
     def enqueue(self, event: fx.Event) -> None:
-        """A message from the network, looked at when the loop comes round."""
+        """Queue a network event until the node next drains its inbox."""
         if self.is_alive:
             if not self._inbox:
                 self.later(LOOP_MS - self.world.now_ms % LOOP_MS, self._drain_inbox)
@@ -219,7 +217,7 @@ class SimulatedNode:
         self._take_turn(lambda: self._handle_all(events))
 
     def _handle_all(self, events: list[fx.Event]) -> list[fx.Effect]:
-        """Tells the core, but for gossiped transactions: those are submitted after the turn, as the daemon's admission does."""
+        """Pass events to the core. Gossiped transactions are instead submitted after the turn, as the daemon's admission does."""
         others: list[fx.Event] = []
         admitted: list[fx.Effect] = []
         for event in events:
@@ -234,27 +232,27 @@ class SimulatedNode:
         return effects + admitted
 
     def submit(self, shard: int, raw: bytes, *, is_local: bool) -> None:
-        """A transaction of a user here, or one a peer gossiped."""
+        """Submit a transaction from a local user or from a peer's gossip."""
         if self.is_alive:
             self._take_turn(lambda: self._submit(shard, raw, is_local))
 
     def instruct(self, instruction: Instruction) -> None:
-        """Something that the validator here wants of the beacon chain."""
+        """Submit a local validator's instruction for the beacon chain."""
         self._take_turn(lambda: self.core.submit_instruction(instruction, self._clocks()))
 
     def accuse(self, evidence: Evidence) -> None:
-        """Evidence of a client here."""
+        """Submit slashing evidence, as a client of this node would."""
         self._take_turn(lambda: self.core.submit_evidence(evidence, self._clocks()))
 
     def _submit(self, shard: int, raw: bytes, is_local: bool) -> list[fx.Effect]:
         transaction, sender = self.world.transaction(raw)
-        # the executor may be a block ahead of what the core has heard
+        # The executor may be one block ahead of the core.
         head = self.core.shards[shard].tree.head.info.root
         submission = Submission(transaction, Address(sender), *self.executors[shard].account(sender, head), is_local)
         return self.core.submit(shard, head, (submission,), self._clocks())[1]
 
     def _take_turn(self, turn: Callable[[], list[fx.Effect]]) -> None:
-        """Turns follow one another; the next begins when what the last one wrote is synced and its effects are carried out."""
+        """Queue a turn. It runs once the previous turn's writes are synced and its effects are applied."""
         self._turns.append(turn)
         if not self._is_busy:
             self._run_turns()
@@ -308,7 +306,7 @@ class SimulatedNode:
             self.later(due - now_ms, self._tick, due)
 
     def _rotate_shards(self) -> None:
-        """Takes up the shards that its validator is to serve, and gives up those that others have taken over."""
+        """Start hosting the shards on which the validator has a seat, and release those that a new committee has taken over."""
         state = self.core.beacon.final_state
         if state is None or state is self._rotated_at:
             return
@@ -387,14 +385,14 @@ class SimulatedNode:
 
     def _work_on(self, shard: int, effect: fx.Effect | BuildBoth) -> None:
         if shard not in self.executors:
-            return  # given up in the same turn
+            return  # the shard was released in the same turn
         jobs = self._jobs.setdefault(shard, deque())
         job = _Job(effect, self._cost_ms(effect))
         self._plan(shard, job, jobs[-1].due_ms if jobs else self.world.now_ms)
         jobs.append(job)
 
     def _cost_ms(self, effect: fx.Effect | BuildBoth) -> int:
-        """Simulated time that an executor is at work on something."""
+        """Return the simulated duration of an executor job."""
         return self.world.rng.randint(*EXECUTION_MS)
 
     def _plan(self, shard: int, job: _Job, begin_ms: int) -> None:
@@ -408,7 +406,7 @@ class SimulatedNode:
             self._work(job.effect)
 
     def _withdraw(self, shard: int, root: bytes) -> None:
-        """Ends the execution of a block; where it has been done meanwhile, its answer is under way."""
+        """Cancel the queued execution of a block. If it has already finished, its result is delivered as usual."""
         jobs = self._jobs.get(shard, deque())
         place = next((n for n, job in enumerate(jobs) if isinstance(job.effect, fx.Execute) and job.effect.root == root), None)
         if place is None:
@@ -424,12 +422,12 @@ class SimulatedNode:
         self.receive(_finish(self._block_work.event_of(effect)))
 
     def respond(self, peer: str, request: Any) -> Any:
-        """What this node's server says to a peer's request, by the wire."""
+        """Return this node's response to a peer's request. Both pass through the wire encoding."""
         payload = encode_request(request)
         honest = _finish(self.server.answer(peer, payload))
         return decode_response(request, honest if self.persona is None else self.persona.answer(payload, honest))
 
     def total_wei(self, shard: int, block_hash: bytes) -> int | None:
-        """Wei of all accounts after a block of a shard; None where that block was not executed here."""
+        """Return the total wei of a shard's accounts after a block, or None if this node has not executed it."""
         executor = self.executors.get(shard)
         return None if executor is None else executor.total_wei(block_hash)

@@ -1,4 +1,4 @@
-"""Seed after seed on all cores, with a record that a later run goes on from: `make seeds SEEDS=10000`."""
+"""Runs many seeds on all cores, with a progress file from which a later run resumes: `make seeds SEEDS=10000`."""
 
 from __future__ import annotations
 
@@ -20,13 +20,13 @@ from shardnet.simulator.faults import FAULTS
 
 
 def commit() -> str:
-    """What the source tree is at, with a mark where it has changes."""
+    """Return the source tree's git revision, marked if it has uncommitted changes."""
     described = subprocess.run(["git", "describe", "--always", "--dirty"], capture_output=True, text=True, check=False)
     return described.stdout.strip() or "unknown"
 
 
 def one(seed: int, nodes: int, shards: int, views: int, faults: str) -> tuple[int, str, list[str], float]:
-    """Runs one seed: its digest, what was broken, and the processor seconds it took."""
+    """Simulate one seed. Return the seed, its digest, its violations, and the processor seconds used."""
     started = time.process_time()
     try:
         report = run_drawn(seed, nodes, shards, views, faults)
@@ -38,14 +38,10 @@ def one(seed: int, nodes: int, shards: int, views: int, faults: str) -> tuple[in
 
 
 class Record:
-    """Digests of the seeds that passed, one a line, behind a line that names what ran."""
+    """A progress file: one line that describes the run, then one line with the digest of each seed that passed."""
 
     def __init__(self, path: Path, what: str) -> None:
-        """Opens the record at `path`, or begins one.
-
-        Raises:
-            InvalidConfig: it is of another network or another commit.
-        """
+        """Open or create the file at `path`. Raise `InvalidConfig` if it belongs to another network configuration or commit."""
         self.path, self.digests = path, dict[int, str]()
         self.seconds = 0.0
         path.parent.mkdir(parents=True, exist_ok=True)
@@ -53,21 +49,21 @@ class Record:
             path.write_text(what + "\n")
         first, *lines = path.read_text().splitlines()
         if first != what:
-            raise InvalidConfig("--record", f"{path} is of {first!r}, not of {what!r}: name another file, or remove it")
+            raise InvalidConfig("--record", f"{path} was written for {first!r}, not {what!r}: use another file, or remove it")
         for line in lines:
             seed, digest, seconds = line.split()
             self.digests[int(seed)] = digest
             self.seconds += float(seconds)
 
     def add(self, seed: int, digest: str, seconds: float) -> None:
-        """One more seed that passed."""
+        """Append a seed that passed."""
         self.digests[seed] = digest
         self.seconds += seconds
         with self.path.open("a") as file:
             file.write(f"{seed} {digest} {seconds:.2f}\n")
 
     def digest(self) -> str:
-        """One hash over all seeds by number."""
+        """Return one hash over the digests of all recorded seeds, in seed order."""
         return sha256("".join(f"{seed} {self.digests[seed]}\n" for seed in sorted(self.digests)).encode()).hex()
 
 

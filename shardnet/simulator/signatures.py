@@ -1,7 +1,4 @@
-"""Keys of simulated validators: real BLS, or a stand-in that costs a hash.
-
-In the stand-in, who lacks a validator's secret cannot make its signature, by construction.
-"""
+"""Keys of simulated validators: real BLS, or a hash-based stand-in in which a node can sign only for its own validator."""
 
 from __future__ import annotations
 
@@ -17,7 +14,7 @@ from primitives.hashing import sha256
 from primitives.operations import deposit_message
 
 TAG_CACHE_SIZE = 4096
-"""Signatures kept, by secret and message: each is checked by every node, alone and in certificates."""
+"""Number of stand-in signatures cached. Every node verifies each one, both alone and in certificates."""
 
 
 @functools.lru_cache(TAG_CACHE_SIZE)
@@ -26,10 +23,10 @@ def _tag(secret: bytes, message: bytes) -> bytes:
 
 
 class MacScheme:
-    """`consensus.signatures.SignatureScheme` over a table of secrets that the whole simulation shares for checking."""
+    """A fast stand-in for BLS signatures. It verifies with a table of secrets that the whole simulation shares."""
 
     def __init__(self, secrets: Mapping[bytes, bytes], local: Mapping[int, bytes]) -> None:
-        """`secrets` by public key, for checking; `local`: public keys of the validators that may sign here, by index."""
+        """`secrets` maps every public key to its secret. `local` has the public keys of the validators that may sign here, by index."""
         self._secrets = secrets
         self._local = dict(local)
 
@@ -37,41 +34,37 @@ class MacScheme:
         return _tag(self._secrets[public_key], message)
 
     def sign(self, validator_index: int, message: bytes) -> bytes:
-        """See `SignatureScheme`."""
         return self._tag(self._local[validator_index], message)
 
     def can_sign(self, validator_index: int) -> bool:
-        """See `SignatureScheme`."""
         return validator_index in self._local
 
     def verify(self, public_key: bytes, message: bytes, signature: bytes) -> bool:
-        """See `SignatureScheme`."""
         return public_key in self._secrets and self._tag(public_key, message) == signature
 
     def aggregate(self, signatures: tuple[bytes, ...]) -> bytes:
-        """See `SignatureScheme`: the exclusive or."""
+        """Combine stand-in signatures with XOR."""
         if not signatures:
             raise InvalidSignature(SignatureReason.BAD_SIGNATURE, "nothing to aggregate")
         return functools.reduce(operator.xor, [int.from_bytes(signature, "big") for signature in signatures]).to_bytes(96, "big")
 
     def fast_aggregate_verify(self, public_keys: tuple[bytes, ...], message: bytes, signature: bytes) -> bool:
-        """See `SignatureScheme`."""
         if not public_keys or any(key not in self._secrets for key in public_keys):
             return False
         return self.aggregate(tuple(self._tag(key, message) for key in public_keys)) == signature
 
 
 class Keys(Protocol):
-    """The keys of all validators of a world."""
+    """The keys of all validators in a simulation."""
 
     def public(self, index: int) -> tuple[bytes, bytes]:
-        """Public key and proof of possession of a validator."""
+        """Return a validator's public key and proof of possession."""
 
     def deposit(self, index: int, shard: int, owner: bytes) -> tuple[bytes, bytes]:
-        """Public key of a validator that is not in genesis, and its signature for its owner."""
+        """Return the public key of a validator that joins after genesis, and its deposit signature for this owner."""
 
     def scheme(self, index: int | None) -> SignatureScheme:
-        """What a node that holds this validator's key signs and checks with; None: one without a key."""
+        """Return the signature scheme for a node that runs validator `index`, or for a node without a key if that is None."""
 
 
 def _deposit(key: bls.SecretKey, shard: int, owner: bytes) -> tuple[bytes, bytes]:
@@ -79,7 +72,7 @@ def _deposit(key: bls.SecretKey, shard: int, owner: bytes) -> tuple[bytes, bytes
 
 
 class FastKeys:
-    """The stand-in; its proofs of possession are empty. The keys of `newcomers` are real, because the rules check who deposits for them."""
+    """Stand-in keys with empty proofs of possession. Newcomers get real keys, because the rules verify deposits with real BLS."""
 
     def __init__(self, seeds: Sequence[bytes], newcomers: Sequence[bytes] = ()) -> None:
         self._newcomers = {len(seeds) + place: bls.derive_secret_key(seed) for place, seed in enumerate(newcomers)}
@@ -87,35 +80,29 @@ class FastKeys:
         self._secrets = {key: sha256(b"secret" + key) for key in self._public}
 
     def public(self, index: int) -> tuple[bytes, bytes]:
-        """See `Keys`."""
         return self._public[index], bytes(96)
 
     def deposit(self, index: int, shard: int, owner: bytes) -> tuple[bytes, bytes]:
-        """See `Keys`."""
         return _deposit(self._newcomers[index], shard, owner)
 
     def scheme(self, index: int | None) -> SignatureScheme:
-        """See `Keys`."""
         return MacScheme(self._secrets, {} if index is None else {index: self._public[index]})
 
 
 class BlsKeys:
-    """Real keys."""
+    """Real BLS keys for all simulated validators."""
 
     def __init__(self, seeds: Sequence[bytes], newcomers: Sequence[bytes] = ()) -> None:
         self._keys = [bls.derive_secret_key(seed) for seed in (*seeds, *newcomers)]
 
     def public(self, index: int) -> tuple[bytes, bytes]:
-        """See `Keys`."""
         key = self._keys[index]
         return key.public_key, key.prove_possession()
 
     def deposit(self, index: int, shard: int, owner: bytes) -> tuple[bytes, bytes]:
-        """See `Keys`."""
         return _deposit(self._keys[index], shard, owner)
 
     def scheme(self, index: int | None) -> SignatureScheme:
-        """See `Keys`."""
         return BlsScheme({} if index is None else {index: self._keys[index]})
 
 

@@ -1,4 +1,4 @@
-"""What simulated users and validators do with stakes and decisions, on networks that have an economy."""
+"""Simulated validators' deposits and instructions, on networks with staking."""
 
 from __future__ import annotations
 
@@ -16,16 +16,16 @@ from shardnet.simulator.environment import Environment
 from shardnet.simulator.node import SimulatedNode
 
 INSTRUCTIONS = 8
-"""Of validators, in a run."""
+"""Number of random validator instructions attempted per run."""
 OWN_STAKE = 32 * COIN
-"""Of each validator."""
+"""Each simulated validator's own stake, in wei."""
 POLL_MS = 1000
-"""How often an owner looks whether the validator is registered."""
+"""Interval at which a depositor checks whether its validator is registered."""
 RESTART_MS = 500
 
 
 def send_instruction(world: Environment[SimulatedNode], node: SimulatedNode) -> None:
-    """Has the validator of a node want something, if it could have it."""
+    """Submit a random instruction from the node's validator, if it is valid in the current state."""
     context, state, rng = node.core.context, node.core.beacon.final_state, world.rng
     if not node.is_alive or not context.local or not isinstance(state, StakedState):
         return
@@ -43,7 +43,7 @@ def send_instruction(world: Environment[SimulatedNode], node: SimulatedNode) -> 
 
 
 def _can_leave(state: StakedState, index: int, personas: Container[int]) -> bool:
-    """Whether the validators that stay bear those that break the rules and one that is offline, on every chain."""
+    """Return whether, without this validator, a quorum would survive all misbehaving validators plus one that is offline."""
     weights = {member.index: member.stake for member in state.epoch_sets[-1].members if member.index != index}
     seats = {i: 1 for i in weights if state.validators[i].seated and not state.validators[i].leaving}
     for votes in ({i: weights[i] for i in seats}, seats):
@@ -54,7 +54,7 @@ def _can_leave(state: StakedState, index: int, personas: Container[int]) -> bool
 
 
 def deposit_validator(world: Environment[SimulatedNode], node: SimulatedNode) -> None:
-    """An account deposits for a new validator, whose node starts again with the key once it is registered."""
+    """Deposit stake for a new validator. Its node restarts with the key once the validator is registered."""
     owner, shard = world.owners[node.index], node.index % world.genesis.parameters.shard_count
     key, proof = world.keys.deposit(node.index, shard, owner.address)
     data = STAKING_CONTRACT.encode_call("deposit", key, proof, 500, owner.address)

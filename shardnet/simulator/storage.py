@@ -1,4 +1,4 @@
-"""Databases that lose, in a crash, what was not synced."""
+"""In-memory databases that lose unsynced writes in a simulated crash."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from shard.database.interface import prefix_end
 
 
 class CrashingDatabase(MemoryDatabase):
-    """In memory, with the old values of everything written since the last synced batch."""
+    """An in-memory database with an undo log of all writes since the last sync."""
 
     def __init__(self) -> None:
         super().__init__()
@@ -17,11 +17,10 @@ class CrashingDatabase(MemoryDatabase):
 
     @property
     def unsynced(self) -> int:
-        """Batches a crash may lose."""
+        """Number of write batches that a crash may lose."""
         return len(self._undo)
 
     def write_batch(self, items: Iterable[Item], sync: bool) -> None:
-        """See `Database.write_batch`."""
         batch = list(items)
         self._undo.append([(key, self.get(key)) for key, _ in batch])
         if batch:
@@ -30,26 +29,26 @@ class CrashingDatabase(MemoryDatabase):
             self.sync()
 
     def sync(self) -> None:
-        """All that was written is on disk."""
+        """Make all writes so far survive a crash."""
         self._undo.clear()
 
     def crash(self, kept: int) -> None:
-        """Of the unsynced batches the first `kept` had reached the disk, the others never were."""
+        """Simulate a crash in which only the first `kept` unsynced batches reached the disk."""
         lost, self._undo = self._undo[kept:], []
         for old in reversed(lost):
             super().write_batch(old, sync=False)
 
 
 class SimulatedStore:
-    """The node's store as `node.core` and `node.peers.serving` read it."""
+    """An in-memory node store, with the read interface that `node.core` and `node.peers.serving` use."""
 
     def __init__(self) -> None:
         self.database = CrashingDatabase()
 
     def read(self, key: bytes) -> bytes | None:
-        """A record, or None."""
+        """Return the record stored under `key`, or None."""
         return self.database.get(key)
 
     def scan(self, prefix: bytes) -> Mapping[bytes, bytes]:
-        """Records whose key starts with `prefix`."""
+        """Return all records whose key starts with `prefix`."""
         return dict(self.database.iterate(prefix, prefix_end(prefix)))

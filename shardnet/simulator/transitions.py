@@ -1,4 +1,4 @@
-"""Beacon blocks worked out once for all nodes of a world: the transition is pure, so every honest node comes to the same."""
+"""A cache of beacon state transitions that all simulated nodes share. The transition is pure, so they would all get the same result."""
 
 from __future__ import annotations
 
@@ -12,21 +12,17 @@ from primitives.errors import InvalidBlock
 from primitives.types import Root
 
 TRANSITION_CACHE_SIZE = 256
-"""Blocks remembered; the oldest goes first and is worked out again if need be."""
+"""Number of beacon transitions cached. The oldest is evicted first."""
 
 
 class TransitionCache:
-    """The transition as it is, by the roots of the state and of the block, whose signatures all nodes check alike."""
+    """Caches the beacon transition by state root and block root. This is safe because all nodes verify signatures alike."""
 
     def __init__(self) -> None:
         self._known: OrderedDict[tuple[bytes, bytes], BeaconState | InvalidBlock] = OrderedDict()
 
     def __call__(self, state: BeaconState, block: BeaconBlock, *, parent_root: Root, **network: Any) -> BeaconState:
-        """See `consensus.beacon.transition.process_block`; a node that has another state or another block gets its own answer.
-
-        Raises:
-            InvalidBlock: the first rule that is broken.
-        """
+        """Return the cached result of `consensus.beacon.transition.process_block`, or raise the same `InvalidBlock`."""
         key = state.hash_tree_root() + parent_root, block.hash_tree_root()
         known = self._known.get(key)
         if known is None:

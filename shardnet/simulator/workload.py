@@ -1,4 +1,4 @@
-"""What simulated users send: transfers within a shard, and transfers and calls through Outbox, each from an account of its own."""
+"""Simulated users' transactions: local transfers, cross-shard transfers and calls, and delegations. Each has its own account."""
 
 from __future__ import annotations
 
@@ -20,19 +20,19 @@ _GAS, _MAX_FEE, _TIP = 200_000, 20 * 10**9, 10**9
 _CALL_GAS, STAKING_GAS = 100_000, 300_000
 _CALLBACK_GAS = 30_000
 _FEE_MULTIPLE = 4
-"""Of the gas limit at the first base fee: what a call offers; Outbox asks for 2."""
+"""Fee that a simulated call offers, as a multiple of its gas limit times the initial base fee. Outbox requires 2."""
 
 
 @dataclass(frozen=True, slots=True)
 class User:
-    """A funded account that sends once on each shard."""
+    """A funded account that sends one transaction per shard."""
 
     secret: bytes
     address: bytes
 
 
 def make_users(seed: int, count: int) -> list[User]:
-    """Accounts derived from the seed."""
+    """Derive `count` user accounts from the seed."""
     users = []
     for number in range(count):
         secret = sha256(b"shardnet.simulated-user" + seed.to_bytes(8, "big") + number.to_bytes(4, "big"))
@@ -42,24 +42,24 @@ def make_users(seed: int, count: int) -> list[User]:
 
 
 def genesis_accounts(users: list[User]) -> tuple[GenesisAccount, ...]:
-    """The users' accounts and two contracts, on every shard."""
+    """Return the genesis accounts for every shard: the funded users and the two test contracts."""
     accounts = tuple(GenesisAccount(address=user.address, balance=_FUNDS) for user in users)
     return accounts + tuple(GenesisAccount(address=address, nonce=1, code=code) for address, code in CONTRACT_CODE.items())
 
 
 @dataclass(frozen=True, slots=True)
 class Arrival:
-    """What a transaction has brought to an account once everything is settled."""
+    """The balance that an account is expected to have once a transaction has fully settled."""
 
     shard: int
     account: bytes
     least: int
-    """Wei."""
+    """Minimum expected balance, in wei."""
     most: int
 
 
 def draw_stake(drawn: bytes, validators: int) -> tuple[int, bytes]:
-    """Wei and call data for Staking: a delegation, or now and then shares that are taken back."""
+    """Return the wei and call data of a random Staking call: a delegation, or occasionally an undelegation."""
     validator = drawn[2] % validators
     if drawn[3] % 4 == 0:
         return 0, STAKING_CONTRACT.encode_call("undelegate", validator, 10**27)
@@ -67,13 +67,13 @@ def draw_stake(drawn: bytes, validators: int) -> tuple[int, bytes]:
 
 
 def draw(rng: Random, user: User, parameters: Parameters, validators: int) -> tuple[int, bytes, Arrival]:
-    """A signed transaction, its shard, and what it has to lead to: to the same shard or another, and there a transfer or a call."""
+    """Draw a random transfer, call or delegation. Return its shard, the signed transaction, and the balance that it should produce."""
     shard, to_shard = rng.randrange(parameters.shard_count), rng.randrange(parameters.shard_count)
     to, value = rng.randbytes(20), rng.randint(1, 10**18)
     if shard == to_shard:
         return shard, sign(user, parameters, shard, to, value, b""), Arrival(shard, to, value, value)
     if parameters.rules.has_staking and to[1] % 4 == 0:
-        # it goes to the beacon chain, and back to whoever settles it
+        # The value goes to the beacon chain, so no account balance is expected.
         wei, data = draw_stake(to, validators)
         return shard, sign(user, parameters, shard, STAKING, wei, data, gas=STAKING_GAS), Arrival(to_shard, to, 0, 0)
     form = rng.choice(("transfer", "call", "failing call"))
@@ -81,7 +81,7 @@ def draw(rng: Random, user: User, parameters: Parameters, validators: int) -> tu
         raw = sign(user, parameters, shard, OUTBOX, value, OUTBOX_CONTRACT.encode_call("transfer", to_shard, to))
         return shard, raw, Arrival(to_shard, to, value, value)
     fee = _FEE_MULTIPLE * _CALL_GAS * parameters.base_fee_initial
-    # Told by what is drawn anyway, so that a seed goes on replaying the network it always did.
+    # Derived from bytes that are drawn anyway, so that existing seeds keep replaying the same run.
     if to[0] % 2:
         return (
             shard,
@@ -98,7 +98,7 @@ def draw(rng: Random, user: User, parameters: Parameters, validators: int) -> tu
 
 
 def _with_callback(user: User, parameters: Parameters, way: tuple[int, int], to: bytes, value: int, succeeds: bool) -> bytes:
-    """A call whose outcome comes back; what is attached beyond its exact price goes along with the value."""
+    """Return a signed cross-shard call with a callback. Wei attached beyond its exact price is sent along as value."""
     attached = value + _FEE_MULTIPLE * (_CALL_GAS + _CALLBACK_GAS) * parameters.base_fee_initial
     receiver, refund_to, data = (FORWARDER, user.address, to.rjust(32, b"\0")) if succeeds else (REFUSER, to, b"")
     call = OUTBOX_CONTRACT.encode_call("sendWithCallback", way[1], receiver, _CALL_GAS, _CALLBACK_GAS, refund_to, data)
@@ -108,7 +108,7 @@ def _with_callback(user: User, parameters: Parameters, way: tuple[int, int], to:
 def sign(
     user: User, parameters: Parameters, shard: int, destination: bytes, value: int, data: bytes = b"", nonce: int = 0, gas: int = _GAS
 ) -> bytes:
-    """A user's EIP-1559 transaction, signed."""
+    """Return a user's signed EIP-1559 transaction."""
     fields: list[object] = [parameters.chain_id(shard), nonce, _TIP, _MAX_FEE, gas, destination, value, data, []]
     digest = keccak256(b"\x02" + rlp.encode(fields))
     signature = coincurve.PrivateKey(user.secret).sign_recoverable(digest, hasher=None)

@@ -1,4 +1,4 @@
-"""The simulated world: one heap of events keyed by time and counter, one seed, and a network that loses and delays."""
+"""The simulation loop: one seed, one event queue ordered by simulated time, and a network that loses and delays messages."""
 
 from __future__ import annotations
 
@@ -38,26 +38,26 @@ from shardnet.simulator.workload import STAKING_GAS, Arrival, User, draw, genesi
 USERS = 24
 REQUEST_TIMEOUT_MS = 1500
 VIEW_MS = 1500
-"""That a view takes about, for spreading over a run what happens in it."""
+"""Approximate duration of a view, used to spread planned events over a run."""
 FAULTS_FROM_MS = 4000
-"""From when on nodes end and links fail; a run of few views has them then."""
+"""Earliest time at which nodes crash and links fail. In a very short run, all faults happen at this time."""
 WALLET_RESEND_MS = 20_000
-"""Time after which a simulated wallet sends what is not final yet once more."""
+"""Time after which a simulated wallet resends a transaction that is not final yet."""
 VIEW_TIMEOUT_MS = 60_000
-"""Simulated time a beacon view may take on average before the run counts as stuck."""
+"""Maximum average simulated time per beacon view before the run counts as stuck."""
 EPOCH_LENGTH = 12
-"""Beacon blocks of an epoch under the newest rules: some epochs pass in every run."""
+"""Epoch length in beacon blocks, short enough that every run spans several epochs."""
 QUICK_ECONOMY = EconomyRules(reweigh=1, growth=4, unbonding=3, voting=2, bond_min=10 * COIN)
-"""So that validators enter, leave and are paid, and decisions take effect, in a run of few epochs."""
+"""Economy rules with short delays, so that validators enter, leave, earn and decide within a few epochs."""
 NODES_PER_NEWCOMER = 4
 SETTLE_TIMEOUT_MS = 240_000
-"""Simulated time after the faults have ended in which everything must have arrived."""
+"""Simulated time allowed for all messages to be delivered after the faults have ended."""
 
 
 def newest_parameters(
     shards: int, epoch_length: int, committees: Committees = Committees.SAMPLED, economy: EconomyRules | None = None
 ) -> Parameters:
-    """Those of a network that follows the newest rules."""
+    """Return the parameters of a network that follows the newest rules."""
     return Parameters(
         rules_version=NEWEST,
         rules_draft=DRAFT,
@@ -70,21 +70,21 @@ def newest_parameters(
 
 @dataclass(frozen=True, slots=True)
 class SimulationReport:
-    """How a run went."""
+    """The result of one simulation run."""
 
     seed: int
     digest: str
     """Hash over every node's final block hashes and state roots."""
     blocks: dict[int, int]
-    """Final blocks by chain number."""
+    """Final height reached, by chain number."""
     violations: list[str]
     simulated_seconds: float
     replay: str
-    """The command that runs it again."""
+    """The shell command that reproduces this run."""
 
 
 class World:
-    """A network of `nodes` validators, a node each, and of nodes that only follow."""
+    """A simulated network with one node per validator, and optional observer nodes."""
 
     def __init__(
         self,
@@ -101,24 +101,24 @@ class World:
         personas: Mapping[int, str] | None = None,
         newcomers: int = 0,
     ) -> None:
-        """A world whose nodes are about to start.
+        """Create the network and schedule its nodes to start.
 
         Args:
-            seed: all chance comes from it.
-            nodes: validators.
-            shards: shard chains.
-            faults: a profile of `FAULTS`.
-            signatures: of `SIGNATURES`.
-            executors: of `EXECUTORS`: the reference EVM, the fast one, the one at nodes of even and the other of odd number, or a stand-in.
-            parameters: other than the defaults, of `shards` shards.
-            observers: nodes without a validator: the shards that each hosts.
-            observers_join_ms: when they start, with nothing but genesis.
-            second_epoch: the validators of epoch 1, if not all; epoch 2 is everybody's again.
-            personas: by node, how its validator breaks the rules: of `PERSONA_NAMES`, less than a third of the validators.
-            newcomers: nodes whose validators enter during the run.
+            seed: the source of all randomness.
+            nodes: number of genesis validators.
+            shards: number of shards.
+            faults: a profile name from `FAULTS`.
+            signatures: a scheme name from `SIGNATURES`.
+            executors: "reference" or "fast" for that EVM, "both" to alternate them by node, or "stand-in" for no EVM.
+            parameters: network parameters to use instead of the defaults. They must have `shards` shards.
+            observers: for each additional node without a validator, the shards that it hosts.
+            observers_join_ms: time at which the observers start, from genesis.
+            second_epoch: the validators of epoch 1, if not all. Epoch 2 has all of them again.
+            personas: misbehaviours from `PERSONA_NAMES` by node, for less than a third of the validators.
+            newcomers: number of additional nodes whose validators register during the run.
 
         Raises:
-            InvalidConfig: no such persona or node, or too many.
+            InvalidConfig: a persona or node is unknown, or there are too many personas.
         """
         self.personas = dict(sorted((personas or {}).items()))
         check_personas(self.personas, nodes)
@@ -132,7 +132,7 @@ class World:
         self.users = make_users(seed, USERS)
         known = range(nodes + newcomers)
         self.owners = dict(zip(known[nodes:], make_users(seed, USERS + newcomers)[USERS:], strict=True))
-        """Of validators that enter, by node."""
+        """Owner accounts of the validators that register during the run, by node."""
         seeds = [sha256(b"shardnet.simulated-validator" + seed.to_bytes(8, "big") + i.to_bytes(4, "big")) for i in known]
         self.keys: Keys = SIGNATURES[signatures](seeds[:nodes], seeds[nodes:])
         self.genesis = Genesis(
@@ -143,7 +143,7 @@ class World:
             accounts=genesis_accounts([*self.users, *self.owners.values()]),
         )
         self.uses_stand_in, self._executors = executors == "stand-in", executors
-        """Stand-ins run: messages are handed over as they are, not by the wire."""
+        """Whether stand-in executors run. Gossip then skips the wire encoding."""
         self.transition: Transition = TransitionCache() if self.uses_stand_in else process_block
         self._block_cache = BlockCache(self.genesis) if self.uses_stand_in else None
         self._transactions: dict[bytes, tuple[Transaction, bytes]] = {}
@@ -153,9 +153,9 @@ class World:
         for index, name in self.personas.items():
             self.nodes[index].persona_type = PERSONAS[name]
         self.honest = [node for node in self.nodes if node.persona_type is None]
-        """The nodes that keep the rules."""
+        """The nodes that follow the rules."""
         self.sent: list[Arrival] = []
-        """What everything that users sent has to lead to."""
+        """The balances expected once all user transactions have settled."""
         self._plan_starts(len(known), observers_join_ms)
 
     def _plan_starts(self, known: int, observers_join_ms: int) -> None:
@@ -164,13 +164,13 @@ class World:
             self.at(start_ms + self.rng.randint(0, 300), functools.partial(self.start, node))
 
     def new_disk(self, shard: int, node: int = 0) -> Disk:
-        """An empty disk for a shard of a node."""
+        """Return an empty disk for one shard of a node."""
         if self._block_cache is not None:
             return StandInDisk(self._block_cache, shard)
         return ReferenceDisk(self.genesis, shard, ("reference", "fast")[node % 2] if self._executors == "both" else self._executors)
 
     def transaction(self, raw: bytes) -> tuple[Transaction, bytes]:
-        """A user's transaction and its sender, worked out once for all nodes."""
+        """Decode a transaction and recover its sender, cached for all nodes."""
         if raw not in self._transactions:
             decoded = decode_transaction(raw)
             self._transactions[raw] = decoded, bytes(recover_sender(decoded))
@@ -178,7 +178,7 @@ class World:
 
     @functools.cached_property
     def beacon_genesis(self) -> tuple[BeaconBlock, BeaconState]:
-        """Block 0 of the beacon chain and its state, with the epoch 1 this world was told of."""
+        """The beacon chain's genesis block and state, with `second_epoch` applied."""
         heads = {shard: self.new_disk(shard).open().head() for shard in range(self.genesis.parameters.shard_count)}
         block, state = build_genesis_state(self.genesis, genesis_of_shards(self.genesis, heads))
         if self._second_epoch is None:
@@ -196,12 +196,12 @@ class World:
     # -- time
 
     def at(self, time_ms: int, action: Callable[[], Any]) -> None:
-        """Does something at a moment."""
+        """Schedule `action` at the simulated time `time_ms`, or now if that has passed."""
         self._count += 1
         heapq.heappush(self._heap, (max(time_ms, self.now_ms), self._count, action))
 
     def run_until(self, done: Callable[[], bool], limit_ms: int) -> bool:
-        """Runs events until `done`; False if simulated time runs out, or something was violated."""
+        """Process events until `done()` is true. Return False if `limit_ms` of simulated time passes first, or an invariant is violated."""
         heap, violations, end = self._heap, self.checks.violations, self.now_ms + limit_ms
         while not done():
             if not heap or heap[0][0] > end or violations:
@@ -211,10 +211,10 @@ class World:
         return True
 
     def run_until_each(self, done: Callable[[SimulatedNode], bool], limit_ms: int) -> bool:
-        """As `run_until`, until `done` holds at every honest node at once."""
+        """Process events until `done` is true for all honest nodes at once. Return False on a timeout or a violation."""
         honest = self.honest
         last = honest[0]
-        """Not done when looked at last: as long as it is not, the others need no look."""
+        """The node that was last found not done. While that lasts, the others need no check."""
 
         def all_done() -> bool:
             nonlocal last
@@ -229,7 +229,7 @@ class World:
         return self.run_until(all_done, limit_ms)
 
     def run_until_finalized(self, height: int, limit_ms: int = SETTLE_TIMEOUT_MS) -> bool:
-        """Runs until every chain of every node has a final block of `height`; False if it does not come to that in time."""
+        """Process events until all chains on all honest nodes are final at `height`. Return False on a timeout or a violation."""
 
         def reached(node: SimulatedNode) -> bool:
             return node.is_alive and all(c.tree.head.info.height >= height for c in node.core.chains)
@@ -239,7 +239,7 @@ class World:
     # -- network
 
     def gossip(self, source: int, event: fx.GossipReceived, targets: Collection[int] | None = None, extra_ms: int = 0) -> None:
-        """To every other node, or to some, each copy with its own fate."""
+        """Deliver a gossip message to all other nodes, or to `targets`. Each copy is delayed or lost independently."""
         for node in self.nodes:
             if node.index != source and (targets is None or node.index in targets):
                 lag_ms = extra_ms if node.persona is None else extra_ms + node.persona.lag_ms()
@@ -247,7 +247,7 @@ class World:
                     self.at(self.now_ms + delay + lag_ms, functools.partial(node.enqueue, event))
 
     def send_request(self, source: int, target: int, request_id: int, request: Request) -> None:
-        """A request and its answer, or a time-out."""
+        """Deliver a request to a peer and its response back, or an empty response after a timeout."""
         client, server = self.nodes[source], self.nodes[target]
         there, back = self.network.delay(source, target), self.network.delay(target, source)
         if there is None or back is None or there + back >= REQUEST_TIMEOUT_MS or not server.is_alive:
@@ -262,7 +262,7 @@ class World:
     # -- faults and users
 
     def start(self, node: SimulatedNode) -> None:
-        """Starts a node, for the first time or after a crash, and connects it."""
+        """Start or restart a node, and connect it to all running nodes."""
         node.start()
         self.checks.after_restart(node, self.now_ms)
         for other in self.nodes:
@@ -271,7 +271,7 @@ class World:
                 node.receive(fx.PeerConnected(other.name))
 
     def crash(self, node: SimulatedNode, down_ms: int) -> None:
-        """Ends a node as kill -9 does; it comes back later."""
+        """Stop a node as kill -9 would, and restart it after `down_ms`."""
         if not node.is_alive:
             return
         node.crash()
@@ -281,14 +281,14 @@ class World:
         self.at(self.now_ms + down_ms, lambda: self.start(node))
 
     def heal(self) -> None:
-        """Ends all faults but those of the personas."""
+        """End all network faults and crashes. Misbehaving validators continue."""
         self.network.heal()
         for node in self.nodes:
             node.disarm_crash()
         self.checks.heal(self.nodes)
 
     def split(self, island: frozenset[int], duration_ms: int) -> None:
-        """Cuts some nodes off from the others for a while."""
+        """Partition the nodes in `island` from the others for `duration_ms`."""
         if not self.network.is_healed:
             self.network.island = island
             self.at(self.now_ms + duration_ms, functools.partial(self._join, island))
@@ -298,7 +298,7 @@ class World:
             self.network.island = frozenset()
 
     def plan(self, views: int) -> None:
-        """Spreads users' transfers and calls, crashes and partitions over the time the views will take."""
+        """Schedule user transactions, crashes and network faults across the expected duration of `views` views."""
         span_ms = max(views * VIEW_MS, FAULTS_FROM_MS)
         for user in self.users:
             shard, raw, arrival = draw(self.rng, user, self.genesis.parameters, len(self.genesis.validators))
@@ -338,12 +338,12 @@ class World:
             action()
 
     def submit_staking(self, shard: int, owner: User, wei: int, data: bytes) -> None:
-        """The first transaction of an owner, which calls Staking."""
+        """Submit an owner's first transaction, a call to the Staking contract."""
         raw = sign(owner, self.genesis.parameters, shard, STAKING, wei, data, gas=STAKING_GAS)
         self._submit_until_final(shard, owner.address, raw, self.now_ms)
 
     def _submit_until_final(self, shard: int, sender: bytes, raw: bytes, when_ms: int) -> None:
-        """A wallet that sends again, to another node, until its transaction is in a final block."""
+        """Submit a transaction at `when_ms`, and resend it to random nodes until it is in a final block."""
 
         def attempt() -> None:
             alive = [node for node in self.nodes if node.is_alive and shard in node.executors]
@@ -361,11 +361,11 @@ class World:
         return node.executors[shard].account(sender)[0] > 0
 
     def has_delivered_all(self) -> bool:
-        """Whether every honest node lives and its state holds what was sent, refunds of failed calls included."""
+        """Return whether all honest nodes are running and show the expected balances, including refunds of failed calls."""
         return all(map(self.has_delivered_at, self.honest))
 
     def has_delivered_at(self, node: SimulatedNode) -> bool:
-        """Whether a node lives and its state holds what was sent."""
+        """Return whether the node is running and shows the expected balances on the shards that it hosts."""
         return node.is_alive and all(
             arrival.least <= node.executors[arrival.shard].account(arrival.account)[1] <= arrival.most
             for arrival in self.sent
@@ -373,11 +373,11 @@ class World:
         )
 
     def has_slashed_all(self) -> bool:
-        """Whether every validator that contradicted itself before an honest node is slashed at every honest node."""
+        """Return whether all honest nodes have slashed every validator that was caught equivocating."""
         return all(map(self.has_slashed_at, self.honest))
 
     def has_slashed_at(self, node: SimulatedNode) -> bool:
-        """Whether a node lives and has slashed every validator that contradicted itself before an honest node."""
+        """Return whether the node is running and has slashed every validator that was caught equivocating."""
         return node.is_alive and not self.checks.conduct.unslashed(node)
 
 
@@ -392,22 +392,14 @@ def run(
     executors: str = "reference",
     committees: str = "everyone",
 ) -> SimulationReport:
-    """Simulates a network until its beacon chain is past `views` views and everything sent has arrived.
+    """Simulate a network until its beacon chain has passed `views` views and all messages are delivered. Return the report.
 
-    Args:
-        seed: all chance comes from it.
-        nodes: nodes, a validator each.
-        shards: shard chains.
-        views: of the beacon chain; two thirds of them with faults.
-        faults: none, light, standard (loss, delay, a crash) or heavy.
-        signatures: fast (a stand-in) or bls.
-        personas: by node, how its validator breaks the rules.
-        executors: reference (the reference EVM) or stand-in.
-        committees: everyone, or sampled: then committees change every `EPOCH_LENGTH` blocks, and nodes follow their seats.
+    Faults are active for two thirds of the views. `committees` is "everyone" or "sampled". Sampled committees change every `EPOCH_LENGTH`
+    blocks, and nodes host the shards of their seats. `World` describes the other arguments.
 
     Raises:
-        InvalidConfig: no such persona or node, or too many.
-        AssertionError: a node met a bug; its notes tell how to run this again.
+        InvalidConfig: a persona or node is unknown, or there are too many personas.
+        AssertionError: a node hit a bug. The exception's notes give the replay command.
     """
     is_sampled = committees == Committees.SAMPLED
     replay = f"shardnet simulate --seed {seed} --nodes {nodes} --shards {shards} --views {views} --faults {faults}"
@@ -425,15 +417,10 @@ def run(
 
 
 def play(world: World, views: int, replay: str) -> SimulationReport:
-    """Runs a world with faults for two thirds of the views, heals it, and waits until everything sent has arrived.
-
-    Args:
-        world: planned.
-        views: of the beacon chain.
-        replay: the command that runs it again.
+    """Run a planned world with faults for two thirds of `views` beacon views, then without, until all messages are delivered.
 
     Raises:
-        AssertionError: a node met a bug; its notes tell how to run this again.
+        AssertionError: a node hit a bug. The exception's notes give `replay`, the command that reproduces the run.
     """
     violations = world.checks.violations
     try:
@@ -450,7 +437,7 @@ def play(world: World, views: int, replay: str) -> SimulationReport:
 
 
 def _play(world: World, views: int) -> str:
-    """Faults, healing, and the rest; says what did not come in time."""
+    """Run the faulty phase, the healed phase and the final settling. Return what timed out, or an empty string."""
 
     def past(view: int) -> Callable[[SimulatedNode], bool]:
         return lambda node: node.is_alive and node.core.beacon.engine.view >= view

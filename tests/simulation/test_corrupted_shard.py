@@ -114,8 +114,8 @@ def test_an_invented_sender_is_another_account(world):
     ("totals", "why"),
     [
         (ChannelTotals(2, 1000, b"\1" * 32), "did not send"),
-        (ChannelTotals(1, 1001, b"\1" * 32), "not what it sent"),
-        (ChannelTotals(1, 999, b"\1" * 32), "not what it sent"),
+        (ChannelTotals(1, 1001, b"\1" * 32), "differ from those sent"),
+        (ChannelTotals(1, 999, b"\1" * 32), "differ from those sent"),
         (ChannelTotals(0, 1000, bytes(32)), "without a receipt"),
     ],
     ids=["skips", "too much", "too little", "no receipt"],

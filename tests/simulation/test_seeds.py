@@ -67,7 +67,7 @@ def test_a_run_goes_on_where_the_last_one_stopped(tmp_path: Path, monkeypatch: p
     assert ran == []
     code, told = call("--seeds", "3", "--shards", "2", record=record)
     assert code == 1
-    assert "name another file, or remove it" in told
+    assert "use another file, or remove it" in told
 
 
 def test_a_seed_that_fails_says_how_to_run_it_again(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -1,9 +1,9 @@
-"""What must hold after every event, over all honest nodes together (design page AGREEMENT).
+"""Invariants that are checked after every turn, across all honest nodes (docs/contributing/testing.md#checks).
 
-- `agreement`: one block a height, the same result of it everywhere, nothing final taken back
-- `value`: supply to the wei, receipts at most once and in the order of their channel
-- `conduct`: nobody honest is blamed or slashed, everybody who contradicts itself is
-- `progress`: finality within a number of views once the network is whole, and bounded memory
+- `agreement`: each height has one final block, with the same result on every node
+- `value`: the supply balances to the wei, and receipts are delivered at most once, in channel order
+- `conduct`: no honest node is penalized or slashed, and every equivocating validator is slashed
+- `progress`: blocks become final once the faults end, and memory stays bounded
 """
 
 from shardnet.simulator.checks.facade import Checks

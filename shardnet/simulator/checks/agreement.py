@@ -1,4 +1,4 @@
-"""Agreement and validity: a height of a chain has one block, whoever finalized it, and it did the same everywhere."""
+"""Safety checks: all nodes finalize the same block at each height, and execute it with the same result."""
 
 from __future__ import annotations
 
@@ -15,31 +15,31 @@ from shardnet.simulator.checks.value import Value
 from shardnet.simulator.node import SimulatedNode
 
 BEACON_ROOT_CACHE_SIZE = 1024
-"""Beacon blocks whose root is kept: every node of a world is asked for the same ones."""
+"""Number of beacon block roots cached. The checks decode the same blocks for every node."""
 
 
 class Agreement:
-    """What is final, over all nodes."""
+    """Checks that all honest nodes agree on the final blocks and their results."""
 
     def __init__(self, report: Callable[[str], None], value: Value, corrupted: Container[int] = ()) -> None:
         self._report, self._value, self._corrupted = report, value, corrupted
         self.forks = 0
-        """Blocks of corrupted shards that were final in place of others."""
+        """Number of conflicting final blocks seen on corrupted shards."""
         self.blocks: dict[tuple[int, int], bytes] = {}
-        """Final block by (chain, height); a forced close of an instance takes those above its base out again."""
+        """Final block roots by (chain, height). A forced handover removes those above the new base."""
         self.voided: set[bytes] = set()
-        """Shard blocks that were final and that a forced close undid."""
+        """Shard blocks that were final until a forced handover reverted them."""
         self.seen: dict[tuple[int, int], int] = {}
-        """Height up to which a node's chain was looked at, by (node, chain)."""
+        """Highest height checked so far, by (node, chain)."""
         self._heads: dict[int, dict[int, object]] = {}
-        """By node and chain: the final block that was looked at last."""
+        """The final head that was checked last, by node and chain."""
         self._mixes: list[bytes] = []
-        """By beacon height."""
+        """Expected RANDAO mixes, by beacon height."""
         self._results: dict[bytes, object] = {}
-        """What executing a final block gave, by root."""
+        """Execution results of final blocks, by root."""
 
     def after_turn(self, node: SimulatedNode) -> bool:
-        """Looks at everything that became final at a node in one turn; True if a beacon block did."""
+        """Check all blocks that became final on a node in its last turn. Return True if a beacon block did."""
         core, beacon_moved = node.core, False
         heads = self._heads.setdefault(node.index, {})
         for chain in core.chains:
@@ -60,12 +60,12 @@ class Agreement:
         return beacon_moved
 
     def on_release(self, node: SimulatedNode, shard: int) -> None:
-        """See `Checks.released`."""
+        """Forget a node's progress on a shard that it no longer hosts."""
         self.seen.pop((node.index, shard), None)
         self._heads.get(node.index, {}).pop(shard, None)
 
     def _check_mix(self, node: SimulatedNode, state: BeaconState) -> None:
-        """The randomness of a final state is folded from the reveals of all final blocks (PROTOCOL 3)."""
+        """Check that a final state's RANDAO mix is the hash chain of the reveals in all final blocks."""
         while len(self._mixes) <= state.height:
             data = node.store.read(beacon_block_key(state.beacon, len(self._mixes)))
             assert data is not None, "up to the head every height has a block"
@@ -83,7 +83,7 @@ class Agreement:
         for height in range(seen + 1, head + 1):
             root = final_root(node, number, height)
             if root in self.voided:
-                continue  # this node has yet to hear of the close
+                continue  # this node has not learned of the forced handover yet
             known = self.blocks.get((number, height))
             if known is None:
                 self.blocks[number, height] = root
@@ -99,7 +99,7 @@ class Agreement:
         self.seen[node.index, number] = head
 
     def _check_result(self, node: SimulatedNode, number: int) -> None:
-        """What the head's execution gave here is what it gave elsewhere."""
+        """Check that this node's result of executing its head block matches that of the other nodes."""
         head = node.core.chain(number).tree.head  # type: ignore[union-attr]
         outcome: Any = head.outcome
         if outcome is None:
@@ -111,14 +111,16 @@ class Agreement:
         else:
             observed = (result.header, result.summary, result.gas_used, result.next_base_fee, result.transaction_hashes, result.senders)
             if ShardHeader.decode(result.header).hash() != head.info.root:
-                self._report(f"node {node.index} takes a header for another on chain {number} at height {head.info.height}")
+                self._report(
+                    f"node {node.index} has a header that does not match its block root on chain {number} at height {head.info.height}"
+                )
             if not node.executors[number].holds_state(head.info.root):
                 self._report(f"block {head.info.height} of chain {number} names another state than node {node.index} came to")
         if self._results.setdefault(head.info.root, observed) != observed:
             self._report(f"node {node.index} executed block {head.info.height} of chain {number} to another result")
 
     def _after_close(self, node: SimulatedNode, chain: int, head: int) -> None:
-        """A node's final blocks became fewer: only a forced close of a shard's instance may do that, down to its base."""
+        """Check a decrease of a node's final height. Only a shard's forced handover may cause one, and only down to the new base."""
         state = node.core.beacon.final_state
         if chain in self._corrupted:
             return
@@ -130,17 +132,17 @@ class Agreement:
                 del self.blocks[number, height]
 
     def after_restart(self, node: SimulatedNode) -> None:
-        """What a node had told of as final was synced, so a crash takes none of it."""
+        """Check that a crash lost no block that the node had reported as final."""
         for chain in node.core.chains:
             seen, head = self.seen.get((node.index, chain.number), 0), chain.tree.head.info.height
-            # the executor may have been taken back by a forced close that the core had yet to note
+            # A forced handover may have truncated the executor before the core recorded it.
             closing = any(opening.base_height == head for opening in chain.instances.next)
             if head < seen and not closing:
                 self._report(f"node {node.index} restarted at {head} on chain {chain.number}, where {seen} had been final")
 
 
 def final_root(node: SimulatedNode, chain: int, height: int) -> bytes:
-    """Root of a node's final block."""
+    """Return the root of a node's final block at this chain and height."""
     if chain in node.executors:
         root = node.executors[chain].canonical(height)
         assert root is not None, "up to the head every height has a block"
@@ -156,7 +158,7 @@ def _beacon_root(data: bytes) -> bytes:
 
 
 def digest(nodes: list[SimulatedNode]) -> str:
-    """One hash over the final block hashes and state roots of some nodes."""
+    """Return one hash over these nodes' final block hashes and state roots."""
     parts = []
     for node in nodes:
         for chain in sorted(node.core.chains, key=lambda c: c.number):

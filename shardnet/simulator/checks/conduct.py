@@ -1,4 +1,4 @@
-"""Conduct: nobody honest is found guilty or slashed, and who contradicts itself before an honest node is slashed in the end."""
+"""Accountability checks: no honest node is penalized or slashed, and equivocation seen by an honest node is eventually slashed."""
 
 from __future__ import annotations
 
@@ -13,25 +13,25 @@ from shardnet.simulator.node import SimulatedNode
 
 
 class Conduct:
-    """Who is blamed for what."""
+    """Checks that penalties and slashing hit only misbehaving validators, and miss no equivocation."""
 
     def __init__(self, report: Callable[[str], None], personas: frozenset[int]) -> None:
         self._report, self._personas = report, personas
         self._names = {f"node-{index}" for index in personas}
         self._votes: dict[int, dict[tuple[Instance, int, int], list[Vote]]] = {}
-        """By node: votes of personas heard since it started, by (instance, view, validator)."""
+        """For each node, the misbehaving validators' votes received since it started, by (instance, view, validator)."""
         self._caught: dict[int, set[int]] = {}
-        """By node: validators that contradicted themselves in a turn whose records are not on disk yet."""
+        """For each node, the validators caught equivocating in a turn whose records are not on disk yet."""
         self.guilty: set[int] = set()
-        """Validators that contradicted themselves before an honest node that lived to note it."""
+        """Validators whose equivocation an honest node has seen and persisted."""
 
     def on_penalty(self, node: int, peer: str, reason: Reason) -> None:
-        """A node finds a peer guilty."""
+        """Report a violation if a node blames an honest peer."""
         if reason.fault is Fault.PEER and peer not in self._names:
             self._report(f"node {node} finds {peer} guilty of {reason.code}")
 
     def on_votes(self, node: SimulatedNode, peer: str, number: int, batch: ConsensusBatch) -> None:
-        """Notes the votes a node took up, and which of them contradict each other."""
+        """Record the votes that a node received from a misbehaving peer, and detect contradictions among them."""
         if peer not in self._names:
             return
         chain = node.core.chain(number)
@@ -49,17 +49,17 @@ class Conduct:
             votes.append(vote)
 
     def after_turn(self, node: SimulatedNode) -> None:
-        """What the turn found is on disk."""
+        """Mark the validators caught in a node's last turn as guilty, now that the evidence is on disk."""
         if caught := self._caught.pop(node.index, None):
             self.guilty |= caught
 
     def after_restart(self, node: SimulatedNode) -> None:
-        """A crash takes the votes of others that were heard."""
+        """Forget the votes that a node received before its crash, as the node itself does."""
         self._votes.pop(node.index, None)
         self._caught.pop(node.index, None)
 
     def after_final(self, node: SimulatedNode) -> None:
-        """A beacon block became final at a node."""
+        """Check a node's new final beacon state: no honest validator is slashed, and the node is not ready for a shard that it lacks."""
         state = node.core.beacon.final_state
         for index, record in enumerate(state.validators):
             if record.slashed_at and index not in self._personas:
@@ -71,6 +71,6 @@ class Conduct:
                     self._report(f"node {node.index} is recorded as ready for shard {shard}, whose state it does not have")
 
     def unslashed(self, node: SimulatedNode) -> set[int]:
-        """Validators that should be slashed and are not at a node."""
+        """Return the guilty validators that are not yet slashed in a node's final state."""
         state = node.core.beacon.final_state
         return {index for index in self.guilty if not state.validators[index].slashed_at}

@@ -1,4 +1,4 @@
-"""All checks of a world behind one object, and what they found."""
+"""The single object through which a simulation runs all its checks and collects violations."""
 
 from __future__ import annotations
 
@@ -14,32 +14,32 @@ from shardnet.simulator.checks.value import Value
 from shardnet.simulator.node import SimulatedNode
 
 VIOLATIONS_MAX = 20
-"""Remembered of one run; the first is what matters."""
+"""Maximum number of violations recorded per run. The first one matters most."""
 
 
 class Checks:
-    """Looks at honest nodes only: what a persona believes is nobody's promise."""
+    """Runs all invariant checks and collects violations. Misbehaving nodes are not checked."""
 
     def __init__(self, personas: frozenset[int] = frozenset()) -> None:
         self.violations: list[str] = []
         self.personas = personas
         self.now_ms = 0
         self.tampered: set[int] = set()
-        """Nodes whose numbers a script has made wrong: that they do not add up is no violation."""
+        """Nodes whose balances a test has falsified on purpose. A supply mismatch on them is no violation."""
         self.corrupted: set[int] = set()
-        """Shards with a committee that a script has made too bad to agree: nothing is promised of their blocks."""
+        """Shards whose committee a test has corrupted beyond the fault threshold. Their blocks are exempt from the checks."""
         self.value = Value(self.report)
         self.agreement = Agreement(self.report, self.value, self.corrupted)
         self.conduct = Conduct(self.report, personas)
         self.progress = Progress(self.report, self.corrupted)
 
     def report(self, what: str) -> None:
-        """Something that must hold does not."""
+        """Record a violation with the current simulated time, unless it is a duplicate."""
         if len(self.violations) < VIOLATIONS_MAX and all(not known.endswith(what) for known in self.violations):
             self.violations.append(f"{self.now_ms / 1000:.3f} s: {what}")
 
     def after_turn(self, node: SimulatedNode, now_ms: int) -> None:
-        """A node has carried out the effects of a turn."""
+        """Run the checks after a node has applied the effects of a turn."""
         self.now_ms = now_ms
         if node.index in self.personas:
             return
@@ -51,18 +51,18 @@ class Checks:
         self.progress.after_turn(node)
 
     def after_restart(self, node: SimulatedNode, now_ms: int) -> None:
-        """A node runs again."""
+        """Run the checks after a node has started or restarted."""
         self.now_ms = now_ms
         if node.index not in self.personas:
             self.agreement.after_restart(node)
             self.conduct.after_restart(node)
 
     def on_release(self, node: SimulatedNode, shard: int) -> None:
-        """A node has given a shard up; should it take it up again, it begins anew."""
+        """Record that a node stopped hosting a shard. If it hosts the shard again, the checks start over."""
         self.agreement.on_release(node, shard)
 
     def after_events(self, node: SimulatedNode, events: Iterable[fx.Event]) -> None:
-        """A node's core has handled events; what that leads to is not on disk yet."""
+        """Record the votes among the events that a node's core just handled. Their effects are not on disk yet."""
         if not self.personas or node.index in self.personas:
             return
         for event in events:
@@ -70,21 +70,21 @@ class Checks:
                 self.conduct.on_votes(node, event.peer, event.topic.chain, event.message)
 
     def on_penalty(self, node: int, peer: str, reason: Reason, now_ms: int) -> None:
-        """A node finds a peer guilty."""
+        """Report a violation if an honest node blames an honest peer."""
         self.now_ms = now_ms
         if node not in self.personas:
             self.conduct.on_penalty(node, peer, reason)
 
     def heal(self, nodes: Iterable[SimulatedNode]) -> None:
-        """The faults have ended."""
+        """Start the liveness checks, because the faults have ended."""
         self.progress.heal(node for node in nodes if node.index not in self.personas)
 
     @property
     def blocks(self) -> dict[tuple[int, int], bytes]:
-        """Final block by (chain, height)."""
+        """Final block roots by (chain, height)."""
         return self.agreement.blocks
 
     @property
     def voided(self) -> set[bytes]:
-        """Shard blocks that were final and that a forced close undid."""
+        """Shard blocks that were final until a forced handover reverted them."""
         return self.agreement.voided

@@ -1,4 +1,4 @@
-"""Progress: once the network is whole finality comes within a number of views, and no book outgrows its limit."""
+"""Liveness and memory checks: blocks become final once the faults end, and no collection outgrows its limit."""
 
 from __future__ import annotations
 
@@ -13,29 +13,29 @@ from primitives.votes import Instance
 from shardnet.simulator.node import SimulatedNode
 
 VIEWS_WITHOUT_FINALITY_MAX = 24
-"""Views that may pass, once the network is whole, between one finalization a node holds and the next."""
+"""Maximum number of views between two finalizations on a node, once the faults have ended."""
 SIZE_CHECK_TURNS = 16
-"""The books of a node are measured once in so many turns."""
+"""Number of turns between two checks of a node's memory limits."""
 
 
 class Progress:
-    """How far nodes get, and how much they keep."""
+    """Checks that chains keep finalizing and that nodes' memory stays bounded."""
 
     def __init__(self, report: Callable[[str], None], corrupted: Container[int] = ()) -> None:
         self._report, self._corrupted = report, corrupted
         self._from: dict[Instance, int] | None = None
-        """By instance: the view it had come to when the faults ended; None before that."""
+        """The view that each instance had reached when the faults ended. None until then."""
         self._turns = 0
 
     def heal(self, nodes: Iterable[SimulatedNode]) -> None:
-        """The faults have ended."""
+        """Record each instance's view at the end of the faults, and start the liveness check from there."""
         self._from = {}
         for node in nodes:
             for chain in node.core.chains if node.is_alive else ():
                 self._from[chain.instance] = max(self._from.get(chain.instance, 0), chain.engine.view)
 
     def after_turn(self, node: SimulatedNode) -> None:
-        """A turn has ended at a node."""
+        """Check that a node's chains keep finalizing, and periodically check its memory limits."""
         self._turns += 1
         if self._from is not None:
             for chain in node.core.chains:
@@ -49,7 +49,7 @@ class Progress:
             self.measure(node)
 
     def measure(self, node: SimulatedNode) -> None:
-        """Compares the books of a node with their limits."""
+        """Check the sizes of a node's internal collections against their limits."""
         fetcher, state = node.core.context.fetcher, node.core.beacon.final_state
         found = [
             ("requests in flight", len(fetcher._in_flight), fetch.IN_FLIGHT_MAX),

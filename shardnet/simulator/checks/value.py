@@ -1,4 +1,4 @@
-"""Value: no wei appears or vanishes, and each receipt is delivered at most once, in the order of its channel."""
+"""Conservation checks: no wei appears or vanishes, and each receipt is delivered at most once, in channel order."""
 
 from __future__ import annotations
 
@@ -14,19 +14,19 @@ from shardnet.simulator.node import SimulatedNode
 
 
 class Value:
-    """Supply and receipts, over all nodes."""
+    """Checks the supply invariant and the delivery order of receipts, across all nodes."""
 
     def __init__(self, report: Callable[[str], None]) -> None:
         self._report = report
         self._delivered: dict[bytes, dict[tuple[int, int], int]] = {}
-        """By final shard block: receipts delivered up to it, by (source, destination)."""
+        """For each final shard block, the number of receipts delivered up to it, by (source, destination)."""
         self._balanced: set[int] = set()
-        """Beacon heights whose terms were added up."""
+        """Beacon heights whose supply terms have been checked."""
         self._audited: set[bytes] = set()
-        """Crosslinked shard blocks whose accounts were added up."""
+        """Crosslinked shard blocks whose account balances have been checked against the recorded supply."""
 
     def on_beacon_state(self, node: SimulatedNode, state: BeaconState) -> None:
-        """A beacon block became final at a node."""
+        """Check the supply invariant in a node's new final beacon state, and compare the shards' balances with it."""
         if state.height not in self._balanced:
             self._balanced.add(state.height)
             if imbalance(state):
@@ -36,19 +36,19 @@ class Value:
             if isinstance(state, StakedState):
                 self._check_stakes(node, state)
             if any(wei < 0 for row in state.in_flight for wei in row):
-                self._report(f"less than nothing is on its way at beacon height {state.height}")
+                self._report(f"in-flight value is negative at beacon height {state.height}")
         for shard, record in enumerate(state.shards):
             if record.hash in self._audited or record.height == 0:
                 continue
             held = node.total_wei(shard, record.hash)
             if held is None:
-                continue  # the shard is behind its crosslink here, or not hosted
+                continue  # this node does not host the shard, or has not executed that block yet
             self._audited.add(record.hash)
             if held != record.supply:
                 self._report(f"accounts of shard {shard} hold {held} wei at height {record.height}, by the beacon chain {record.supply}")
 
     def _check_stakes(self, node: SimulatedNode, state: StakedState) -> None:
-        """What is staked, leaves and waits adds up to its terms, and each share belongs to a shard."""
+        """Check that the staking records add up to their supply terms, and that every delegation share belongs to a shard."""
         if any(open_ledger(state, node.core.context.parameters).surplus()):
             self._report(f"stakes, requests and results do not add up to their terms at beacon height {state.height}")
         for index, v in enumerate(state.validators):
@@ -56,7 +56,7 @@ class Value:
                 self._report(f"the shares of validator {index} do not belong to the shards at beacon height {state.height}")
 
     def on_shard_block(self, body: bytes) -> None:
-        """A newly final block takes in each receipt once, in the order of its channel."""
+        """Check that a newly final shard block delivers each receipt once, in channel order."""
         block = ShardBlock.decode(body)
         header = ShardHeader.decode(block.header)
         delivered = self._delivered.get(header.parent_hash, {})

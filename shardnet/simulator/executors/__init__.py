@@ -1,8 +1,7 @@
-"""What executes a simulated node's shard blocks: the real executor, or a stand-in of the same interface that serves for volume.
+"""Shard executors for simulated nodes, behind the protocols in `interface`.
 
-- `interface`: what a simulated node asks of either
-- `reference`: the real executor over the reference or the fast EVM and a database in memory
-- `standin`: accounts, transfers, receipts and calls without an EVM; headers, Summary and the inbound order are the real ones
+`reference` runs the real executor over an in-memory database. `standin` is much faster, for running many seeds: it has real headers,
+Summaries and inbound order, but `ledger` models the transactions without an EVM.
 """
 
 from shardnet.simulator.executors.interface import Disk, Executor

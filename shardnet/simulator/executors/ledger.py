@@ -1,8 +1,7 @@
-"""The stand-in's state and what blocks do to it: transfers, receipts, calls to two kinds of contract, fees, refunds and results.
+"""The stand-in executor's state transition: transfers, receipts, calls, fees, refunds and results, without an EVM.
 
-No EVM runs. A contract is one that forwards what it is called with or one that refuses it, a callback is taken by an account
-without code; gas is a fixed price; all else, the totals of channels and what is burned, is counted as Outbox, Inbox and the real
-executor do.
+A contract either forwards its value or reverts, callbacks go to accounts without code, and gas use is fixed. Channel totals and burned fees
+are counted as in Outbox, Inbox and the real executor.
 """
 
 from __future__ import annotations
@@ -29,24 +28,24 @@ from shardnet.simulator.contracts import FORWARDER, REFUSER
 
 TRANSFER_GAS, OUTBOX_GAS, CALL_GAS, CREDIT_GAS = 21_000, 80_000, 50_000, 21_000
 CALL_PRICE_SHARE = 8
-"""A call that offers less than this part of the base fee does not run (PROTOCOL 6)."""
+"""A cross-shard call does not run if its gas price is below the base fee divided by this."""
 NOBODY = b"\0" * 20
 
 
 @dataclass(frozen=True, slots=True)
 class State:
-    """A shard after a block."""
+    """The stand-in executor's state of a shard after a block."""
 
     accounts: Mapping[bytes, tuple[int, int]]
-    """(nonce, wei) by address."""
+    """Each account's (nonce, wei), by address."""
     summary: Summary
     root: bytes
     awaited: Mapping[bytes, PendingCallback]
-    """Callbacks to come, by the id of their call."""
+    """Pending callbacks, by the id of their call."""
 
 
 def genesis_state(accounts: Mapping[bytes, tuple[int, int]], summary: Summary) -> State:
-    """The state before block 1."""
+    """Return the stand-in's state at genesis."""
     return State(accounts, summary, _root(b"genesis", accounts, summary), {})
 
 
@@ -60,7 +59,7 @@ def _root(before: bytes, changed: Mapping[bytes, tuple[int, int]], summary: Summ
 
 @dataclass(slots=True)
 class Ledger:
-    """One block being executed."""
+    """The pending state changes of one block that the stand-in is executing."""
 
     shard: int
     before: State
@@ -72,18 +71,18 @@ class Ledger:
     sent: list[CrossShardReceipt] = field(default_factory=list)
     taken: list[CrossShardReceipt] = field(default_factory=list)
     awaited: dict[bytes, PendingCallback] = field(default_factory=dict)
-    """Callbacks promised in this block."""
+    """Callbacks registered in this block, by the id of their call."""
     closed: set[bytes] = field(default_factory=set)
-    """Ids of the calls whose result came in this block."""
+    """Ids of the calls whose result arrived in this block."""
     burned: int = 0
     gas_used: int = 0
 
     def account(self, address: bytes) -> tuple[int, int]:
-        """(nonce, wei) now."""
+        """Return an account's current (nonce, wei)."""
         return self.changed.get(address) or self.before.accounts.get(address, (0, 0))
 
     def pay(self, address: bytes, wei: int) -> None:
-        """Adds to an account, or takes from it."""
+        """Add `wei` to an account's balance. A negative amount debits it."""
         nonce, balance = self.account(address)
         assert balance + wei >= 0, "nobody spends what it does not have"
         self.changed[address] = (nonce, balance + wei)
@@ -91,7 +90,7 @@ class Ledger:
     # -- inbound receipts
 
     def deliver(self, receipt: CrossShardReceipt) -> None:
-        """See `BlockExecution.deliver`."""
+        """Apply an inbound receipt: credit it, run its call, or settle its result."""
         self.taken.append(receipt)
         if receipt.kind == ReceiptKind.RESULT:
             self.settle(receipt)
@@ -123,7 +122,7 @@ class Ledger:
             self.refund(receipt, receipt.fee - cost, success=True)
 
     def settle(self, receipt: CrossShardReceipt) -> None:
-        """Credits a result, and pays for the callback that its call was promised."""
+        """Credit the value of a call's result, and charge for the callback if one is pending."""
         self.gas_used += CREDIT_GAS
         outcome = Outcome.decode(receipt.data, self.parameters.callback_data_max)
         awaited = self.before.awaited.get(outcome.call_id) if outcome is not None else None
@@ -138,7 +137,7 @@ class Ledger:
         self.pay(awaited.refund_to, receipt.amount + receipt.fee + awaited.escrow - cost)
 
     def refund(self, receipt: CrossShardReceipt, wei: int, *, success: bool = False) -> None:
-        """Sends what is left of a receipt back to its source: the outcome too where that is awaited, and else nothing where nothing is."""
+        """Return a receipt's remaining wei to its source shard: as a result if a callback is expected, otherwise as a credit if nonzero."""
         if receipt.kind == ReceiptKind.CALL_WITH_CALLBACK:
             data = Outcome(receipt.identity(self.parameters.receipt_form), success, b"").encode()
             gas_limit = callback_gas_in(receipt.data)
@@ -158,11 +157,7 @@ class Ledger:
     # -- user transactions
 
     def apply(self, transaction: Transaction, sender: bytes) -> None:
-        """See `BlockExecution.apply`.
-
-        Raises:
-            InvalidTransaction: NONCE_TOO_LOW, NONCE_TOO_HIGH, FEE_BELOW_BASE or INSUFFICIENT_FUNDS; nothing changed.
-        """
+        """Apply a user transaction. If its nonce, fee or balance is wrong, change nothing and raise `InvalidTransaction`."""
         nonce, balance = self.account(sender)
         if transaction.nonce != nonce:
             low = transaction.nonce < nonce
@@ -188,7 +183,7 @@ class Ledger:
             self.pay(sender, -transaction.value)
 
     def _stake(self, transaction: Transaction, sender: bytes, nonce: int) -> bool:
-        """Each call is an order of its own, and what the beacon chain answers stays with Staking. False where the contract reverts."""
+        """Model a call to Staking, and return False if it reverts. Each call is sent as its own order, and settlements are not paid out."""
         selector, types = STAKING_CONTRACT.methods["deposit"]
         if transaction.data[:4] == selector:
             key, proof, commission, fee_address = abi_decode(types, transaction.data[4:])
@@ -204,7 +199,7 @@ class Ledger:
         return True
 
     def _call_outbox(self, transaction: Transaction, sender: bytes) -> bool:
-        """Outbox.transfer, Outbox.send and Outbox.sendWithCallback; False where they revert."""
+        """Model a call to Outbox's `transfer`, `send` or `sendWithCallback`. Return False if it reverts."""
         selector, arguments = transaction.data[:4], transaction.data[4:]
         name = next(name for name in ("transfer", "send", "sendWithCallback") if selector == OUTBOX_CONTRACT.methods[name][0])
         values = abi_decode(OUTBOX_CONTRACT.methods[name][1], arguments)
@@ -239,10 +234,10 @@ class Ledger:
         self.pay(OUTBOX, awaited.escrow)
         return True
 
-    # -- the end
+    # -- end of block
 
     def finish(self) -> State:
-        """The state after the block; that of its parent where nothing happened."""
+        """Return the state after the block. An empty block returns its parent's state object."""
         if not (self.changed or self.sent or self.taken):
             return self.before
         old, form = self.before.summary, self.parameters.receipt_form

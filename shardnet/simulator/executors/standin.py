@@ -1,7 +1,6 @@
-"""A deterministic stand-in for a shard's executor: the same interface, real headers and bodies, no EVM and no trie.
+"""A fast, deterministic stand-in for a shard's executor: the same interface, real headers and bodies, but no EVM and no trie.
 
-What a block does is worked out once in a world, whoever executes it; that it is the block its header describes is checked
-by every node. Runs on the real executor (`reference`) show that nodes execute alike.
+Each block is executed once per simulation, but every node validates its header. Runs with the real executor show that nodes execute alike.
 """
 
 from __future__ import annotations
@@ -28,12 +27,12 @@ from shard.views import big
 from shardnet.simulator.executors.ledger import OUTBOX_GAS, Ledger, State, genesis_state
 
 USER_GAS_PER_BLOCK_MAX = 15_000_000
-"""Left to users by the stand-in where the gas limit allows as much; inbound receipts have the rest."""
+"""Gas after which the stand-in stops adding user transactions to a block, unless the block's gas limit is lower."""
 
 
 @dataclass(frozen=True, slots=True)
 class Block:
-    """An executed block."""
+    """A block that the stand-in has executed, with its post-state."""
 
     result: BlockResult
     body: bytes
@@ -42,21 +41,21 @@ class Block:
     received: int
     sent: tuple[CrossShardReceipt, ...]
     users: tuple[tuple[bytes, bytes], ...]
-    """(signed bytes, sender) of its user transactions."""
+    """The block's user transactions, as (signed bytes, sender)."""
 
     def ranges(self, before: State) -> dict[int, tuple[int, int]]:
-        """Receipts sent by destination: [first nonce, end nonce)."""
+        """Return the nonces of the receipts that this block sent, as a half-open range per destination."""
         pairs = enumerate(zip(before.summary.outgoing, self.state.summary.outgoing, strict=True))
         return {chain: (old.count, new.count) for chain, (old, new) in pairs if old.count != new.count}
 
 
 class BlockCache:
-    """What a world's blocks do, each worked out once."""
+    """Execution results shared by all nodes of a simulation, so that each block is executed only once."""
 
     def __init__(self, genesis: Genesis) -> None:
         self.genesis = genesis
         self.blocks: dict[bytes, Block] = {}
-        """By encoded block."""
+        """Executed blocks, keyed by their encoding."""
         self._transactions: dict[bytes, tuple[Transaction, bytes]] = {}
         self.first = {shard: self._first(shard) for shard in range(genesis.parameters.shard_count)}
 
@@ -72,18 +71,14 @@ class BlockCache:
         return Block(result, ShardBlock(header.encode(), (), ()).encode(), header, state, 0, (), ())
 
     def transaction(self, raw: bytes) -> tuple[Transaction, bytes]:
-        """A transaction and its sender.
-
-        Raises:
-            InvalidTransaction: it is none.
-        """
+        """Decode a transaction and recover its sender, with caching. Raise `InvalidTransaction` if it is malformed."""
         if raw not in self._transactions:
             decoded = decode_transaction(raw)
             self._transactions[raw] = decoded, bytes(recover_sender(decoded))
         return self._transactions[raw]
 
     def finish(self, ledger: Ledger, receipts: Sequence[CrossShardReceipt], transactions: Sequence[bytes]) -> tuple[State, Any]:
-        """The state after a block, and what its header has to say of it."""
+        """Return the state after a block, and the header fields that result from its execution."""
         state = ledger.finish()
         form = self.genesis.parameters.receipt_form
         leaves = [*(receipt.transaction_bytes(form) for receipt in receipts), *transactions]
@@ -98,7 +93,7 @@ class BlockCache:
         )
 
     def store(self, header: ShardHeader, body: bytes, ledger: Ledger, state: State, received: int, transactions: Sequence[bytes]) -> Block:
-        """An executed block."""
+        """Cache an executed block and return it."""
         users = tuple((raw, self.transaction(raw)[1]) for raw in transactions)
         senders = {sender: state.accounts[sender] for _, sender in users}
         result = BlockResult(
@@ -112,7 +107,7 @@ class BlockCache:
 
 
 class StandInDisk:
-    """What one node has of one shard."""
+    """The simulated storage of one shard on one node, for the stand-in executor."""
 
     def __init__(self, cache: BlockCache, shard: int) -> None:
         self.cache, self.shard = cache, shard
@@ -120,44 +115,41 @@ class StandInDisk:
         self.blocks = {first.result.hash: first}
         self.chain = [first.result.hash]
         self.channels: dict[tuple[int, int], tuple[CrossShardReceipt, bytes]] = {}
-        """Canonical receipts and the accumulator before each, by (destination, nonce)."""
+        """Canonical outgoing receipts, each with the channel's accumulator before it, by (destination, nonce)."""
         self.finalized = 0
         self._unsynced: list[bytes] = []
 
     @property
     def unsynced(self) -> int:
-        """See `Disk`."""
         return len(self._unsynced)
 
     def crash(self, kept: int) -> None:
-        """See `Disk`."""
         for block_hash in self._unsynced[kept:]:
             self.blocks.pop(block_hash, None)
         self._unsynced.clear()
 
     def put(self, block: Block) -> None:
-        """Keeps an executed block, not synced."""
+        """Store an executed block without syncing it."""
         if block.result.hash not in self.blocks:
             self.blocks[block.result.hash] = block
             self._unsynced.append(block.result.hash)
 
     def sync(self) -> None:
-        """All that was written is on disk."""
+        """Make all stored blocks survive a crash."""
         self._unsynced.clear()
 
     def open(self) -> StandIn:
-        """See `Disk`."""
         return StandIn(self)
 
 
 class StandIn:
-    """See `Executor`."""
+    """A shard executor that models transactions without an EVM."""
 
     def __init__(self, disk: StandInDisk) -> None:
         self._disk, self._cache, self.shard = disk, disk.cache, disk.shard
         self.parameters = disk.cache.genesis.parameters
         self._draft: tuple[bytes, BuildContext, list[tuple[bytes, bytes]]] | None = None
-        """The block that is being put together: parent, context and candidates."""
+        """The block being built, as (parent hash, context, candidate transactions)."""
 
     @property
     def latest(self) -> Block:
@@ -165,13 +157,11 @@ class StandIn:
         return self._disk.blocks[self._disk.chain[-1]]
 
     def head(self) -> HeadInfo:
-        """See `Executor`."""
         first = self._cache.first[self.shard]
         supply = sum(wei for _, wei in first.state.accounts.values())
         return HeadInfo(self.latest.result, self._disk.finalized, first.result.header, big(supply))
 
     def result(self, block_hash: bytes) -> BlockResult | None:
-        """See `Executor`."""
         block = self._disk.blocks.get(block_hash)
         return None if block is None else block.result
 
@@ -182,14 +172,13 @@ class StandIn:
         return parent
 
     def fill(self, parent_hash: bytes, context: BuildContext, candidates: Sequence[tuple[bytes, bytes]], budget_ms: float) -> FillProgress:
-        """See `Executor`: what comes is kept until the block is sealed."""
+        """Queue candidate transactions. The stand-in executes them only when `build` is called."""
         if self._draft is None or self._draft[:2] != (parent_hash, context):
             self._draft = (parent_hash, context, [])
         self._draft[2].extend(candidates)
         return FillProgress(0, False, 0.0, (), ())
 
     def build(self, parent_hash: bytes, context: BuildContext, candidates: Sequence[tuple[bytes, bytes]], budget_ms: float) -> BuiltBlock:
-        """See `Executor`."""
         self.fill(parent_hash, context, candidates, budget_ms)
         assert self._draft is not None
         candidates, self._draft = self._draft[2], None
@@ -230,7 +219,6 @@ class StandIn:
     def execute(
         self, block: bytes, reference: ShardReference, coinbase: bytes, available: Mapping[int, tuple[CrossShardReceipt, ...]] | None
     ) -> BlockResult:
-        """See `Executor`."""
         known = self._cache.blocks.get(block)
         header = known.header if known is not None else _header(block)
         parent = self._parent(header.parent_hash)
@@ -253,7 +241,6 @@ class StandIn:
         return known.result
 
     def finalize(self, block_hash: bytes) -> tuple[FinalizedBlock, ...]:
-        """See `Executor`."""
         disk, path = self._disk, []
         block = disk.blocks[block_hash]
         while block.result.number >= len(disk.chain):
@@ -281,7 +268,6 @@ class StandIn:
         )  # fmt: skip
 
     def truncate(self, block_hash: bytes) -> tuple[FinalizedBlock, ...]:
-        """See `Executor`."""
         disk, undone = self._disk, []
         assert disk.blocks[block_hash].result.number >= disk.finalized, "nothing undoes a crosslinked block"
         while disk.chain[-1] != block_hash:
@@ -293,26 +279,21 @@ class StandIn:
         return tuple(self._finalized_block(block) for block in undone)
 
     def set_finalized(self, height: int) -> None:
-        """See `Executor`."""
         self._disk.finalized = max(self._disk.finalized, height)
 
     def body(self, block_hash: bytes) -> bytes | None:
-        """See `Executor`."""
         block = self._disk.blocks.get(block_hash)
         return None if block is None else block.body
 
     def blocks(self, first_height: int, count: int) -> tuple[bytes, ...]:
-        """See `Executor`."""
         chain = self._disk.chain[first_height : first_height + min(count, BLOCKS_PAGE_MAX)]
         return tuple(self._disk.blocks[block_hash].body for block_hash in chain)
 
     def user_transactions(self, block_hash: bytes) -> tuple[tuple[bytes, bytes], ...]:
-        """See `Executor`."""
         block = self._disk.blocks.get(block_hash)
         return () if block is None else block.users
 
     def outgoing(self, destination: int, first_nonce: int, count: int) -> Bundle | None:
-        """See `Executor`."""
         found = []
         for nonce in range(first_nonce, first_nonce + min(count, BUNDLE_RECEIPTS_MAX)):
             held = self._disk.channels.get((destination, nonce))
@@ -322,26 +303,21 @@ class StandIn:
         return Bundle(self.shard, destination, first_nonce, found[0][1], tuple(receipt for receipt, _ in found)) if found else None
 
     def prune_outgoing(self, destination: int, below_nonce: int) -> None:
-        """See `Executor`."""
         for key in [key for key in self._disk.channels if key[0] == destination and key[1] < below_nonce]:
             del self._disk.channels[key]
 
     def canonical(self, height: int) -> bytes | None:
-        """See `Executor`."""
         return self._disk.chain[height] if height < len(self._disk.chain) else None
 
     def account(self, address: bytes, block_hash: bytes | None = None) -> tuple[int, int]:
-        """See `Executor`."""
         block = self.latest if block_hash is None else self._disk.blocks[block_hash]
         return block.state.accounts.get(address, (0, 0))
 
     def holds_state(self, block_hash: bytes) -> bool:
-        """See `Executor`."""
         block = self._disk.blocks[block_hash]
         return block.state.root == block.header.state_root
 
     def total_wei(self, block_hash: bytes) -> int | None:
-        """See `Executor`."""
         block = self._disk.blocks.get(block_hash)
         return None if block is None else sum(wei for _, wei in block.state.accounts.values())
 

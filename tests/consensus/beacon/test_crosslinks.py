@@ -199,12 +199,12 @@ def test_all_that_was_sent_is_taken_in_as_it_was_sent(network):
     sent, empty = network.state.recorded_out(0, 1), network.shards[1].summary
     for wrong in ({"value": 299}, {"accumulator": b"\1" * 32}):
         fields = {"count": 2, "value": 300, "accumulator": sent.accumulator} | wrong
-        assert "not what it sent" in contained(network, 1, with_entry(empty, "incoming", 0, **fields)).message
+        assert "differ from those sent" in contained(network, 1, with_entry(empty, "incoming", 0, **fields)).message
 
 
 def test_no_more_value_is_taken_in_than_is_on_its_way(network):
     empty = network.shards[1].summary
-    assert "on its way" in contained(network, 1, with_entry(empty, "incoming", 0, count=1, value=301)).message
+    assert "in flight" in contained(network, 1, with_entry(empty, "incoming", 0, count=1, value=301)).message
     network.extend(network.crosslink(1, summary=with_entry(empty, "incoming", 0, count=1, value=300)))
 
 

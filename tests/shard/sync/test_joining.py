@@ -147,7 +147,7 @@ def test_what_nobody_asked_for_is_refused_and_the_rest_is_kept(source):
     _, joining = begun(source)
     (asked,) = joining.step((), b"", 1).wanted
     honest = read_parts(source.read, asked, PART_BYTES)
-    with pytest.raises(InvalidEncoding, match="nobody asked"):
+    with pytest.raises(InvalidEncoding, match="unrequested node"):
         joining.step(asked, join([*honest[:3], honest[3] + b"\0"]), 1)
     with pytest.raises(InvalidEncoding, match="cut short"):
         joining.step(asked, join(honest)[:-1], 1)
