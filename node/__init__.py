@@ -1,1 +1,14 @@
-"""The node process: configuration, wiring, core loop, executors, sync, storage, JSON-RPC, metrics and command line."""
+"""The node daemon: one process that runs consensus, drives the shard executors and serves JSON-RPC.
+
+The entry point is `node.daemon.run`, which takes a `node.config.NodeConfig`. `node.wiring` builds the parts from it.
+
+Gossip, peer responses and executor results reach `node.driver` as events. The driver passes them to `node.core`, which returns
+effects, and performs those effects on the store, the network and `node.executors`. Transactions enter the pools through
+`node.admission`. `node.rpc` reads the node only through `node.backend`.
+
+Invariants (docs/contributing/architecture.md#core-and-driver):
+
+- The core is pure: it has no clock, randomness or I/O, so the simulator runs the same code.
+- A turn's durable records reach the disk before any of its messages are sent.
+- Shard blocks never execute on the event loop.
+"""

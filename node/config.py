@@ -1,7 +1,4 @@
-"""What an operator decides about one node: defaults, then its TOML file, then `SHARDNET_*`, then flags.
-
-Source: design page ARCHITECTURE, Configuration.
-"""
+"""Node settings. Flags override `SHARDNET_*` variables, which override the TOML file (docs/guide/operating.md#configuration)."""
 
 from __future__ import annotations
 
@@ -21,7 +18,7 @@ CONFIG_FILE_BYTES_MAX = 1024 * 1024
 ENVIRONMENT_PREFIX = "SHARDNET_"
 PEERS_MAX = 256
 _OTHER_VARIABLES = ("SHARDNET_VYPER",)
-"""Of the build, not of a node."""
+"""`SHARDNET_*` environment variables that configure the build rather than a node."""
 _PATHS = ("genesis", "data_dir", "node_key", "validator_keys", "log_file")
 _DEFAULT_POOL = PoolLimits()
 
@@ -30,23 +27,19 @@ Name = Annotated[str, Field(min_length=1, max_length=253)]
 
 
 class PeerConfig(BaseModel):
-    """A peer that the node keeps a connection with."""
+    """A configured peer, to which the node stays connected."""
 
     model_config = ConfigDict(frozen=True, extra="forbid")
 
     host: Name
-    """Name or address."""
+    """Host name or IP address."""
     port: Port
     peer_id: Annotated[str, Field(pattern=r"^[1-9A-HJ-NP-Za-km-z]{40,64}$")]
-    """Base58, as the peer's log says at its start."""
+    """The peer's libp2p id in Base58, as printed in its `started` log line."""
 
     @classmethod
     def parse(cls, text: str) -> PeerConfig:
-        """A peer written as `HOST:PORT:PEERID`; an IPv6 host may stand in brackets.
-
-        Raises:
-            InvalidConfig: it is not.
-        """
+        """Parse `HOST:PORT:PEERID`, where an IPv6 host may be in brackets. Raise InvalidConfig if the text is malformed."""
         place, _, peer_id = text.rpartition(":")
         host, _, port = place.rpartition(":")
         try:
@@ -56,51 +49,51 @@ class PeerConfig(BaseModel):
 
 
 class NodeConfig(BaseModel):
-    """The settings of one node; paths are absolute once loaded."""
+    """The settings of one node. Paths are absolute after loading."""
 
     model_config = ConfigDict(frozen=True, extra="forbid")
 
     genesis: Path
-    """What all nodes of the network agree on."""
+    """Path of the genesis file, which all nodes of a network share."""
     data_dir: Path
-    """Folder of the databases; made when it is not there."""
+    """Folder for the databases. Created if missing."""
     node_key: Path
-    """The node's identity towards its peers; made when it is not there."""
+    """Path of the key that identifies the node to its peers. Created if missing."""
     validator_keys: Path | None = None
-    """JSON list of validator keys; None: the node follows and does not vote."""
+    """Path of a JSON list of validator keys. Without it, the node follows the network and does not vote."""
     listen_host: Name = "127.0.0.1"
-    """Address of every port."""
+    """The address on which all ports listen."""
     rpc_port: Port = 8545
-    """Shard s is served on `rpc_port + s`."""
+    """First JSON-RPC port. Shard s is served on `rpc_port + s`."""
     metrics_port: Port = 9100
-    """Metrics, health and readiness."""
+    """Port for metrics, health, readiness and the explorer."""
     p2p_port: Port = 9000
     shards: Annotated[tuple[Annotated[int, Field(ge=0, le=31)], ...], Field(max_length=32)] | None = None
-    """Shards that run here; None: all. A node with validators runs every one."""
+    """Shards to host, or None for all. A node with validators also hosts every shard that they serve."""
     peers: Annotated[tuple[PeerConfig, ...], Field(max_length=PEERS_MAX)] = ()
     allowed_hosts: Annotated[tuple[Name, ...], Field(max_length=256)] = ()
-    """Names that a request's `Host` header may carry besides `localhost` and addresses; `*` for any."""
+    """Host names accepted in a request's `Host` header, besides `localhost` and IP addresses. `*` accepts any."""
     persona: str | None = None
-    """How the node breaks the rules, on a network for development; None: it keeps them."""
+    """Name of a misbehaviour to act out on a development network, or None for an honest node."""
     executor: Literal["process", "inline"] = "process"
-    """Whether each shard executes in a process of its own."""
+    """Where shards execute: each in its own process, or inline in the node's threads."""
     engine: Literal["reference", "fast"] = "fast"
-    """What executes blocks; what comes of it is the same."""
+    """The EVM implementation that executes blocks. Both give identical results."""
     replay_blocks_max: Annotated[int, Field(ge=0, le=2**62)] = 256
-    """A new shard with more blocks comes from a snapshot, without the blocks before it."""
+    """A newly hosted shard with more blocks than this is state-synced instead of replayed, and lacks its earlier blocks."""
     log_format: Literal["text", "json"] = "text"
     log_level: Literal["debug", "info", "warning", "error"] = "info"
     log_file: Path | None = None
-    """Where the log goes; None: standard error."""
+    """Path of the log file, or None to log to standard error."""
     log_file_bytes_max: Annotated[int, Field(ge=64 * 1024, le=2**36)] = 16 * 1024 * 1024
-    """The log file is set aside as `.1`, `.1` as `.2`, ..., before it grows over this."""
+    """Size in bytes at which the log file is rotated to `.1`, `.2` and so on."""
     log_files_max: Annotated[int, Field(ge=1, le=1_000)] = 4
-    """Log files that are kept, with the one that is written."""
+    """Number of log files to keep, including the current one."""
     mempool_transactions_max: Annotated[int, Field(ge=1, le=10_000_000)] = _DEFAULT_POOL.transactions_max
-    """Of each shard's pool."""
+    """Maximum number of transactions in each shard's pool."""
     mempool_transactions_per_sender_max: Annotated[int, Field(ge=1, le=10_000_000)] = _DEFAULT_POOL.transactions_per_sender_max
     mempool_bytes_max: Annotated[int, Field(ge=128 * 1024, le=2**36)] = _DEFAULT_POOL.bytes_max
-    """Signed bytes in each shard's pool."""
+    """Maximum total size of the signed transactions in each shard's pool, in bytes."""
 
     @field_validator(*_PATHS, mode="before")
     @classmethod
@@ -116,7 +109,7 @@ class NodeConfig(BaseModel):
         return self
 
     def pool_limits(self) -> PoolLimits:
-        """The limits of each shard's pool."""
+        """Return the configured limits for a shard's pool."""
         return PoolLimits(
             transactions_max=self.mempool_transactions_max,
             transactions_per_sender_max=self.mempool_transactions_per_sender_max,
@@ -125,15 +118,15 @@ class NodeConfig(BaseModel):
 
 
 def load_config(path: Path | None, environment: Mapping[str, str], flags: Mapping[str, object] | None = None) -> NodeConfig:
-    """The configuration in a TOML file, with what the environment and the flags put in its place.
+    """Load the settings from a TOML file, then override them with environment variables and flags.
 
     Args:
-        path: the TOML file, if there is one; relative paths in it are relative to its folder, all others to the working folder.
-        environment: variables; `SHARDNET_RPC_PORT` sets `rpc_port`, lists are separated by commas, `peers` is JSON.
-        flags: settings by name; None leaves a setting alone.
+        path: the TOML file, if any. Paths in it are relative to its folder; all others are relative to the working directory.
+        environment: `SHARDNET_RPC_PORT` sets `rpc_port`, and so on. Lists are comma-separated, and `peers` is JSON.
+        flags: settings by name. None values are ignored.
 
     Raises:
-        InvalidConfig: names the field and what is wrong with it.
+        InvalidConfig: names the invalid field and the problem.
     """
     settings = {} if path is None else _read(path)
     for name in _PATHS:

@@ -1,4 +1,4 @@
-"""The running node: its parts started in order, stopped in order (design page ARCHITECTURE, Processes)."""
+"""Starts a node's components in order, runs them, and shuts them down (docs/contributing/architecture.md#processes)."""
 
 from __future__ import annotations
 
@@ -65,16 +65,12 @@ from shard.pool import Pool
 from shard.results import HeadInfo
 
 SHUTDOWN_TIMEOUT_SECONDS = 4.5
-"""For the executors to finish what they are at; what is left then is cut off, so that the whole stop stays within ten seconds."""
+"""Time for the executors to finish their work at shutdown before they are killed. Keeps the whole shutdown under ten seconds."""
 _LOG = logging.getLogger("shardnet.node")
 
 
 def run(config: NodeConfig) -> None:
-    """Runs a node until SIGTERM or SIGINT.
-
-    Raises:
-        UserError: it cannot start; the sentence says what to do.
-    """
+    """Run a node until SIGTERM or SIGINT. Raise UserError, with a remedy, if it cannot start."""
     with ExitStack() as stack:
         try:
             log = stack.enter_context(
@@ -118,15 +114,15 @@ async def _stop_on_signal(signals: object, scope: trio.CancelScope) -> None:
 
 
 async def _run_node(config: NodeConfig, log: QueuedLines, serving: trio.CancelScope) -> None:
-    """Runs a node until `serving` is cancelled."""
+    """Build and run all components of a node until `serving` is cancelled."""
     identity = wiring.load_identity(config)
     genesis, persona_type = identity.genesis, wiring.persona_type(config, identity)
     snapshots = wiring.recover_snapshots(config, identity)
     store = NodeStore.open(config.data_dir / STORE, genesis.root)
     links = Links({shard: wiring.make_link(config, genesis, shard) for shard in sorted(wiring.shards_at_start(config, identity, store))})
-    cores: list[Core] = []  # a node may be stopped before it has a core
+    cores: list[Core] = []  # The node may be stopped before the core exists.
     try:
-        # The executors outlive all that asks them, and end in order.
+        # The executors outlive all their callers and shut down cleanly.
         async with trio.open_nursery() as executors, _stopping(links), _nursery_within(serving) as nursery:
             heads = await _start_all(links, executors)
             clock = Clock(store.read(CLOCK_KEY))
@@ -235,7 +231,7 @@ def _make_book(config: NodeConfig, network: Network) -> AddressBook:
 async def _start_chaos(
     nursery: trio.Nursery, config: NodeConfig, network: Network, loop: CoreLoop, gate: BundleGate | None
 ) -> chaos.ActiveChaos:
-    """Before the doors open: a node that answers takes the orders of `shardnet chaos` and `shardnet fault`."""
+    """Start accepting `shardnet chaos` and `shardnet fault` commands. Runs before the servers, so any reachable node accepts them."""
     active_chaos = chaos.ActiveChaos()
     if gate is not None:
         await nursery.start(functools.partial(chaos.serve_commands, config.data_dir, network, loop, gate, active_chaos))
@@ -243,7 +239,7 @@ async def _start_chaos(
 
 
 def _freeze_heap() -> None:
-    """What a node is made of lives as long as it does: a full collection need not look through it again, for a tenth of a second."""
+    """Exclude the long-lived startup objects from garbage collection. Scanning them adds 0.1 s to every full collection."""
     gc.collect()
     gc.freeze()
 
@@ -269,7 +265,7 @@ def _make_snapshot_service(
     config: NodeConfig, snapshots: Snapshots, store: NodeStore, links: Mapping[int, Executor], loop: CoreLoop, core: Core, clock: Clock,
     metrics: NodeMetrics, feed: Feed, backend: Callable[[], NodeBackend],
 ) -> tuple[SnapshotService, CallGate]:  # fmt: skip
-    """What goes back to snapshots, and the door that calls wait at meanwhile."""
+    """Create the snapshot service, and the gate that holds back JSON-RPC calls while it works."""
 
     def on_restore(heads: Mapping[int, HeadInfo]) -> None:
         clock.restore(store.read(CLOCK_KEY))
@@ -284,7 +280,7 @@ def _make_snapshot_service(
 
 
 class _ChainSubscriptions:
-    """What the network and the metrics have for each chain that runs here."""
+    """Keeps gossip subscriptions and executor metrics in step with the hosted chains."""
 
     def __init__(self, network: Network, genesis: Genesis, links: Mapping[int, Executor], metrics: NodeMetrics) -> None:
         self._network, self._genesis, self._links, self._metrics = network, genesis, links, metrics
@@ -292,13 +288,13 @@ class _ChainSubscriptions:
             self.host(chain)
 
     def host(self, chain: int) -> None:
-        """Listens to the topics of a chain."""
+        """Subscribe to a chain's gossip topics."""
         for name, topic in wiring.topics_of_chains(self._genesis, (chain,)).items():
             self._network.subscribe(name, GOSSIP_LIMITS[topic.kind], functools.partial(decode_gossip, topic.kind))
         self._measure()
 
     async def release(self, shard: int) -> None:
-        """Listens to them no more."""
+        """Unsubscribe from a shard's gossip topics."""
         for name in wiring.topics_of_chains(self._genesis, (shard,)):
             self._network.unsubscribe(name)
         self._measure()
@@ -311,7 +307,7 @@ async def _start_servers(
     nursery: trio.Nursery, config: NodeConfig, genesis: Genesis, app: Application, backend: NodeBackend, metrics: NodeMetrics,
     more: Callable[[], dict[str, Any]],
 ) -> None:  # fmt: skip
-    """JSON-RPC on a port for each shard, then metrics, health and the explorer."""
+    """Start JSON-RPC on one port per shard, then the server for metrics, health and the explorer."""
     ports = {shard: config.rpc_port + shard for shard in range(genesis.parameters.shard_count)}
     listeners = [(config.listen_host, port, f"/shard/{shard}") for shard, port in ports.items()]
     await nursery.start(serve_application, app, listeners, metrics)
@@ -328,7 +324,7 @@ async def _nursery_within(scope: trio.CancelScope) -> AsyncIterator[trio.Nursery
 
 
 async def _start_all(links: Mapping[int, Executor], executors: trio.Nursery) -> dict[int, HeadInfo]:
-    """Starts every executor, all at the same time: each takes a second of a processor to load the EVM. Returns their heads."""
+    """Start all executors concurrently, because each needs a CPU second to load the EVM. Return their heads by shard."""
     heads: dict[int, HeadInfo] = {}
 
     async def start(shard: int) -> None:
@@ -342,7 +338,7 @@ async def _start_all(links: Mapping[int, Executor], executors: trio.Nursery) -> 
 
 @asynccontextmanager
 async def _stopping(links: Mapping[int, Executor]) -> AsyncIterator[None]:
-    """Stops every executor at the end, all at the same time."""
+    """Stop all executors concurrently when the context exits."""
     try:
         yield
     finally:

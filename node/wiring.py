@@ -1,4 +1,4 @@
-"""The single place where a node's parts are put together."""
+"""Builds a node's components from its configuration."""
 
 from __future__ import annotations
 
@@ -40,22 +40,21 @@ from shard.results import HeadInfo
 
 @dataclass(frozen=True, slots=True)
 class Identity:
-    """What a node is told by its files."""
+    """A node's genesis, validator keys and permanent shards, as loaded from its files."""
 
     genesis: Genesis
     scheme: BlsScheme
     local: tuple[ValidatorIndex, ...]
     shards: tuple[int, ...]
-    """Those that run here as long as the node does."""
+    """The shards that the node hosts permanently."""
 
 
 def load_identity(config: NodeConfig) -> Identity:
-    """Genesis and validator keys.
+    """Load the genesis file and the validator keys.
 
     Raises:
-        InvalidGenesis: the genesis file.
-        InvalidConfig: a key file that cannot be read, or a key or shard that is not of this genesis, or some of the validators only
-            where a developer may change the past.
+        InvalidGenesis: the genesis file is invalid.
+        InvalidConfig: the key file is unreadable, a key or shard does not match genesis, or a development chain lacks some validators.
     """
     genesis = load_genesis(config.genesis)
     keys = {} if config.validator_keys is None else _load_keys(config.validator_keys, genesis)
@@ -79,16 +78,16 @@ def _load_keys(path: Path, genesis: Genesis) -> dict[int, bls.SecretKey]:
         raise InvalidConfig("validator_keys", f"{path} is not a list of validator keys ({error}): put a copy in its place") from error
     for index, key in keys.items():
         if index >= len(genesis.validators) and genesis.parameters.rules.has_staking:
-            continue  # registered later: if the number is wrong, the network ignores its votes
+            continue  # Registered after genesis. If the index is wrong, the network ignores its votes.
         if not 0 <= index < len(genesis.validators) or genesis.validators[index].public_key != key.public_key:
             raise InvalidConfig("validator_keys", f"the key of validator {index} in {path} is not the one in the genesis file")
     return keys
 
 
 def shards_at_start(config: NodeConfig, identity: Identity, store: NodeStore) -> frozenset[int]:
-    """The shards that a node begins with: those it keeps, those with a seat of its validators, and those it had when it stopped.
+    """Return the shards to host at startup: permanent ones, those where a local validator has a seat, and those hosted at shutdown.
 
-    The folders of other shards are removed. They are what is left of giving one up.
+    Also delete the leftover folders of other shards.
     """
     genesis, kept = identity.genesis, frozenset(identity.shards)
     parameters, every = genesis.parameters, frozenset(range(genesis.parameters.shard_count))
@@ -108,7 +107,7 @@ def shards_at_start(config: NodeConfig, identity: Identity, store: NodeStore) ->
 
 
 def make_link(config: NodeConfig, genesis: Genesis, shard: int) -> Executor:
-    """The executor of a shard; not started yet."""
+    """Create a shard's executor without starting it."""
     folder = config.data_dir / store_of(shard)
     if config.executor == "inline":
         return InlineExecutor(genesis, shard, LevelDatabase(folder), engine=config.engine)
@@ -116,16 +115,12 @@ def make_link(config: NodeConfig, genesis: Genesis, shard: int) -> Executor:
 
 
 def store_of(shard: int) -> str:
-    """The folder of a shard's database."""
+    """Return the folder name of a shard's database."""
     return f"shard-{shard}"
 
 
 def recover_snapshots(config: NodeConfig, identity: Identity) -> Snapshots:
-    """The snapshots in a node's data folder, which is made; what was left of going back to one is done before anything is opened.
-
-    Raises:
-        StartupRefused: the folder cannot be written.
-    """
+    """Create the data folder, finish any interrupted revert, and return the snapshots. Raise StartupRefused if it is not writable."""
     try:
         config.data_dir.mkdir(parents=True, exist_ok=True)
     except OSError as error:
@@ -139,18 +134,18 @@ def recover_snapshots(config: NodeConfig, identity: Identity) -> Snapshots:
 
 
 def make_pools(heads: Mapping[int, HeadInfo], limits: PoolLimits) -> dict[int, Pool]:
-    """An empty pool for each hosted shard."""
+    """Create an empty transaction pool for each hosted shard."""
     return {shard: Pool(limits) for shard in heads}
 
 
 def replay_blocks_max(config: NodeConfig, genesis: Genesis) -> int | None:
-    """Longest shard chain that is executed from genesis. None: any, as nodes of the first version of the rules serve no snapshots."""
+    """Return the longest shard chain to replay from genesis, or None if state sync is off (rules version 1, development chains)."""
     has_snapshots = genesis.parameters.rules.has_state_sync and not genesis.parameters.developer_controls
     return config.replay_blocks_max if has_snapshots else None
 
 
 def make_core(config: NodeConfig, identity: Identity, heads: Mapping[int, HeadInfo], store: NodeStore, now: Now) -> Core:
-    """The core on top of what the store and the executors hold."""
+    """Create the core from the node's stored records and the executors' heads."""
     genesis = identity.genesis
     block, state = build_genesis_state(genesis, genesis_of_shards(genesis, heads))
     return Core(
@@ -169,10 +164,9 @@ def make_core(config: NodeConfig, identity: Identity, heads: Mapping[int, HeadIn
 
 
 def persona_type(config: NodeConfig, identity: Identity) -> type[Persona] | None:
-    """Returns how the node breaks the rules on purpose. None: it is honest.
+    """Return the class of the configured persona, or None for an honest node.
 
-    Raises:
-        InvalidConfig: no such persona, or not on a network for development, or without a validator.
+    Raise InvalidConfig if the name is unknown, or the node is not a validator on a development network.
     """
     if config.persona is None:
         return None
@@ -185,10 +179,10 @@ def persona_type(config: NodeConfig, identity: Identity) -> type[Persona] | None
 
 
 def topic_names(genesis: Genesis) -> dict[str, Topic]:
-    """All topics of the network, by the name the network sees."""
+    """Return all gossip topics of the network, keyed by wire name."""
     return {topic.name(genesis.root): topic for topic in topics_of(genesis.parameters.shard_count, genesis.parameters.rules_version)}
 
 
 def topics_of_chains(genesis: Genesis, chains: Container[int]) -> dict[str, Topic]:
-    """Of those, the topics of some chains."""
+    """Return the gossip topics of the given chains, keyed by wire name."""
     return {name: topic for name, topic in topic_names(genesis).items() if topic.chain in chains}

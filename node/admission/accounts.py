@@ -1,4 +1,4 @@
-"""Accounts of one shard's senders in the state of its final head."""
+"""Cache of sender accounts at a shard's final head."""
 
 from __future__ import annotations
 
@@ -13,22 +13,22 @@ from primitives.types import Address
 from shard.views import AccountView
 
 ACCOUNTS_CACHED_MAX = 16_384
-"""Senders of one shard whose account at `latest` is remembered until the head moves."""
+"""Maximum number of accounts cached per shard. The cache is cleared when the head changes."""
 
 
 class SenderAccounts:
-    """Asks the executor for many accounts at once, and for each only once per head. One caller at a time."""
+    """Reads accounts from the executor in batches and caches them until the head changes. Not safe for concurrent callers."""
 
     def __init__(self, chain: Callable[[], ShardChain], link: Executor) -> None:
-        """`chain` returns the shard's chain as the core has it now."""
+        """`chain` returns the core's current chain object for the shard."""
         self._chain, self._link = chain, link
         self._root = b""
         self._known: dict[bytes, AccountView] = {}
 
     async def at_head(self, senders: Collection[Address]) -> tuple[Mapping[bytes, AccountView], Unavailable | None]:
-        """Returns the accounts that are known, and the error if some of those asked for are not.
+        """Return the senders' accounts at the final head, and an error if some could not be read.
 
-        The accounts are those of the final head of now, until the caller waits for anything.
+        The result is valid only until the caller next awaits.
         """
         try:
             await read_at_head(self._chain, lambda root: self._read(root, senders))
@@ -38,7 +38,7 @@ class SenderAccounts:
         return self._known, None
 
     async def _read(self, root: bytes, senders: Collection[Address]) -> bool | None:
-        """Completes what is known at a block; None if the executor does not know the block."""
+        """Load the uncached senders' accounts at block `root`. Return None if the executor does not know that block."""
         if root != self._root or len(self._known) + len(senders) > ACCOUNTS_CACHED_MAX:
             self._root, self._known = root, {}
         missing = [sender for sender in senders if sender not in self._known]

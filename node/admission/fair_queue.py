@@ -1,4 +1,4 @@
-"""Waiting work of many sources, taken so that each source gets the same share. Pure."""
+"""A fair queue that gives every source an equal share of work. Pure."""
 
 from __future__ import annotations
 
@@ -11,35 +11,33 @@ Item = TypeVar("Item")
 
 
 class FairQueue(Generic[Item]):
-    """First in, first out for each source; between the sources, the one that was given the least work is next.
+    """Self-clocked fair queue: FIFO within a source; among sources, the one that has received the least work goes next.
 
-    Each source has a clock, which moves on by the cost of its next item. The lowest clock goes first, and its time is the time of the
-    queue. A source that is new here starts at that time, so it neither waits for what others queued before nor has turns saved up.
-
-    New sources move the time on, too, so nobody waits for ever: before a source is given an item of cost c, each other is given at most
-    one item, and beyond it work of cost c.
+    Each source has a virtual clock that advances by the cost of its next item. The lowest clock is served first and becomes the queue's
+    time. A new source starts at that time, so it neither waits behind older backlog nor has credit saved up. New sources advance the time
+    too, so none starves: before a source gets an item of cost c, each other source gets at most one item plus work of cost c.
 
     Source: Golestani, "A self-clocked fair queueing scheme for broadband applications", 1994.
     """
 
     def __init__(self) -> None:
         self._queues: dict[Hashable, deque[tuple[Item, int]]] = {}
-        """Items with their costs, by source."""
+        """Queued (item, cost) pairs by source."""
         self._clocks: list[tuple[int, int, Hashable]] = []
-        """A heap: the clock of each source after its next item, and a number that decides between equal clocks."""
+        """Heap of (virtual time after the source's next item, tie-breaker, source)."""
         self._queued_cost: dict[Hashable, int] = {}
-        """Cost of all items of a source."""
+        """Total cost of the queued items, by source."""
         self._now = self._started = self._count = 0
 
     def __len__(self) -> int:
         return self._count
 
     def queued_cost(self, source: Hashable) -> int:
-        """Returns the cost of the items of a source that wait."""
+        """Return the total cost of a source's queued items."""
         return self._queued_cost.get(source, 0)
 
     def put(self, source: Hashable, item: Item, cost: int) -> None:
-        """Adds an item behind those of the same source."""
+        """Append an item to its source's queue."""
         queue = self._queues.get(source)
         if queue is None:
             queue = self._queues[source] = deque()
@@ -51,7 +49,7 @@ class FairQueue(Generic[Item]):
         self._count += 1
 
     def take(self, cost_max: int) -> list[Item]:
-        """Removes and returns the next items, until their costs add up to `cost_max` or more."""
+        """Remove and return the next items, stopping once their total cost reaches `cost_max`."""
         taken: list[Item] = []
         while self._clocks and cost_max > 0:
             self._now, number, source = self._clocks[0]

@@ -1,4 +1,4 @@
-"""What an executor says of a shard's final head while that goes on moving: an answer counts only for the head it was read at."""
+"""Consistent reads at a shard's final head: a read is retried if the head moves meanwhile."""
 
 from __future__ import annotations
 
@@ -9,20 +9,20 @@ from node.core.chains.shard_chain import ShardChain
 from primitives.errors import Busy
 
 HEAD_READS_MAX = 16
-"""Times that one question about the final head is put, as the head moves while it is answered; it is busy then."""
+"""Maximum attempts to read at a head that keeps moving. After that the read fails as busy."""
 
 Found = TypeVar("Found")
 
 
 async def read_at_head(chain: Callable[[], ShardChain], read: Callable[[bytes], Awaitable[Found | None]]) -> tuple[bytes, Found]:
-    """Reads something of a shard's final head: the head's root, and what was found.
+    """Run `read` at the shard's final head, retrying if the head moves. Return the head's root and the result.
 
-    When this returns, that block is the final head still, and the pool has been told of all that is final: both hold together until the
-    caller waits for anything. A root names one state, so it does not matter by which way the head came to be there, forward or back.
+    On return that block is still the final head, and the pool reflects all final blocks. Both hold until the caller next awaits.
+    A root identifies one state, so it does not matter whether the head got there by advancing or by a revert.
 
     Args:
-        chain: the shard's chain as the core has it now, which may be another object after going back to a snapshot.
-        read: asks for the thing at the block of a root; None where that is not known, as it belongs to a past just taken back.
+        chain: returns the core's current chain object, which a snapshot revert may replace.
+        read: reads at the block with a given root. Returns None if the block is unknown because it was just reverted.
 
     Raises:
         Busy: head_reads_max.

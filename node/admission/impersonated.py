@@ -1,4 +1,4 @@
-"""Accounts whose transactions need no signature at this node, on a developer's own network (docs/decisions/0015)."""
+"""Account impersonation on a development chain (docs/decisions/0015-developer-controls.md)."""
 
 from __future__ import annotations
 
@@ -8,38 +8,34 @@ from shard.contracts import DEVELOPER
 from shard.operations import is_protected
 
 IMPERSONATED_MAX = 4096
-"""Accounts impersonated at a time."""
+"""Maximum number of accounts impersonated at once."""
 
 
 class Impersonated:
-    """Lives as long as the node does: neither a snapshot nor a restart knows of it."""
+    """The accounts that may send unsigned transactions. Kept in memory only: snapshots do not record it, and a restart clears it."""
 
     def __init__(self, rules: Rules = VERSIONS[NEWEST]) -> None:
         self._rules = rules
         self._accounts: set[bytes] = set()
         self.everyone = False
-        """Whether every account is."""
+        """True if all accounts are impersonated, except the protocol's own."""
         self.operations: frozenset[bytes] = frozenset()
-        """Hashes of the transactions by which the node itself carries out an order; no others of that account are taken."""
+        """Hashes of the node's own pending dev-control transactions. No other transaction from the developer account is accepted."""
 
     def __contains__(self, address: bytes) -> bool:
-        """Whether transactions from an account are made here when they are asked for."""
+        """Return whether the account is impersonated."""
         return address in self._accounts or (self.everyone and not is_protected(address, self._rules))
 
     def listed(self) -> list[bytes]:
-        """Those that were named, in order."""
+        """Return the explicitly impersonated addresses, sorted."""
         return sorted(self._accounts)
 
     def may_send(self, address: bytes, transaction: bytes) -> bool:
-        """Whether the pool takes a transaction of an account, by its hash, without a signature."""
+        """Return whether the pool accepts the unsigned transaction with this hash from `address`."""
         return transaction in self.operations if address == DEVELOPER else address in self
 
     def require(self, address: bytes) -> None:
-        """Whether a transaction from an account may be made here.
-
-        Raises:
-            InvalidControl: NOT_IMPERSONATED.
-        """
+        """Raise InvalidControl (NOT_IMPERSONATED) unless the account is impersonated."""
         if address not in self:
             raise InvalidControl(
                 ControlReason.NOT_IMPERSONATED,
@@ -48,11 +44,7 @@ class Impersonated:
             )
 
     def add(self, address: bytes) -> None:
-        """One more account.
-
-        Raises:
-            InvalidControl: IMPOSSIBLE (it stands for the protocol), TOO_MANY_ACCOUNTS.
-        """
+        """Start impersonating an account. Raise InvalidControl for a protocol account (IMPOSSIBLE) or at the limit (TOO_MANY_ACCOUNTS)."""
         if is_protected(address, self._rules):
             raise InvalidControl(ControlReason.IMPOSSIBLE, f"0x{address.hex()} belongs to the protocol: nobody else acts as it does")
         if address not in self._accounts and len(self._accounts) >= IMPERSONATED_MAX:
@@ -60,5 +52,5 @@ class Impersonated:
         self._accounts.add(address)
 
     def remove(self, address: bytes) -> None:
-        """No more of an account, if it was one."""
+        """Stop impersonating an account. Do nothing if it was not impersonated."""
         self._accounts.discard(address)

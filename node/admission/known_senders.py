@@ -1,4 +1,4 @@
-"""Tells a shard's executor who sent the transactions in the pool, so that it does not recover them when another node's block has them."""
+"""Sends the senders of pooled transactions to the executor, so that it need not recover them again when executing a block."""
 
 from __future__ import annotations
 
@@ -11,11 +11,11 @@ from node.executors.requests.work import LearnSenders
 from primitives.errors import Unavailable
 
 SENDERS_WAITING_MAX = 16_384
-"""Senders that wait to be told while the executor is asked something else; more are left for it to recover."""
+"""Maximum number of senders queued for the executor. Further ones are dropped, and the executor recovers them itself."""
 
 
 class KnownSenders:
-    """Gathers senders while a request is out, and sends them together with the next."""
+    """Forwards recovered senders to a shard's executor, batching those that arrive while a request is in flight."""
 
     def __init__(self, link: Executor, observe: Callable[[str, Mapping[str, str], float], None]) -> None:
         self._link, self._observe = link, observe
@@ -23,7 +23,7 @@ class KnownSenders:
         self._filled = trio.Event()
 
     def add(self, transaction_hash: bytes, sender: bytes) -> None:
-        """Notes the sender of a transaction; it must come from this node's own recovery."""
+        """Queue a transaction's sender for the executor. The sender must have been recovered by this node."""
         if len(self._waiting) < SENDERS_WAITING_MAX:
             self._waiting.append((transaction_hash, sender))
             self._filled.set()
@@ -31,7 +31,7 @@ class KnownSenders:
             self._observe("limit_hits", {"limit": "senders_waiting_max"}, 1)
 
     async def run(self) -> None:
-        """Tells the executor until cancelled."""
+        """Send queued senders to the executor until cancelled."""
         while True:
             await self._filled.wait()
             self._filled = trio.Event()
@@ -39,5 +39,5 @@ class KnownSenders:
             try:
                 await self._link.request(LearnSenders(tuple(senders)))
             except Unavailable:
-                # nothing is lost but time: what an executor does not know, it recovers
+                # Only time is lost: the executor recovers unknown senders itself.
                 self._observe("limit_hits", {"limit": "executor_unavailable"}, 1)

@@ -1,4 +1,4 @@
-"""Transactions of one shard that wait to be admitted, and what became of those that are."""
+"""The per-shard queue of transactions that await admission."""
 
 from __future__ import annotations
 
@@ -11,27 +11,27 @@ from node.admission.fair_queue import FairQueue
 from primitives.errors import Busy
 
 GOSSIPED_WAITING_MAX = 8192
-"""Gossiped transactions of one shard that wait to be checked, by cost (`BYTES_PER_COST`); more are dropped and counted."""
+"""Maximum total cost of a shard's queued gossip transactions (see `BYTES_PER_COST`). The excess is dropped and counted."""
 GOSSIPED_SHARE = 7
-"""One peer's transactions may take up to this many times the room that is left, so that there is always some for the others."""
+"""One peer's queued transactions may use up to this multiple of the remaining room, so that other peers always find some."""
 SUBMITTED_WAITING_MAX = 65_536
-"""Transactions of one shard that JSON-RPC clients wait for; more are answered "busy"."""
+"""Maximum number of queued JSON-RPC transactions per shard. Further submissions fail as busy."""
 SUBMITTED_WAITING_BYTES_MAX = 128 * 1024 * 1024
-"""Bytes of those transactions; more are answered "busy"."""
+"""Maximum bytes of queued JSON-RPC transactions per shard. Further submissions fail as busy."""
 BATCH_COST_MAX = 128
-"""Transactions that are admitted together, where all are small."""
+"""Cost at which an admission batch is full. A small transaction costs 1."""
 BYTES_PER_COST = 4096
-"""Each this many bytes make a transaction cost as much as one more: large ones take long to decode and hash."""
+"""A transaction costs 1, plus 1 per this many bytes, because large ones take longer to decode and hash."""
 
 SOURCE: ContextVar[Hashable] = ContextVar("source", default=None)
-"""Who sends what the running task submits. Sources that send at the same time get the same share of the node's time."""
+"""The client or peer on whose behalf the current task submits transactions. Concurrent sources get equal shares of admission."""
 
 Outcome = bytes | Exception
-"""The hash of a transaction that is in the pool now, or why it is not."""
+"""The hash of an admitted transaction, or the error that rejected it."""
 
 
 class SubmittedBatch:
-    """Transactions that came together, from a client, a peer or this node's past."""
+    """Transactions that arrived together from a client, a peer or the node itself, and their outcomes."""
 
     __slots__ = ("done", "is_abandoned", "is_local", "left", "outcomes", "peer", "raws")
 
@@ -39,41 +39,41 @@ class SubmittedBatch:
         self.raws, self.peer = raws, peer
         self.outcomes: list[Outcome | None] = [None] * len(raws)
         self.left = len(raws)
-        """Transactions without an outcome."""
+        """Number of transactions that have no outcome yet."""
         self.done = None if is_gossiped else trio.Event()
-        """Set once all have an outcome; None where nobody waits for it."""
+        """Set once every transaction has an outcome. None for gossip, whose outcomes nobody awaits."""
         if not raws and self.done is not None:
             self.done.set()
         self.is_local = not is_gossiped
-        """A client of this node sent them, so that they are gossiped."""
+        """True if the transactions originate at this node and must be gossiped."""
         self.is_abandoned = False
-        """The client has gone: what still waits is dropped."""
+        """True once the client has stopped waiting. Its queued transactions are then dropped."""
 
     def settle(self, index: int, outcome: Outcome) -> None:
-        """Notes the outcome of one transaction."""
+        """Record the outcome of the transaction at `index`."""
         self.outcomes[index] = outcome
         self.left -= 1
         if not self.left and self.done is not None:
             self.done.set()
 
     def fail_remaining(self, error: Exception) -> None:
-        """Nothing more becomes of what has no outcome yet."""
+        """Fail every transaction that has no outcome yet with `error`, and wake the submitter."""
         self.outcomes = [error if outcome is None else outcome for outcome in self.outcomes]
         if self.done is not None:
             self.done.set()
 
 
 class AdmissionQueue:
-    """The queue of one shard."""
+    """Bounded queue of one shard's transactions that await validation. Fair between sources."""
 
     def __init__(self) -> None:
         self._queue: FairQueue[tuple[SubmittedBatch, int]] = FairQueue()
         self._gossiped = self._submitted = self._submitted_bytes = 0
-        """Cost of what was gossiped; number and bytes of what was submitted."""
+        """Queue usage: the cost of gossiped transactions, and the count and bytes of submitted ones."""
         self._filled = trio.Event()
 
     def put_gossiped(self, submitted: SubmittedBatch) -> bool:
-        """Queues what a peer sent. Returns False if some of it is dropped, as there is no room."""
+        """Queue gossiped transactions. Return False if some were dropped for lack of room."""
         for index, raw in enumerate(submitted.raws):
             room = GOSSIPED_WAITING_MAX - self._gossiped
             if room <= 0 or (submitted.peer is not None and self._queue.queued_cost(submitted.peer) >= GOSSIPED_SHARE * room):
@@ -82,11 +82,7 @@ class AdmissionQueue:
         return True
 
     def put_submitted(self, submitted: SubmittedBatch) -> None:
-        """Queues what a client sent.
-
-        Raises:
-            Busy: submitted_waiting_max, submitted_waiting_bytes_max.
-        """
+        """Queue a client's transactions. Raise Busy (submitted_waiting_max, submitted_waiting_bytes_max) if they do not all fit."""
         count, size = self._submitted + len(submitted.raws), self._submitted_bytes + sum(map(len, submitted.raws))
         if count > SUBMITTED_WAITING_MAX:
             raise Busy("submitted_waiting_max", f"busy: {SUBMITTED_WAITING_MAX} transactions wait to be checked, try again")
@@ -105,7 +101,7 @@ class AdmissionQueue:
         return cost
 
     async def take(self) -> list[tuple[SubmittedBatch, int]]:
-        """Waits until there is something, and returns the next batch; each item is a place in what was sent together."""
+        """Wait until the queue is not empty, then remove and return the next batch as (submission, index) pairs."""
         if not self._queue:
             self._filled = trio.Event()
             await self._filled.wait()

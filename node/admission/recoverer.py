@@ -1,7 +1,7 @@
-"""The recovering process: `python -m node.admission.recoverer` tells who signed what comes on its standard input.
+"""The sender recovery process, run as `python -m node.admission.recoverer`. It exits when its standard input closes.
 
-A question is a four-byte count, and for each signature the signed hash and the signature. The answer has the address of each
-signer, and zeros where no key gives the signature. The process ends when its input ends.
+A request is a four-byte count followed by that many (hash, signature) pairs. The response has one address per pair, all zeros for an
+invalid signature.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ import sys
 from primitives.secp256k1 import recover
 
 NICE = 5
-"""Added to the process's niceness: votes come before transactions."""
+"""Niceness added to this process, so that consensus gets the CPU before transaction admission."""
 COUNT_BYTES = 4
 HASH_BYTES = 32
 SIGNED_BYTES = HASH_BYTES + 65
@@ -22,7 +22,7 @@ NO_SIGNER = bytes(ADDRESS_BYTES)
 
 
 def recover_all(signed: bytes) -> bytes:
-    """The signers, one after another."""
+    """Recover the signer of each concatenated (hash, signature) pair. Return the concatenated addresses, zeros where invalid."""
     return b"".join(
         recover(signed[at : at + HASH_BYTES], signed[at + HASH_BYTES : at + SIGNED_BYTES]) or NO_SIGNER
         for at in range(0, len(signed), SIGNED_BYTES)
@@ -30,8 +30,8 @@ def recover_all(signed: bytes) -> bytes:
 
 
 def main() -> None:
-    """Answers until the input ends."""
-    # a terminal's interrupt goes to the whole group, a service manager's end to all of a service: the node ends this process itself
+    """Serve recovery requests until standard input closes."""
+    # Terminals and service managers signal the whole process group. The node stops this process itself.
     signal.signal(signal.SIGINT, signal.SIG_IGN)
     signal.signal(signal.SIGTERM, signal.SIG_IGN)
     os.nice(NICE)

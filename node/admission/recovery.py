@@ -1,7 +1,6 @@
-"""The node's side of the recovering process (`recoverer.py`), which has an interpreter of its own.
+"""Client of the sender recovery process, `node.admission.recoverer`.
 
-Recovering a sender takes most of the time that a node spends on a transaction. In threads of the node, recoveries and the event
-loop would wait for each other's turn of the interpreter.
+Sender recovery is most of a node's work per transaction. In a thread it would compete with the event loop for the GIL.
 """
 
 from __future__ import annotations
@@ -20,15 +19,15 @@ from primitives.types import Address
 
 _LOG = logging.getLogger(__name__)
 RECOVERY_TIMEOUT_SECONDS = 5.0
-"""For one answer of the process, which takes milliseconds. It is killed then, and the senders are recovered in a thread."""
+"""Timeout for one response, which normally takes milliseconds. On timeout the process is killed and a thread recovers the senders."""
 RECOVERY_START_TIMEOUT_SECONDS = 30.0
-"""For the first answer, which includes the start of an interpreter."""
+"""Timeout for the recovery process's first response, which includes interpreter startup."""
 KILL_TIMEOUT_SECONDS = 1.0
-"""For a killed process to end; it is left to itself then."""
+"""Time to wait for the killed recovery process to exit."""
 
 
 class SenderRecovery:
-    """Starts the process when it is first needed. While it works on one question, the next waits in its input."""
+    """Recovers transaction senders in a child process, which starts on first use. Requests are pipelined."""
 
     def __init__(self, observe: Callable[[str, Mapping[str, str], float], None]) -> None:
         self._observe = observe
@@ -37,11 +36,11 @@ class SenderRecovery:
 
     @property
     def pid(self) -> int | None:
-        """The running process."""
+        """Process id of the recovery process, or None if it is not running."""
         return None if self._process is None else self._process.pid
 
     async def signers(self, signed: Sequence[bytes]) -> list[Address | None]:
-        """Who signed each, in order. An item is a hash and its signature; None stands for a signature that no key gives."""
+        """Return the signer of each item, or None for an invalid signature. An item is a hash followed by its signature."""
         joined = b"".join(signed)
         try:
             found = await self._request(joined)
@@ -71,7 +70,7 @@ class SenderRecovery:
                 assert process.stdin is not None
                 with trio.fail_after(seconds):
                     await process.stdin.send_all(count.to_bytes(COUNT_BYTES, "big") + joined)
-                # answers come in the order of the questions
+                # Responses arrive in request order.
                 await self._reading.acquire()
             try:
                 if process is not self._process:
@@ -81,13 +80,13 @@ class SenderRecovery:
             finally:
                 self._reading.release()
         except BaseException:
-            # an answer that nobody waits for would be taken for the next one
+            # An unread response would be mistaken for that of the next request.
             if process is not None and process is self._process:
                 await self.close()
             raise
 
     async def close(self) -> None:
-        """Ends the process."""
+        """Kill the recovery process, if it is running."""
         process, self._process = self._process, None
         if process is not None:
             process.kill()

@@ -1,7 +1,7 @@
-"""Transactions that wait in the pools when a node is stopped, kept in a file until it starts again.
+"""Saves pooled transactions at shutdown and restores them at the next start.
 
-Only an orderly stop writes the file, and the next start removes it before it looks at what was in it. So a transaction that ends the node
-cannot end it again.
+Only a clean shutdown writes the file, and startup deletes it before decoding it. So a transaction that crashes the node cannot crash
+it again.
 """
 
 from __future__ import annotations
@@ -21,15 +21,15 @@ _LOG = logging.getLogger("shardnet.node")
 
 
 class SavedPools(msgspec.Struct, frozen=True, array_like=True):
-    """What the file holds."""
+    """Contents of the file of pooled transactions that is written at shutdown."""
 
     genesis_root: bytes
     transactions: dict[int, tuple[bytes, ...]]
-    """Signed bytes by shard, in the order of their arrival."""
+    """Raw signed transactions by shard, in arrival order."""
 
 
 def save(folder: Path, genesis_root: Root, pools: Mapping[int, Pool]) -> None:
-    """Writes all transactions of the pools, which bound the size of the file."""
+    """Write all pooled transactions to a file in `folder`. The pools' limits bound its size."""
     transactions = {shard: tuple(pooled.transaction.raw for pooled in pool.by_arrival()) for shard, pool in pools.items()}
     count = sum(map(len, transactions.values()))
     if not count:
@@ -43,7 +43,7 @@ def save(folder: Path, genesis_root: Root, pools: Mapping[int, Pool]) -> None:
 
 
 def take(folder: Path, genesis_root: Root) -> dict[int, tuple[bytes, ...]]:
-    """Reads and removes the file. Returns its transactions; none if there is no file, or it is damaged or of another network."""
+    """Read and delete the saved pools. Return transactions by shard; none if the file is missing, damaged or from another network."""
     path = folder / FILE
     try:
         data = path.read_bytes()

@@ -1,4 +1,4 @@
-"""What a transaction shows by itself: its form, the rules that need no account, and its sender."""
+"""Stateless transaction validation: decoding, the checks that need no account, and sender recovery."""
 
 from __future__ import annotations
 
@@ -12,26 +12,26 @@ from primitives.types import Address
 from shard.transactions import Transaction, check_stateless, decode_transaction, recover_sender, signing_hash, unsigned
 
 PROCESS_FROM_SIGNATURES = 8
-"""Fewer are recovered on the spot: the event loop stands still for less than a millisecond."""
+"""Minimum batch size for the recovery process. Smaller batches are recovered inline, blocking the event loop for under a millisecond."""
 TURN_BYTES_MAX = 32 * 1024
-"""Decoded together in one turn of the event loop; a larger transaction has a turn of its own."""
+"""Bytes of transactions decoded before yielding to the event loop. A larger transaction is decoded alone."""
 
 ValidationResult = tuple[Transaction, Address] | Exception
-"""A transaction and its sender, or why it is refused."""
+"""A decoded transaction with its sender, or the error that rejects it."""
 
 
 class ValidationJob:
-    """Transactions that are examined together."""
+    """A batch of raw transactions being validated, and their results."""
 
     def __init__(self, raws: Sequence[bytes]) -> None:
         self.raws = raws
         self.outcomes: dict[bytes, ValidationResult] = {}
-        """Complete once `done` is set."""
+        """Result for each raw transaction. Complete once `done` is set."""
         self.done = trio.Event()
 
 
 class StatelessValidator:
-    """Examines transactions of one node."""
+    """Decodes transactions, runs the checks that need no state, and recovers senders."""
 
     def __init__(self, parameters: Parameters, observe: Callable[[str, Mapping[str, str], float], None]) -> None:
         self._parameters, self._observe = parameters, observe
@@ -39,20 +39,20 @@ class StatelessValidator:
         self._turn = trio.Lock()
 
     async def run(self, shard: int, job: ValidationJob) -> None:
-        """Completes an examination."""
+        """Validate the job's transactions, store the results in it, and mark it done."""
         job.outcomes.update(zip(job.raws, await self.validate(shard, job.raws), strict=True))
         job.done.set()
 
     async def validate(self, shard: int, raws: Sequence[bytes]) -> list[ValidationResult]:
-        """Returns the outcome for each transaction, in order.
+        """Return the validation result of each transaction, in order.
 
-        An error that is no refusal is a bug. It is the outcome of its transaction, and does not keep the others from being examined.
+        An unexpected exception (a bug) becomes the result of its own transaction and does not affect the others.
         """
         found, size = list[Transaction | Exception](), 0
         for raw in raws:
             size += len(raw)
             if size > TURN_BYTES_MAX:
-                # others run between any two that pass here; a second turn is needed as the order within one is random
+                # Let other tasks run between batches. The lock adds a second yield, because trio orders tasks randomly within one.
                 async with self._turn:
                     await trio.lowlevel.checkpoint()
                 size = len(raw)
@@ -75,7 +75,7 @@ class StatelessValidator:
         return outcomes
 
     async def close(self) -> None:
-        """Ends the process that recovers senders."""
+        """Stop the sender recovery process."""
         await self._recovery.close()
 
     def _decode(self, shard: int, raw: bytes) -> Transaction | Exception:

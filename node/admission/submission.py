@@ -1,7 +1,6 @@
-"""How user transactions reach a pool, from clients and from peers: checked in batches, then handed to the core.
+"""Validates transactions from clients and peers in batches, and hands them to the core.
 
-While one batch of a shard is worked on, the next gathers. For each batch the executor is asked for accounts once at most, and the
-core takes one turn.
+A shard's next batch accumulates while the current one is processed. Each batch costs at most one account request and one core turn.
 """
 
 from __future__ import annotations
@@ -28,14 +27,14 @@ from shard.transactions import Transaction, check_against_account
 from shard.views import AccountView, small
 
 RESTORE_BATCH_MAX = 512
-"""Transactions of before a restart that wait to be checked at the same time."""
+"""Number of saved transactions queued at a time when the pools are restored after a restart."""
 
 _Batch = tuple[Sequence[tuple[SubmittedBatch, int]], Mapping[bytes, ValidationJob]]
-"""Places in what was sent together, and where the transactions there are examined."""
+"""A batch's (submission, index) entries, and the validation job for each of its raw transactions."""
 
 
 class Admission:
-    """The one way into the pools of a node."""
+    """Validates incoming transactions and adds them to the node's pools. Every transaction enters through here."""
 
     def __init__(
         self,
@@ -48,7 +47,7 @@ class Admission:
         pooled: Callable[[int, Transaction, Address], None],
         impersonated: Impersonated | None = None,
     ) -> None:
-        """`impersonated` are the accounts whose transactions need no signature, where genesis grants such controls."""
+        """`impersonated` holds the accounts that may send unsigned transactions, if genesis enables developer controls."""
         self._impersonated = impersonated or Impersonated()
         self._core, self._now, self._perform, self._observe, self._penalize = core, now, perform, observe, penalize
         self._pooled = pooled
@@ -57,16 +56,16 @@ class Admission:
         self._waiting: dict[int, AdmissionQueue] = {}
         self._accounts: dict[int, SenderAccounts] = {}
         self._known_senders: dict[int, KnownSenders] = {}
-        """By shard, where other nodes make blocks too."""
+        """Sender forwarders by shard. Empty if all validators are local, because then no other node builds blocks."""
         self._clients: dict[int, set[SubmittedBatch]] = {}
-        """What clients of a shard wait for."""
+        """Submissions whose results a caller is waiting for, by shard."""
         self._running: dict[int, tuple[trio.CancelScope, trio.Event]] = {}
         self._nursery: trio.Nursery | None = None
         for shard in links:
             self.host(shard)
 
     def host(self, shard: int) -> None:
-        """Takes transactions of a shard from now on; its executor is there."""
+        """Start admitting transactions for a shard. Its executor must already exist."""
         link = self._links[shard]
         self._waiting[shard], self._clients[shard] = AdmissionQueue(), set()
         self._accounts[shard] = SenderAccounts(partial(self._chain, shard), link)
@@ -76,7 +75,7 @@ class Admission:
             self._nursery.start_soon(self._run_shard, shard, self._nursery)
 
     async def release(self, shard: int) -> None:
-        """Takes no more transactions of a shard; clients that wait are refused. Returns once nothing here asks for the shard."""
+        """Stop admitting transactions for a shard and fail its pending submissions. Return once the shard's tasks have stopped."""
         if shard in self._running:
             scope, ended = self._running[shard]
             scope.cancel()
@@ -91,13 +90,13 @@ class Admission:
         return self._core.shards[shard]
 
     async def submit(self, shard: int, raws: Sequence[bytes]) -> list[Outcome]:
-        """Takes transactions of a client into a shard's pool. Returns for each, in order, its hash or an error.
+        """Add a client's transactions to a shard's pool. Return the hash or the error of each, in order.
 
-        The errors are InvalidTransaction with the reason, and Unavailable if the sender's account cannot be read now. Any other is a bug.
+        An error is InvalidTransaction, or Unavailable if the sender's account cannot be read now. Any other error is a bug.
 
         Raises:
             Busy: submitted_waiting_max, submitted_waiting_bytes_max.
-            ExecutorLost: the node has given the shard up.
+            ExecutorLost: the node no longer hosts the shard.
         """
         if shard not in self._waiting:
             raise _not_hosted(shard)
@@ -114,7 +113,7 @@ class Admission:
         return [outcome for outcome in submitted.outcomes if outcome is not None]
 
     async def _restore(self, saved: Mapping[int, Sequence[bytes]]) -> None:
-        """Takes in transactions that are not gossiped: the other nodes have them already, or had."""
+        """Re-admit the transactions saved at shutdown. They are not gossiped, because peers have already seen them."""
         for shard in saved.keys() & self._waiting.keys():
             for first in range(0, len(saved[shard]), RESTORE_BATCH_MAX):
                 submitted = SubmittedBatch(saved[shard][first : first + RESTORE_BATCH_MAX])
@@ -132,26 +131,26 @@ class Admission:
                 self._clients.get(shard, set()).discard(submitted)
 
     def enqueue(self, admit: Admit) -> None:
-        """Takes in what a peer gossiped, or what undone blocks held, which is gossiped again; what finds no room is dropped and counted."""
+        """Queue transactions from gossip or from undone blocks; the latter are gossiped again. On overflow, drop and count them."""
         waiting, submitted = self._waiting.get(admit.shard), SubmittedBatch(admit.transactions, admit.peer, is_gossiped=True)
         submitted.is_local = admit.peer is None
         if waiting is not None and not waiting.put_gossiped(submitted):
             self._observe("limit_hits", {"limit": "gossiped_transactions_max"}, 1)
 
     async def run(self, saved: Mapping[int, Sequence[bytes]] = MappingProxyType({})) -> None:
-        """Admits what comes until cancelled, `kept` first: what waited in the pools before a restart, by shard."""
+        """Admit transactions until cancelled, starting with `saved`: the pools' contents from before a restart, by shard."""
         try:
             async with trio.open_nursery() as nursery:
                 self._nursery = nursery
                 nursery.start_soon(self._restore, saved)
                 for shard in self._waiting:
                     nursery.start_soon(self._run_shard, shard, nursery)
-                await trio.sleep_forever()  # there may be no shard for a while
+                await trio.sleep_forever()  # The node may host no shard for a while.
         finally:
             await self._validator.close()
 
     async def _run_shard(self, shard: int, validating: trio.Nursery) -> None:
-        """Examines the next batch while the one before goes into the pool. An examination ends, even if the shard is given up."""
+        """Run a shard's pipeline: validate one batch while the previous one enters the pool. Validation outlives a released shard."""
         send, receive = trio.open_memory_channel[_Batch](0)
         validated: dict[bytes, ValidationJob] = {}
         scope, ended = self._running[shard] = trio.CancelScope(), trio.Event()
@@ -167,7 +166,7 @@ class Admission:
     async def _validate_batches(
         self, shard: int, nursery: trio.Nursery, validated: dict[bytes, ValidationJob], send: trio.MemorySendChannel[_Batch]
     ) -> None:
-        """Begins to examine what waits; `examined` has what is on its way into the pool, which is not examined twice."""
+        """Start a validation job for each queued batch. `validated` tracks transactions in progress, so none is validated twice."""
         while True:
             places = await self._waiting[shard].take()
             pool = self._chain(shard).pool
@@ -190,7 +189,7 @@ class Admission:
                 validated.pop(raw, None)
 
     def _score_gossip(self, peer: str | None, outcome: Outcome) -> None:
-        """Holds a gossiped transaction against its peer if it could have known better."""
+        """Penalize the peer that gossiped a transaction, if it could have known that the transaction is invalid."""
         match outcome:
             case InvalidTransaction():
                 if outcome.fault is Fault.PEER and peer is not None:
@@ -203,7 +202,7 @@ class Admission:
     async def _admit(
         self, shard: int, places: Sequence[tuple[SubmittedBatch, int]], validated: Mapping[bytes, ValidationResult]
     ) -> list[Outcome]:
-        """Returns what became of each transaction, in order. What is not in `examined` was in the pool already."""
+        """Check a batch against accounts and pool it. Return each outcome in order. Transactions not in `validated` were already pooled."""
         while True:
             senders = {found[1] for found in validated.values() if not isinstance(found, Exception)}
             accounts, failure = await self._accounts[shard].at_head(senders)
@@ -211,9 +210,9 @@ class Admission:
             gone = [raw for raw in known if self._chain(shard).pool.get(keccak256(raw)) is None]
             if not gone:
                 break
-            # they have left the pool since
+            # These left the pool in the meantime.
             validated = {**validated, **dict(zip(gone, await self._validator.validate(shard, gone), strict=True))}
-        # from here to the pool nothing waits: the accounts are those of the head of now
+        # No await from here to the pool, so the accounts match the current head.
         head = self._chain(shard).tree.head
         assert head.outcome is not None
         base_fee = small(head.outcome.result.next_base_fee)

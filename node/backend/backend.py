@@ -1,4 +1,4 @@
-"""What JSON-RPC reads of this node: the core's published heads, the executors' chains, the pools (node/backend/interface.py)."""
+"""The daemon's JSON-RPC backend, built on the core's heads and pools, the node's store and the executors."""
 
 from __future__ import annotations
 
@@ -32,14 +32,14 @@ from shard.views import OutgoingReceipt
 
 
 class NodeBackend:
-    """This node, as `node.backend.interface.NetworkBackend` asks for it."""
+    """The daemon's implementation of `node.backend.interface.NetworkBackend`."""
 
     def __init__(
         self, *, core: Core, links: Mapping[int, Executor], store: NodeStore, submit: Submit, peers: Callable[[], int], feed: Feed,
         now: Callable[[], Now] = clocks, controls: ControlsBackend | None = None, kept: frozenset[int] | None = None,
         joining: Mapping[int, Progress] = MappingProxyType({}), perform: Callable[[list[Effect]], None] = lambda effects: None,
     ) -> None:  # fmt: skip
-        """`kept` are the shards that run here as long as the node does; None: those that run now."""
+        """`kept` lists the shards that the node hosts permanently. None means the shards that it hosts now."""
         self._kept, self._submit = frozenset(core.shards) if kept is None else kept, submit
         self._controls, self._joining, self._perform = controls, joining, perform
         self._now, self._health_monitor = now, HealthMonitor(core, now())
@@ -51,69 +51,60 @@ class NodeBackend:
             self.host(shard)
 
     def host(self, shard: int) -> None:
-        """The core runs a shard from now on."""
+        """Start serving a shard that the core has added."""
         self._shards[shard] = ShardReads(self._core.shards[shard], self._links[shard], self._submit)
 
     async def release(self, shard: int) -> None:
-        """The core gives a shard up."""
+        """Stop serving a shard that the core is about to drop."""
         del self._shards[shard]
 
     def joining(self, shard: int) -> float | None:
-        """See `NetworkBackend`."""
         progress = self._joining.get(shard)
         return None if progress is None else progress.share
 
     def serves(self, shard: int) -> bool:
-        """See `NetworkBackend`."""
         if shard not in self._shards or shard in self._kept:
             return shard in self._shards
         chain = self._core.shards[shard]
         return not chain.is_behind and any(chain.committee.position(index) is not None for index in self._core.context.local)
 
     def always_hosts(self, shard: int) -> bool:
-        """See `NetworkBackend`."""
         return shard in self._kept
 
     @property
     def genesis(self) -> Genesis:
-        """See `NetworkBackend`."""
         return self._core.context.genesis
 
     @property
     def feed(self) -> Feed:
-        """See `NetworkBackend`."""
         return self._feed
 
     @property
     def beacon(self) -> BeaconReads:
-        """See `NetworkBackend`."""
         return self._beacon
 
     @property
     def channels(self) -> ChannelReads:
-        """See `NetworkBackend`."""
         return self._channels
 
     @property
     def controls(self) -> ControlsBackend:
-        """See `NetworkBackend`."""
         require_dev_mode(self._core)
         assert self._controls is not None, "a node that may change its network has the means"
         return self._controls
 
     def shard(self, shard: int) -> ShardReads | None:
-        """See `NetworkBackend`."""
         return self._shards.get(shard)
 
     def on_revert(self) -> None:
-        """The core was made anew from a snapshot."""
+        """Switch to the core's new chain objects after a snapshot revert."""
         self._health_monitor = HealthMonitor(self._core, self._now())
         self._beacon = BeaconReads(self._core.beacon, self._store.read)
         for shard, reads in self._shards.items():
             reads.follow(self._core.shards[shard])
 
     def after_turn(self) -> None:
-        """After each turn of the core: what has changed is told to subscribers, and noted for `health`."""
+        """Notify subscribers of new heads and update the health monitor. Called after each core turn."""
         self._feed.after_turn()
         self._health_monitor.update(self._now())
 
@@ -121,7 +112,6 @@ class NodeBackend:
         return self._core.beacon.final_state
 
     def beacon_head(self) -> BeaconHead:
-        """See `NetworkBackend`."""
         head, state = self._core.beacon.tree.head, self._state()
         block = BeaconBlock.decode(head.data)
         return BeaconHead(
@@ -136,23 +126,19 @@ class NodeBackend:
         )
 
     def committee(self, chain: int) -> tuple[int, ...]:
-        """See `NetworkBackend`."""
         return tuple(member.index for member in committee_of(self._state(), chain).members)
 
     def peers(self) -> int:
-        """See `NetworkBackend`; those of another network are none."""
+        """Return the number of connected peers, excluding those with a different genesis."""
         return max(0, self._peers() - len(self._core.context.fetcher.foreign_peers))
 
     def instruct(self, instruction: Instruction) -> None:
-        """See `NetworkBackend`."""
         self._perform(self._core.submit_instruction(instruction, self._now()))
 
     def accuse(self, evidence: Evidence) -> None:
-        """See `NetworkBackend`."""
         self._perform(self._core.submit_evidence(evidence, self._now()))
 
     def supply(self) -> SupplyTerms:
-        """See `NetworkBackend`."""
         state, head = self._state(), self._core.beacon.tree.head.info
         flows = tuple(
             (source, destination, value) for source, row in enumerate(state.in_flight) for destination, value in enumerate(row) if value
@@ -172,7 +158,7 @@ class NodeBackend:
         )
 
     async def receipt_progress(self, receipt: OutgoingReceipt) -> ReceiptProgress:
-        """See `NetworkBackend`: the first crosslink at or above the source block took it in."""
+        """Return a cross-shard receipt's progress. Its crosslink is the first one at or above its source block."""
         prefix = crosslink_key(receipt.source, 0)[:5]
         found = self._store.first_from(crosslink_key(receipt.source, receipt.block_number), prefix)
         if found is None:
@@ -183,15 +169,13 @@ class NodeBackend:
         return ReceiptProgress(None if root is None else BlockRef(height, root), timestamp, arrived)
 
     def arrived_at(self, source: int, destination: int, nonce: int) -> int | None:
-        """See `NetworkBackend`."""
         return self._core.context.timings.arrived_ms(source, destination, nonce)
 
     def final_at(self, chain: int, height: int) -> int | None:
-        """See `NetworkBackend`."""
         return self._core.context.timings.final_ms(chain, height)
 
     def queued_at(self, transaction: bytes) -> int | None:
-        """See `NetworkBackend`; of one that waits in a pool, too."""
+        """Return when a transaction entered a pool, in Unix milliseconds, or None if unknown. Covers transactions that are still pooled."""
         context = self._core.context
         found = (chain.pool.get(transaction) for chain in self._core.shards.values())
         waiting = next((pooled.arrived_ms for pooled in found if pooled is not None), None)
@@ -200,16 +184,14 @@ class NodeBackend:
         return context.now.wall_ms - (context.now.monotonic_ms - waiting)
 
     async def finality(self, shard: int, epoch: int | None) -> FinalityView | None:
-        """See `NetworkBackend`."""
         return await FinalityReads(self._core, self._store).find(shard, epoch)
 
     async def receipt_proof(self, receipt: OutgoingReceipt) -> bytes | None:
-        """See `NetworkBackend`."""
         proof = await self._proofs.prove(receipt)
         return None if proof is None else proof.encode()
 
     def is_ready(self) -> bool:
-        """See `NetworkBackend`: every followed chain has something final, no peer is known to be far ahead, it is not cut off."""
+        """Return whether the beacon chain and all permanent shards have a finalized block, and the node is neither behind nor cut off."""
         core = self._core
         return (
             core.beacon.tree.head.info.height >= 1
@@ -220,7 +202,6 @@ class NodeBackend:
         )
 
     def health(self) -> list[str]:
-        """See `NetworkBackend`."""
         problems = [f"chain {chain.number} has halted here: {chain.halted}" for chain in self._core.chains if chain.halted]
         for shard, link in self._links.items():
             if isinstance(link, ExecutorLink) and link.process_id is None:

@@ -1,4 +1,4 @@
-"""What the JSON-RPC server asks of a node about the beacon chain and the channels between shards."""
+"""The interface through which JSON-RPC reads the beacon chain and the channels between shards."""
 
 from __future__ import annotations
 
@@ -18,100 +18,100 @@ class BeaconBlockView:
     root: bytes
     block: BeaconBlock
     size: int
-    """Bytes of its encoding."""
+    """Size of the encoded block, in bytes."""
 
 
 @dataclass(frozen=True, slots=True)
 class ValidatorView:
-    """A validator of the registry."""
+    """One entry of the validator registry."""
 
     public_key: bytes
     stake: int
-    """Own, in wei."""
+    """The validator's own stake in wei, without delegations."""
     fee_address: bytes
     is_active: bool
-    """Whether it is in the set of the epoch in which the next beacon block falls."""
+    """True if the validator is in the active set for the next beacon block's epoch."""
     votes_due: int
-    """Certificates of this epoch whose committee it sat on."""
+    """Number of this epoch's certificates that the validator was eligible to sign."""
     votes_seen: int
-    """Those that carry its vote."""
+    """Number of this epoch's certificates that include the validator's vote."""
     slashed_at: int = 0
-    """Height of the beacon block whose evidence cost it stake and seat; 0: none did."""
+    """Height of the beacon block that slashed the validator, or 0 if it was never slashed."""
 
 
 @dataclass(frozen=True, slots=True)
 class CommitteeView:
-    """Who runs a chain in an epoch."""
+    """The committee of one chain in one epoch."""
 
     instance_epoch: int
-    """First epoch of the unbroken run with this committee."""
+    """The epoch since which this committee has served without change."""
     members: tuple[tuple[int, int], ...]
-    """(validator index, stake in wei) in committee order."""
+    """(validator index, stake in wei) of each member, in committee order."""
 
 
 @dataclass(frozen=True, slots=True)
 class CommitteesView:
-    """Committees of an epoch."""
+    """The committees of all chains in one epoch."""
 
     epoch: int
     seed: bytes
     committees: tuple[CommitteeView, ...]
-    """By chain number; the last is the beacon chain's."""
+    """Committees indexed by chain number. The beacon chain's is last."""
 
 
 class BeaconBackend(Protocol):
-    """The beacon chain as of its newest finalized block."""
+    """Read access to the beacon chain at its latest finalized block."""
 
     def block(self, selector: BlockSelector) -> BeaconBlockView | None:
-        """A finalized block by height, root or tag; None when there is none."""
+        """Return a finalized block by height, root or tag, or None if there is none."""
         ...
 
     def validators(self) -> tuple[ValidatorView, ...]:
-        """The registry, by index."""
+        """Return all registered validators, ordered by index."""
         ...
 
     def staked(self) -> StakedState | None:
-        """The state with the economy; None on networks without one."""
+        """Return the beacon state with its staking data, or None on a network without staking."""
         ...
 
     def accounts(self, epoch: int) -> Accounts | None:
-        """Accounts of the current epoch or one that is over; None if this node does not have them."""
+        """Return the economy's accounts for the current or a past epoch, or None if this node does not have them."""
         ...
 
     def answer(self, operation: bytes) -> CallResult | None:
-        """What became of a call of an owner or an instruction of a validator, by its id."""
+        """Return the outcome of a staking operation or validator instruction by its id, or None if there is none yet."""
         ...
 
     def epochs_known(self) -> tuple[int, ...]:
-        """Epochs that `committees` can tell of, rising."""
+        """Return the epochs whose committees are known, in ascending order."""
         ...
 
     def committees(self, epoch: int | None) -> CommitteesView | None:
-        """Committees of an epoch (None: of the one in which the next beacon block falls); None when they are not held."""
+        """Return an epoch's committees, or None if they are unknown. `epoch` defaults to that of the next beacon block."""
         ...
 
 
 @dataclass(frozen=True, slots=True)
 class ChannelView:
-    """How far the messages from one shard to another have come, as counts since genesis."""
+    """Message counters of the channel from one shard to another, counted since genesis."""
 
     sent: int
-    """In blocks of the source that this node knows."""
+    """Messages sent in the source shard's blocks that this node knows."""
     recorded: int
-    """In crosslinked blocks of the source: these can be delivered."""
+    """Messages in crosslinked blocks of the source shard. Only these can be delivered."""
     delivered: int
-    """In blocks of the destination that this node knows."""
+    """Messages delivered in the destination shard's blocks that this node knows."""
     is_closed: bool
-    """Outbox takes no transfer or call for it, until less than half of `channel_backlog_max` waits."""
+    """True while Outbox rejects new messages for this channel. It reopens when the backlog is below half of `channel_backlog_max`."""
 
 
 class ChannelBackend(Protocol):
-    """The messages on their way between shards."""
+    """Read access to the channels that carry messages between shards."""
 
     def view(self, source: int, destination: int) -> ChannelView:
-        """How far the messages from a shard to another have come."""
+        """Return the message counters of the channel from `source` to `destination`."""
         ...
 
     async def pending(self, source: int, destination: int, first: int, count: int) -> tuple[CrossShardReceipt, ...] | None:
-        """At most `count` messages from nonce `first` on, as far as they are here; None when this node hosts neither shard."""
+        """Return up to `count` locally available messages, starting at nonce `first`. Return None if this node hosts neither shard."""
         ...

@@ -1,4 +1,4 @@
-"""What JSON-RPC reads of the beacon chain: final blocks of the node's store, and the state after the newest."""
+"""Beacon chain reads for JSON-RPC: finalized blocks from the node's store, and the state at the final head."""
 
 from __future__ import annotations
 
@@ -14,23 +14,22 @@ from primitives.blocks import BeaconBlock
 from shard.views import BlockSelector
 
 BLOCKS_CACHED_MAX = 128
-"""Decoded blocks that are kept."""
+"""Maximum number of decoded beacon blocks in the cache."""
 
 
 class BeaconReads:
-    """The beacon chain, as `node.backend.beacon_interface.BeaconBackend` asks for it."""
+    """The daemon's implementation of `node.backend.beacon_interface.BeaconBackend`."""
 
     def __init__(self, chain: BeaconChain, read: Callable[[bytes], bytes | None]) -> None:
-        """`read` looks a record up in the node's store."""
+        """`read` looks up a key in the node's store."""
         self._chain, self._read = chain, read
         self._cached: dict[int, BeaconBlockView] = {}
-        """By height, in the order first asked for; a final block never changes."""
+        """Decoded blocks by height, evicted in insertion order. Final blocks never change, so entries stay valid."""
 
     def _state(self) -> BeaconState:
         return self._chain.final_state
 
     def block(self, selector: BlockSelector) -> BeaconBlockView | None:
-        """See `BeaconBackend`."""
         if isinstance(selector, bytes):
             height = self._read(beacon_root_key(self._chain.number, selector))
             if height is None:
@@ -51,7 +50,6 @@ class BeaconReads:
         return view
 
     def validators(self) -> tuple[ValidatorView, ...]:
-        """See `BeaconBackend`."""
         state = self._state()
         active = {member.index for member in current_set(state).members}
         return tuple(
@@ -68,12 +66,10 @@ class BeaconReads:
         )
 
     def staked(self) -> StakedState | None:
-        """See `BeaconBackend`."""
         state = self._state()
         return state if isinstance(state, StakedState) else None
 
     def accounts(self, epoch: int) -> Accounts | None:
-        """See `BeaconBackend`."""
         state = self.staked()
         if state is not None and state.economy.accounts.epoch == epoch:
             return state.economy.accounts
@@ -81,16 +77,13 @@ class BeaconReads:
         return None if stored is None else Accounts.decode(stored)
 
     def answer(self, operation: bytes) -> CallResult | None:
-        """See `BeaconBackend`."""
         stored = self._read(answer_key(operation))
         return None if stored is None else CallResult.decode(stored)
 
     def epochs_known(self) -> tuple[int, ...]:
-        """See `BeaconBackend`."""
         return tuple(held.epoch for held in self._state().epoch_sets)
 
     def committees(self, epoch: int | None) -> CommitteesView | None:
-        """See `BeaconBackend`."""
         state = self._state()
         if epoch is not None and epoch not in self.epochs_known():
             return None

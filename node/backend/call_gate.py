@@ -1,4 +1,4 @@
-"""The gate that calls go through, so that none is at work while the network's past is copied or put back (docs/decisions/0015)."""
+"""Keeps JSON-RPC calls out while a snapshot is taken or restored (docs/decisions/0015-developer-controls.md)."""
 
 from __future__ import annotations
 
@@ -10,11 +10,11 @@ import trio
 from primitives.errors import Busy
 
 GATE_TIMEOUT_SECONDS = 30.0
-"""How long a call waits at the closed gate, and how long closing it waits for those within."""
+"""Timeout for a call that waits at the closed gate, and for running calls to finish when the gate closes."""
 
 
 class CallGate:
-    """Open but for moments."""
+    """A readers-writer lock: JSON-RPC calls share it, and a snapshot or revert holds it exclusively."""
 
     def __init__(self) -> None:
         self._within = 0
@@ -27,11 +27,7 @@ class CallGate:
 
     @asynccontextmanager
     async def passed(self) -> AsyncIterator[None]:
-        """A call, which waits while the gate is closed.
-
-        Raises:
-            Busy: door_seconds_max.
-        """
+        """Hold the gate for one call, waiting while it is closed. Raise Busy (door_seconds_max) on timeout."""
         if self._closed:
             with trio.move_on_after(GATE_TIMEOUT_SECONDS):
                 while self._closed:
@@ -47,11 +43,7 @@ class CallGate:
 
     @asynccontextmanager
     async def closed(self) -> AsyncIterator[None]:
-        """Nobody is within, and nobody comes in; one caller at a time.
-
-        Raises:
-            Busy: door_seconds_max: calls went on for too long.
-        """
+        """Block new calls and wait for running ones to finish. Raise Busy (door_seconds_max) on timeout. One caller at a time."""
         assert not self._closed, "one at a time"
         self._closed = True
         try:

@@ -1,4 +1,4 @@
-"""What JSON-RPC reads of the channels between shards: cursors of the core's heads, messages of the executors or on their way in."""
+"""Channel reads for JSON-RPC: counters from the core's heads, and messages from the executors or the inbound queues."""
 
 from __future__ import annotations
 
@@ -12,13 +12,13 @@ from primitives.receipts import Bundle, CrossShardReceipt, Summary
 
 
 class ChannelReads:
-    """The channels, as `node.backend.beacon_interface.ChannelBackend` asks for them."""
+    """The daemon's implementation of `node.backend.beacon_interface.ChannelBackend`."""
 
     def __init__(self, core: Core, links: Mapping[int, Executor]) -> None:
         self._core, self._links = core, links
 
     def _summary(self, shard: int) -> Summary:
-        """Totals of a shard: of its final head where it is hosted, of its newest crosslink otherwise."""
+        """Return a shard's receipt totals: at its final head if it is hosted here, else at its latest crosslink."""
         state = self._core.beacon.final_state
         if shard not in self._core.shards:
             return state.summary_of(shard)
@@ -27,15 +27,13 @@ class ChannelReads:
         return outcome.summary
 
     def view(self, source: int, destination: int) -> ChannelView:
-        """See `ChannelBackend`."""
         state = self._core.beacon.final_state
         recorded, delivered = state.recorded_out(source, destination).count, self._summary(destination).incoming[source].count
-        # behind the beacon chain, a node has not got all that is recorded
+        # A shard that lags behind the beacon chain does not have all recorded receipts yet.
         sent = max(recorded, self._summary(source).outgoing[destination].count)
         return ChannelView(sent, recorded, delivered, bool(state.shards[source].closed[destination]))
 
     async def pending(self, source: int, destination: int, first: int, count: int) -> tuple[CrossShardReceipt, ...] | None:
-        """See `ChannelBackend`."""
         if source in self._core.shards:
             bundle = await self._links[source].request(OutgoingBundle(destination, first, count))
             return () if bundle is None else Bundle.decode(bundle).receipts

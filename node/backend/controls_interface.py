@@ -1,4 +1,4 @@
-"""What the JSON-RPC server asks of a node that a developer has alone (docs/decisions/0015)."""
+"""The interface through which JSON-RPC controls a development chain (docs/decisions/0015-developer-controls.md)."""
 
 from __future__ import annotations
 
@@ -13,135 +13,116 @@ from shard.transactions import AccessList
 
 
 class Mining(Enum):
-    """When blocks of shards are made."""
+    """The mode that decides when a development chain produces shard blocks."""
 
     PACED = "paced"
-    """At the network's pace."""
+    """Produce blocks at the network's normal block time."""
     AT_ONCE = "at_once"
-    """Where there is work, and so on the beacon chain."""
+    """Produce a block as soon as there is work, on the beacon chain too."""
     HELD = "held"
-    """When they are ordered: until then transactions wait in the pool."""
+    """Produce blocks only on request. Transactions wait in the pool until then."""
 
 
 @dataclass(frozen=True, slots=True)
 class UnsignedTransaction:
-    """A transaction that is asked for; what is None is chosen for it."""
+    """A transaction to send from an impersonated account. The node chooses the nonce if it is None."""
 
     sender: bytes
     to: bytes | None
-    """None creates a contract."""
+    """Recipient address, or None to create a contract."""
     value: int
-    """Wei."""
+    """Amount to transfer, in wei."""
     data: bytes
     gas: int
     fee: int
-    """Wei a gas at most; with `tip` None the gas price."""
+    """Maximum fee per gas in wei, or the gas price if `tip` is None."""
     tip: int | None
     nonce: int | None
     access_list: AccessList
 
 
 class ControlsBackend(Protocol):
-    """A developer's orders to the network; every one may raise Busy and Interrupted, and is answered when it has had its effect."""
+    """Commands for a development chain. Each returns once it has taken effect, and may raise Busy or Interrupted."""
 
     @property
     def impersonated(self) -> Impersonated:
-        """Accounts whose transactions need no signature here."""
+        """The accounts that may send unsigned transactions at this node."""
         ...
 
     async def operate(self, shard: int, operation: Operation) -> None:
-        """Changes an account of a shard, by a transaction in a block that is made at once.
-
-        Raises:
-            InvalidControl: IMPOSSIBLE.
-        """
+        """Modify an account through a transaction that is mined at once. Raise InvalidControl (IMPOSSIBLE) if the change cannot apply."""
         ...
 
     async def load(self, shard: int, operations: Sequence[Operation]) -> None:
-        """Changes many accounts of a shard; a nonce stays where it is higher already.
+        """Modify many accounts of a shard. A nonce is never lowered.
 
         Raises:
-            InvalidControl: IMPOSSIBLE: one of them cannot be done; those before it are.
+            InvalidControl: IMPOSSIBLE: an operation cannot be applied. Earlier ones stay applied.
         """
         ...
 
     async def send(self, shard: int, wanted: UnsignedTransaction) -> bytes:
-        """Puts a transaction of an impersonated account into a shard's pool; its hash.
+        """Add an impersonated account's transaction to a shard's pool and return its hash.
 
         Raises:
             InvalidControl: NOT_IMPERSONATED.
-            InvalidTransaction: the pool refuses it.
+            InvalidTransaction: the pool rejects it.
         """
         ...
 
     async def snapshot(self) -> int:
-        """Keeps all chains as they are; the id to go back by.
-
-        Raises:
-            InvalidControl: TOO_MANY_SNAPSHOTS, SNAPSHOTS_TOO_LARGE.
-        """
+        """Snapshot all chains and return the snapshot's id. Raise InvalidControl (TOO_MANY_SNAPSHOTS, SNAPSHOTS_TOO_LARGE) at a limit."""
         ...
 
     async def revert(self, id: int) -> bool:
-        """Goes back to a snapshot, which is gone then, and so are later ones; False if there is none of that id."""
+        """Restore a snapshot, then delete it and all later ones. Return False if the id is unknown."""
         ...
 
     async def reset(self) -> None:
-        """Starts all chains again from genesis; snapshots are gone then."""
+        """Reset all chains to genesis and delete all snapshots."""
         ...
 
     async def set_mining(self, mining: Mining) -> None:
-        """Says when blocks are made."""
+        """Set the mining mode."""
         ...
 
     async def set_interval(self, interval_ms: int) -> None:
-        """Has blocks of shards follow one another so, with work or without; 0: where it is so, none are made until one is ordered."""
+        """Mine shard blocks at a fixed interval, even empty ones. An interval of 0 switches from interval mining to mining on request."""
         ...
 
     async def drop_transaction(self, shard: int, transaction_hash: bytes) -> bool:
-        """Takes a transaction out of a shard's pool; whether it was there."""
+        """Remove a transaction from a shard's pool. Return whether it was there."""
         ...
 
     @property
     def mining(self) -> Mining:
-        """When blocks are made; HELD where they follow one another by an interval, too."""
+        """The current mining mode. Interval mining is reported as HELD."""
         ...
 
     @property
     def interval_s(self) -> int | None:
-        """Seconds between blocks that were asked for; None: there are none."""
+        """Seconds between blocks under interval mining, or None if it is off."""
         ...
 
     async def mine(self, chain: int, count: int, interval_s: int) -> int:
-        """Has blocks of a chain made at once, and final; the height of the last one.
+        """Mine and finalize `count` blocks now, and return the last height. Raise InvalidControl (TOO_MANY_BLOCKS) over the limit.
 
-        On a shard each is at least a second younger than its parent, and `interval_s` seconds younger but for the first.
-
-        Raises:
-            InvalidControl: TOO_MANY_BLOCKS.
+        Shard block timestamps rise by at least one second, and by `interval_s` after the first block.
         """
         ...
 
     async def jump_epoch(self) -> int:
-        """Has the beacon blocks made that are left of the epoch, and the first of the next; the number of that one.
-
-        Raises:
-            InvalidControl: TOO_MANY_BLOCKS.
-        """
+        """Mine beacon blocks through the first of the next epoch, and return that epoch. May raise InvalidControl (TOO_MANY_BLOCKS)."""
         ...
 
     async def increase_time(self, seconds: int) -> int:
-        """Moves the clock for timestamps forward; how far it is ahead of the machine's now, in seconds.
-
-        Raises:
-            InvalidControl: BAD_TIME.
-        """
+        """Advance the timestamp clock. Return its lead over the system clock in seconds. May raise InvalidControl (BAD_TIME)."""
         ...
 
     async def set_next_timestamp(self, shard: int | None, timestamp: int) -> None:
-        """Has it be `timestamp` (seconds since 1970) now, and the next block of a shard have exactly that time.
+        """Set the clock to `timestamp` (Unix seconds), and give the shard's next block exactly that timestamp.
 
         Raises:
-            InvalidControl: BAD_TIME: not after the shard's newest block, or too far ahead.
+            InvalidControl: BAD_TIME: the timestamp is not after that of the latest block, or is too far ahead.
         """
         ...

@@ -1,6 +1,6 @@
-"""What goes on in the node, told as it happens to whoever listens (`node.backend.interface.Feed`).
+"""The daemon's implementation of `node.backend.interface.Feed`.
 
-Listeners are called on the event loop, one after another, and hold their own bounded queues: nothing waits for them.
+Listeners run in turn on the event loop and keep their own bounded queues, so a slow subscriber blocks nothing.
 """
 
 from __future__ import annotations
@@ -16,14 +16,13 @@ from shard.transactions import Transaction
 
 
 class Feed:
-    """Tells of new final heads and of transactions taken into a pool.
+    """Notifies listeners of new final heads and newly pooled transactions.
 
-    Of a shard that does not run here all the time, it tells of each head that this node learns of in any way, if it is higher than the
-    last.
+    For a shard that is not hosted permanently, it reports every higher head that the node learns of, from any source.
     """
 
     def __init__(self, core: Core, kept: Iterable[int] | None = None) -> None:
-        """`kept` are the shards that the node always runs, but while they join from a snapshot; None: those that run now."""
+        """`kept` lists the shards that the node hosts permanently, apart from state sync. None means the shards that it hosts now."""
         self._core = core
         self._kept = frozenset(core.shards if kept is None else kept)
         self._highest = [self._newest(shard).number for shard in range(core.context.parameters.shard_count)]
@@ -31,11 +30,10 @@ class Feed:
         self._listeners: list[FeedListener] = []
 
     def listen(self, listener: FeedListener) -> None:
-        """See `node.backend.interface.Feed`."""
         self._listeners.append(listener)
 
     def after_turn(self) -> None:
-        """Tells of every chain whose final head is another than after the turn before; of several blocks, the last."""
+        """Notify listeners of every final head that changed in the last core turn. Only a chain's newest block is reported."""
         for number, highest in enumerate(self._highest):
             if number in self._kept and number in self._core.shards:
                 continue
@@ -58,7 +56,7 @@ class Feed:
             self._notify(HeadMoved(chain.number, head.info.height, head.info.root, header))
 
     def _newest(self, shard: int) -> BlockRef:
-        """The highest of the heads that the beacon chain records, that a peer gossiped, and that the shard has here, if it runs here."""
+        """Return a shard's highest known head, from the beacon chain's record, from gossip or from the local chain."""
         state = self._core.beacon.final_state
         record = state.shards[shard]
         found = BlockRef(record.height, record.hash)
@@ -69,12 +67,12 @@ class Feed:
         return found
 
     def on_revert(self) -> None:
-        """Every chain is where it was at a snapshot."""
+        """Notify listeners that all chains were reverted to a snapshot."""
         self._heads = {chain.number: chain.tree.head.info.root for chain in self._core.chains}
         self._notify(Reverted())
 
     def pooled(self, shard: int, transaction: Transaction, sender: Address) -> None:
-        """A transaction was taken into a shard's pool."""
+        """Notify listeners that a transaction entered a shard's pool."""
         self._notify(TransactionPooled(shard, transaction.hash, PooledTransaction(transaction.raw, sender)))
 
     def _notify(self, event: FeedEvent) -> None:
@@ -84,5 +82,5 @@ class Feed:
 
 @lru_cache(maxsize=64)
 def _number_of(header: bytes) -> int:
-    """Looked up after each turn of the core."""
+    """Return the block number in an encoded shard header. Cached, because it is needed after every core turn."""
     return ShardHeader.decode(header).number

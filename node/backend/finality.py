@@ -1,4 +1,4 @@
-"""What a light client on another chain needs: a final beacon block with its signature, by a committee that the client knows."""
+"""Finality proofs for light clients on other chains: a final beacon block signed by a committee that the client knows."""
 
 from __future__ import annotations
 
@@ -18,37 +18,37 @@ from primitives.merkle import Branch, element_branch, field_branch
 from primitives.votes import Certificate
 
 CHANGES_MAX = 64
-"""Of the committee that one answer may skip."""
+"""Maximum number of committee changes that one finality proof may skip."""
 _CHAIN_PREFIX_BYTES = 5
 
 
 @dataclass(frozen=True, slots=True)
 class FinalityView:
-    """A final beacon block, as members of a known committee vouch for it."""
+    """A final beacon block with proof that a committee known to the light client signed it."""
 
     header: BeaconHeader
     finalization: Certificate
     members: tuple[FrozenMember, ...]
-    """The known committee."""
+    """The committee that the light client knows."""
     signers: tuple[bool, ...]
-    """By place in it."""
+    """One flag per entry of `members`: True if that member signed."""
     shard: BlockRef | None
-    """The newest block of the shard that this beacon block's state records; None if only a change of the committee is proven."""
+    """The shard's latest block recorded in this beacon block's state. None if only a committee change is proven."""
     branch: Branch
-    """From its hash to the state root."""
+    """Merkle branch from the shard block's hash to the beacon state root."""
     successor: SetProof | None
-    """The committee after this block, if it is another one."""
+    """Proof of the committee that follows this block, or None if the committee is unchanged."""
 
 
 class FinalityReads:
-    """Finds the newest block that a light client can check."""
+    """Finds the latest beacon block that a light client can verify."""
 
     def __init__(self, core: Core, store: NodeStore) -> None:
         self._core, self._store = core, store
         self._beacon = core.beacon.number
 
     async def find(self, shard: int, epoch: int | None) -> FinalityView | None:
-        """See `NetworkBackend.finality`."""
+        """Return the latest final beacon block that the committee starting at `epoch` can vouch for, or None if there is none."""
         head = self._core.beacon.tree.head
         newest = self._certificate(head.info.height)
         if newest is None:
@@ -70,7 +70,7 @@ class FinalityReads:
         return FinalityView(header, newest, known, signers, BlockRef(record.height, record.hash), branch, successor)
 
     async def _boundary(self, epoch: int, known: tuple[FrozenMember, ...]) -> FinalityView | None:
-        """The last block of an instance that the known committee can vouch for, as late as one is found."""
+        """Return the latest block at a committee change that a quorum of the `known` committee signed, or None."""
         found: tuple[Certificate, tuple[bool, ...], SetProof] | None = None
         began = epoch
         for _ in range(CHANGES_MAX):
@@ -98,7 +98,7 @@ class FinalityReads:
         return None if stored is None else Certificate.decode(stored)
 
     def _members(self, epoch: int) -> tuple[FrozenMember, ...] | None:
-        """The beacon chain's committee whose run began in an epoch."""
+        """Return the beacon committee whose term started at `epoch`, or None if none did."""
         if epoch == 0:
             validators = self._core.context.genesis.validators
             return tuple(FrozenMember(i, validator.public_key, validator.stake) for i, validator in enumerate(validators))
@@ -106,7 +106,10 @@ class FinalityReads:
         return None if stored is None else SetProof.decode(stored).members.members
 
     def _signers(self, known: tuple[FrozenMember, ...], certificate: Certificate) -> tuple[bool, ...] | None:
-        """Who of a known committee signed; None if others did, too, or too few."""
+        """Return which `known` members signed.
+
+        Return None if anyone else signed too, or the signers hold at most two thirds of the stake.
+        """
         serving = self._members(certificate.instance.epoch)
         assert serving is not None, "each instance leaves a proof of its committee"
         signed = {(m.index, m.public_key) for m, is_in in zip(serving, certificate.participation, strict=False) if is_in}

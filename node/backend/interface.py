@@ -1,8 +1,7 @@
-"""What the JSON-RPC server asks of a node: immutable views in, transactions out (ARCHITECTURE, pure core and processes).
+"""The interface through which JSON-RPC reads immutable views of a node and submits transactions.
 
-Every read may raise `primitives.errors.InvalidQuery`, whose UNKNOWN_BLOCK says the same as answering None;
-`primitives.errors.Interrupted` when its time is up (answered -32002); and `primitives.errors.Unavailable` when the shard cannot
-be asked now (answered -32005, busy).
+Any read may raise these errors of `primitives.errors`: InvalidQuery, whose UNKNOWN_BLOCK is equivalent to returning None;
+Interrupted on timeout (code -32002); and Unavailable if the shard cannot serve requests now (code -32005, busy).
 """
 
 from __future__ import annotations
@@ -22,204 +21,187 @@ from shard.views import AccountView, BlockSelector, OutgoingReceipt, ReceiptView
 
 
 class Feed(Protocol):
-    """What goes on in the node, as it happens."""
+    """A stream of node events: new heads, pooled transactions and reverts."""
 
     def listen(self, listener: FeedListener) -> None:
-        """Has `listener` called with every event from now on."""
+        """Register `listener` for all future events."""
         ...
 
 
 class ShardBackend(Protocol):
-    """One hosted shard."""
+    """Access to the chain and transaction pool of a shard that this node hosts."""
 
     def heads(self) -> Heads:
-        """The published heads; never waits."""
+        """Return the shard's current heads. Never blocks."""
         ...
 
     async def request(self, request: ClientRequest[Result]) -> Result:
-        """Answers a request of `node.executors.requests`. Tags mean the blocks that `heads` names."""
+        """Run a request on the shard's executor and return its result. Block tags resolve to the blocks in `heads`."""
         ...
 
     async def accounts(self, wanted: Sequence[tuple[BlockSelector, bytes]]) -> Sequence[AccountView | None]:
-        """Many accounts by block and address, in order. An unknown block gives None."""
+        """Return the account for each (block, address) pair, in order; None where the block is unknown."""
         ...
 
     async def transaction(self, hash: bytes) -> TransactionView | None:
-        """A transaction in a block up to `latest`."""
+        """Return a transaction by hash, or None unless its block is at or below `latest`."""
         ...
 
     async def receipt(self, hash: bytes) -> ReceiptView | None:
-        """The receipt of a transaction in a block up to `latest`. A delivered message has its id as transaction hash."""
+        """Return a receipt by transaction hash or delivered message id, or None unless its block is at or below `latest`."""
         ...
 
     async def outgoing_receipt(self, id: bytes) -> OutgoingReceipt | None:
-        """A cross-shard receipt that a block up to `latest` sent."""
+        """Return an outgoing cross-shard receipt by id, or None unless its block is at or below `latest`."""
         ...
 
     async def outgoing_of(self, transaction_hash: bytes) -> tuple[OutgoingReceipt, ...]:
-        """Cross-shard receipts that a transaction in a block up to `latest` sent, in order."""
+        """Return the cross-shard receipts that a transaction sent, in order. Empty unless its block is at or below `latest`."""
         ...
 
     async def submit(self, raw: bytes) -> bytes:
-        """Takes a signed transaction into the pool and passes it on; its hash.
-
-        Raises:
-            InvalidTransaction: refused.
-            Unavailable: there is no room to check it now.
-        """
+        """Pool and gossip a signed transaction, and return its hash. Raise InvalidTransaction if rejected, Unavailable if overloaded."""
         ...
 
     async def submit_many(self, raws: Sequence[bytes]) -> Sequence[bytes | Exception]:
-        """As `submit` for many transactions; returns for each, in order, its hash or the error.
-
-        Raises:
-            Busy: there is no room to check them now.
-        """
+        """Pool and gossip signed transactions. Return the hash or error of each, in order. Raise Busy if the admission queue is full."""
         ...
 
     async def pending_nonce(self, address: bytes) -> int:
-        """Next nonce after the account's executable transactions in the pool, of one moment; raises Busy, `head_reads_max`."""
+        """Return the account's next nonce, counting its executable pooled transactions. May raise Busy (head_reads_max)."""
         ...
 
     async def pooled_transaction(self, hash: bytes) -> PooledTransaction | None:
-        """A transaction that waits in the pool."""
+        """Return a pooled transaction by hash, or None."""
         ...
 
     def pool_counts(self) -> PoolCounts:
-        """What the pool holds; never waits."""
+        """Return the numbers of pending and queued transactions in the pool. Never blocks."""
         ...
 
     def pool_content(self, sender: bytes | None) -> PoolView:
-        """All transactions of the pool, or those of one sender; never waits."""
+        """Return all pooled transactions, or only those of `sender`. Never blocks."""
         ...
 
 
 class NetworkBackend(Protocol):
-    """One node. Everything that is not async is a view that is ready and never waits."""
+    """Access to one node for JSON-RPC. Synchronous methods never block."""
 
     @property
     def genesis(self) -> Genesis:
-        """What the network agreed on."""
+        """The network's genesis."""
         ...
 
     @property
     def feed(self) -> Feed:
-        """Heads and pooled transactions as they come."""
+        """The stream of new heads and pooled transactions."""
         ...
 
     def shard(self, shard: int) -> ShardBackend | None:
-        """A shard of this network; None when this node does not host it."""
+        """Return a shard's backend, or None if this node does not host the shard."""
         ...
 
     def beacon_head(self) -> BeaconHead:
-        """The newest finalized beacon block."""
+        """Return the latest finalized beacon block."""
         ...
 
     @property
     def beacon(self) -> BeaconBackend:
-        """The beacon chain in full."""
+        """Read access to beacon blocks, validators and committees."""
         ...
 
     def instruct(self, instruction: Instruction) -> None:
-        """Takes a validator's instruction in and passes it on.
-
-        Raises:
-            InvalidBlock: BAD_OPERATION: it could not be carried out, or is badly signed.
-        """
+        """Pool and gossip a validator's instruction. Raise InvalidBlock (BAD_OPERATION) if it is badly signed or cannot be applied."""
         ...
 
     def accuse(self, evidence: Evidence) -> None:
-        """Takes two contradicting votes of a validator in and passes them on.
-
-        Raises:
-            InvalidBlock: BAD_EVIDENCE: an honest validator may cast both, or it has not signed them.
-        """
+        """Pool and gossip evidence of conflicting votes. Raise InvalidBlock (BAD_EVIDENCE) if they do not conflict or are badly signed."""
         ...
 
     def serves(self, shard: int) -> bool:
-        """Whether this node's shard is what its clients see: it keeps the shard, or has had it since the epoch before its seat there."""
+        """Return whether clients are served from the local copy of a shard: it is permanent, or caught up and has a local validator."""
         ...
 
     def always_hosts(self, shard: int) -> bool:
-        """Whether a shard runs here as long as the node does. Others may come and go with the seats of its validators."""
+        """Return whether the node hosts a shard permanently. Other shards come and go with its validators' committee seats."""
         ...
 
     @property
     def channels(self) -> ChannelBackend:
-        """The channels between shards."""
+        """Read access to the message channels between shards."""
         ...
 
     @property
     def controls(self) -> ControlsBackend:
-        """A developer's orders; raises InvalidControl (NOT_GRANTED, NOT_ALONE) where there are none."""
+        """The development controls. Raises InvalidControl (NOT_GRANTED, NOT_ALONE) if they are unavailable."""
 
     def committee(self, chain: int) -> tuple[int, ...]:
-        """Validator indices that run a chain in the current epoch, in committee order."""
+        """Return the validator indices of a chain's current committee, in committee order."""
         ...
 
     def joining(self, shard: int) -> float | None:
-        """Part of a shard's accounts that has come from peers, while the shard is on its way to this node; else None."""
+        """Return the fraction of a shard's accounts that state sync has downloaded, or None if the shard is not syncing."""
         ...
 
     def peers(self) -> int:
-        """Connected peers."""
+        """Return the number of connected peers."""
 
     def supply(self) -> SupplyTerms:
-        """Every term of the supply invariant."""
+        """Return every term of the supply invariant at the latest finalized beacon block."""
         ...
 
     def final_at(self, chain: int, height: int) -> int | None:
-        """When a block became final at this node, milliseconds since 1970; None where it was not there, or has forgotten."""
+        """Return when a block became final at this node, in Unix milliseconds. Return None if that was not seen or has been evicted."""
         ...
 
     def arrived_at(self, source: int, destination: int, nonce: int) -> int | None:
-        """When this node had a receipt's body and knew it for true, milliseconds since 1970; None: not yet, or as for `final_at`."""
+        """Return when this node had a cross-shard receipt's verified body, in Unix milliseconds. Return None if not seen or evicted."""
         ...
 
     def queued_at(self, transaction: bytes) -> int | None:
-        """When this node's pool took a transaction that sent messages, milliseconds since 1970; None where it did not, or forgot."""
+        """Return when a transaction that sent messages entered this node's pool, in Unix milliseconds, or None if unknown."""
         ...
 
     async def finality(self, shard: int, epoch: int | None) -> FinalityView | None:
-        """The newest final beacon block that a light client can check, who knows the committee whose run began in `epoch`.
+        """Return the latest final beacon block that a light client can verify if it knows the committee that started at `epoch`.
 
-        None if no committee's run began there, or none of its blocks is final yet. Without an epoch the client takes the newest committee.
+        Return None if no committee started then, or none of its blocks is final yet. `epoch` defaults to that of the latest committee.
         """
         ...
 
     async def receipt_proof(self, receipt: OutgoingReceipt) -> bytes | None:
-        """SSZ of the proof that a receipt of a hosted shard is final; None while it is not crosslinked in a final beacon block.
+        """Return the SSZ finality proof of a hosted shard's receipt, or None until a final beacon block crosslinks it.
 
         Raises:
             InvalidProof: TOO_LARGE.
-            Interrupted: looking up the ids took too long.
+            Interrupted: the lookup of receipt ids timed out.
         """
         ...
 
     async def receipt_progress(self, receipt: OutgoingReceipt) -> ReceiptProgress:
-        """How far a cross-shard receipt has come."""
+        """Return a cross-shard receipt's progress between its source block and its delivery."""
         ...
 
     def is_ready(self) -> bool:
-        """Whether the node has caught up with the network and answers for it."""
+        """Return whether the node has caught up with the network and can serve clients."""
         ...
 
     def health(self) -> list[str]:
-        """What is wrong, a sentence each; empty when all is well."""
+        """Return one sentence per current problem. An empty list means healthy."""
         ...
 
 
 class RpcObserver(Protocol):
-    """Where the server reports to; each call is made on the event loop and must not wait."""
+    """Receives the JSON-RPC server's metrics. Methods run on the event loop and must not block."""
 
     def request(self, method: str, outcome: str) -> None:
-        """A call was answered; `method` is a known name or `unknown`, `outcome` is `ok` or the error code."""
+        """Count a finished call. `method` is a known name or `unknown`; `outcome` is `ok` or the error code."""
         ...
 
     def limit_hit(self, limit: str) -> None:
-        """A limit of `node.rpc.limits`, in lower case, refused something."""
+        """Count a rejection by a limit. `limit` is its name in `node.rpc.limits`, in lower case."""
         ...
 
     def connections(self, open_now: int) -> None:
-        """The number of open connections changed."""
+        """Record the current number of open connections."""
         ...

@@ -1,4 +1,4 @@
-"""Proofs that cross-shard receipts are final, put together from the executors' ids and the beacon chain's records."""
+"""Finality proofs for cross-shard receipts, built from the executors' receipt ids and the beacon chain's records."""
 
 from __future__ import annotations
 
@@ -20,22 +20,22 @@ from primitives.votes import Certificate
 from shard.views import OutgoingReceipt
 
 _CHAIN_PREFIX_BYTES = 5
-"""Of a record's key: its kind and chain."""
+"""Length of the store key prefix that holds the record kind and the chain number."""
 
 
 class ReceiptProofs:
-    """Makes proofs of receipts that the shards hosted here have sent (docs/decisions/0012)."""
+    """Builds finality proofs for receipts sent by locally hosted shards (docs/decisions/0012-proofs-of-receipts.md)."""
 
     def __init__(self, core: Core, links: Mapping[int, Executor], store: NodeStore) -> None:
         self._core, self._links, self._store = core, links, store
         self._beacon = core.beacon.number
 
     async def prove(self, receipt: OutgoingReceipt) -> ReceiptProof | None:
-        """The proof; None while no final beacon block has recorded the receipt.
+        """Return a receipt's finality proof, or None until a final beacon block records it.
 
         Raises:
             InvalidProof: TOO_LARGE.
-            Interrupted, Unavailable: as `Executor.ask`.
+            Interrupted, Unavailable: the executor timed out or cannot serve the request.
         """
         height = self._recorded_at(receipt)
         if height is None:
@@ -54,13 +54,13 @@ class ReceiptProofs:
         return build_receipt_proof(sent, path.accumulator_before, path.following, blocks, finalization, handovers)
 
     def _recorded_at(self, receipt: OutgoingReceipt) -> int | None:
-        """Height of the beacon block with the first crosslink at or above the source block."""
+        """Return the height of the beacon block with the first crosslink at or above the receipt's source block, or None."""
         start = crosslink_key(receipt.source, receipt.block_number)
         found = self._store.first_from(start, start[:_CHAIN_PREFIX_BYTES])
         return None if found is None else int.from_bytes(found[1][:8], "big")
 
     async def _up_to_a_finalization(self, height: int) -> tuple[list[BeaconBlock], Certificate]:
-        """Final beacon blocks from a height up to the next one that has a finalization of its own."""
+        """Return the beacon blocks from `height` through the next one that has a finalization certificate, and that certificate."""
         start = certificate_key(self._beacon, height)
         found = self._store.first_from(start, start[:_CHAIN_PREFIX_BYTES])
         assert found is not None, "the final head has a finalization of its own"
@@ -71,14 +71,14 @@ class ReceiptProofs:
         return [await self._block(at) for at in range(height, last + 1)], Certificate.decode(found[1])
 
     async def _block(self, height: int) -> BeaconBlock:
-        # decoding one may take 20 ms
+        # Decoding a block can take 20 ms.
         await trio.lowlevel.checkpoint()
         stored = self._store.read(beacon_block_key(self._beacon, height))
         assert stored is not None, "final blocks are kept"
         return BeaconBlock.decode(stored)
 
     async def _handovers(self, epoch: int) -> list[Handover]:
-        """Those that lead from genesis to the instance that began in `epoch`, in order."""
+        """Return the committee handovers that lead from genesis to the committee that started at `epoch`, in order."""
         parameters = self._core.context.parameters
         found = list[tuple[int, Certificate, SetProof]]()
         prefix = set_proof_key(self._beacon, 0)[:_CHAIN_PREFIX_BYTES]

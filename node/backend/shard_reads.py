@@ -1,4 +1,4 @@
-"""What JSON-RPC reads of a shard: heads of the core, the executor's chain, the pool (node/backend/interface.py)."""
+"""Shard reads for JSON-RPC, from the core's heads, the executor and the pool."""
 
 from __future__ import annotations
 
@@ -20,16 +20,16 @@ from shard.pool import PoolTransaction
 from shard.views import AccountView, BlockSelector, OutgoingReceipt, ReceiptView, TransactionView, small
 
 ACCOUNTS_PER_READ_MAX = 128
-"""Accounts in one request to the executor, so that other clients get their turn in between."""
+"""Maximum number of accounts per executor request, so that other clients are served in between."""
 Submit = Callable[[int, Sequence[bytes]], Coroutine[Any, Any, list[bytes | Exception]]]
-"""See `node.admission.submission.Admission.submit`."""
+"""A function that submits raw transactions to a shard's pool and returns the hash or error of each."""
 RequestT = TypeVar("RequestT", bound=Request[Any])
 
 
 class ShardReads:
-    """One hosted shard, as `node.backend.interface.ShardBackend` describes it.
+    """The daemon's implementation of `node.backend.interface.ShardBackend`.
 
-    Its executor may be one block ahead of the core. Clients often fetch a receipt and then read state at `latest`. So a lookup by the
+    The executor may be one block ahead of the core. Clients often fetch a receipt and then read state at `latest`. So a lookup by the
     hash of a transaction or message returns a result only once its block is at or below `latest`.
     """
 
@@ -37,16 +37,16 @@ class ShardReads:
         self._chain, self._link, self._submit = chain, link, submit
 
     def follow(self, chain: ShardChain) -> None:
-        """Replaces the shard's chain object."""
+        """Switch to a new chain object, after a snapshot revert has replaced the old one."""
         self._chain = chain
 
     def heads(self) -> Heads:
-        """Heads as of the last turn of the core."""
+        """Return the shard's heads as of the last core turn."""
         head = self._chain.tree.head
         assert head.outcome is not None
         latest = BlockRef(head.info.height, head.info.root)
         record = self._beacon_state().shards[self._chain.number]
-        # behind the beacon chain, a node names no block that it does not have
+        # If the shard lags behind the beacon chain, do not name a block that is missing here.
         finalized = BlockRef(record.height, record.hash) if record.height <= latest.number else latest
         return Heads(latest, latest, finalized, small(head.outcome.result.base_fee), small(head.outcome.result.next_base_fee))
 
@@ -54,11 +54,10 @@ class ShardReads:
         return self._chain.beacon.final_state
 
     async def request(self, request: ClientRequest[Result]) -> Result:
-        """See `ShardBackend`."""
         return await self._link.request(self._without_tags(request))
 
     def _without_tags(self, request: RequestT) -> RequestT:
-        """The request with heights for tags. They come from the core's heads, so that every answer agrees with `heads`."""
+        """Return the request with block tags replaced by heights from the core, so that every result agrees with `heads`."""
         if isinstance(request, Logs):
             wanted = request.wanted
             return replace(request, wanted=replace(wanted, first=self._resolve(wanted.first), last=self._resolve(wanted.last)))
@@ -76,7 +75,6 @@ class ShardReads:
         return selector
 
     async def accounts(self, wanted: Sequence[tuple[BlockSelector, bytes]]) -> Sequence[AccountView | None]:
-        """See `ShardBackend`."""
         found: list[AccountView | None] = []
         for start in range(0, len(wanted), ACCOUNTS_PER_READ_MAX):
             part = wanted[start : start + ACCOUNTS_PER_READ_MAX]
@@ -84,57 +82,47 @@ class ShardReads:
         return found
 
     def _is_public(self, number: int) -> bool:
-        """Whether a block is at or below `latest`."""
+        """Return whether a block number is at or below `latest`."""
         height: int = self._chain.tree.head.info.height
         return number <= height
 
     async def transaction(self, hash: bytes) -> TransactionView | None:
-        """See `ShardBackend`."""
         found = await self._link.request(Transaction(hash))
         return found if found is not None and self._is_public(found.block_number) else None
 
     async def receipt(self, hash: bytes) -> ReceiptView | None:
-        """See `ShardBackend`."""
         found = await self._link.request(Receipt(hash))
         return found if found is not None and self._is_public(found.transaction.block_number) else None
 
     async def outgoing_receipt(self, id: bytes) -> OutgoingReceipt | None:
-        """See `ShardBackend`."""
         found = await self._link.request(OutgoingById(id))
         return found if found is not None and self._is_public(found.block_number) else None
 
     async def outgoing_of(self, transaction_hash: bytes) -> tuple[OutgoingReceipt, ...]:
-        """See `ShardBackend`."""
         found = await self._link.request(OutgoingOf(transaction_hash))
         return found if not found or self._is_public(found[0].block_number) else ()
 
     async def submit(self, raw: bytes) -> bytes:
-        """See `ShardBackend`."""
         (outcome,) = await self._submit(self._chain.number, (raw,))
         if isinstance(outcome, Exception):
             raise outcome
         return outcome
 
     async def submit_many(self, raws: Sequence[bytes]) -> list[bytes | Exception]:
-        """See `ShardBackend`."""
         return await self._submit(self._chain.number, raws)
 
     async def pending_nonce(self, address: bytes) -> int:
-        """See `ShardBackend`."""
         _, account = await read_at_head(lambda: self._chain, lambda root: self._link.request(Account(root, address)))
         return self._chain.pool.pending_nonce(Address(address), account.nonce)
 
     async def pooled_transaction(self, hash: bytes) -> PooledTransaction | None:
-        """See `ShardBackend`."""
         held = self._chain.pool.get(hash)
         return None if held is None else _pooled(held)
 
     def pool_counts(self) -> PoolCounts:
-        """See `ShardBackend`."""
         return PoolCounts(*self._chain.pool.counts())
 
     def pool_content(self, sender: bytes | None) -> PoolView:
-        """See `ShardBackend`."""
         content = self._chain.pool.content(None if sender is None else Address(sender))
         return PoolView(_listed(content.pending), _listed(content.queued))
 

@@ -1,4 +1,4 @@
-"""What a node's views consist of: immutable values (docs/contributing/architecture.md)."""
+"""The immutable values that a node's backend returns to JSON-RPC."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ import msgspec
 
 @dataclass(frozen=True, slots=True)
 class BlockRef:
-    """A block by height and hash (a beacon block by height and root)."""
+    """A block's height and hash. For a beacon block, the hash is its root."""
 
     number: int
     hash: bytes
@@ -18,84 +18,84 @@ class BlockRef:
 
 @dataclass(frozen=True, slots=True)
 class Heads:
-    """Where a shard stands; published anew after each change."""
+    """A shard's `latest`, `safe` and `finalized` blocks and its base fees, at one moment."""
 
     latest: BlockRef
     safe: BlockRef
     finalized: BlockRef
-    """Newest block crosslinked in a finalized beacon block."""
+    """The latest block that is crosslinked in a finalized beacon block."""
     base_fee: int
-    """Of `latest`, wei a gas."""
+    """Base fee of the `latest` block, in wei per gas."""
     next_base_fee: int
-    """Of a child of `latest`, wei a gas."""
+    """Base fee of the block after `latest`, in wei per gas."""
 
 
 class PooledTransaction(msgspec.Struct, frozen=True, gc=False):
-    """A transaction that waits in the pool."""
+    """A transaction in the pool, with its sender."""
 
     raw: bytes
-    """Signed bytes."""
+    """The encoded signed transaction."""
     sender: bytes
 
 
 @dataclass(frozen=True, slots=True)
 class PoolView:
-    """Transactions of a pool by sender, each sender's by rising nonce."""
+    """A pool's transactions by sender and ascending nonce."""
 
     pending: Mapping[bytes, Mapping[int, PooledTransaction]]
-    """Executable now."""
+    """Transactions that can execute now."""
     queued: Mapping[bytes, Mapping[int, PooledTransaction]]
-    """Behind a nonce gap."""
+    """Transactions that wait behind a nonce gap."""
 
 
 @dataclass(frozen=True, slots=True)
 class PoolCounts:
-    """Transactions in a shard's pool."""
+    """The numbers of transactions in a shard's pool."""
 
     pending: int
-    """Executable now."""
+    """Number of transactions that can execute now."""
     queued: int
-    """Behind a nonce gap."""
+    """Number of transactions that wait behind a nonce gap."""
 
 
 @dataclass(frozen=True, slots=True)
 class CrosslinkView:
-    """What the beacon chain has recorded of a shard."""
+    """A shard's latest crosslinked block, as the beacon chain records it."""
 
     block: BlockRef
     base_fee: int
-    """Wei a gas."""
+    """The shard's base fee, in wei per gas."""
 
 
 @dataclass(frozen=True, slots=True)
 class BeaconHead:
-    """The newest finalized beacon block."""
+    """Summary of the latest finalized beacon block."""
 
     block: BlockRef
     epoch: int
     view: int
     timestamp: int
-    """Seconds since 1970."""
+    """Block time in Unix seconds."""
     proposer: int
     parent_root: bytes
     state_root: bytes
     crosslinks: tuple[CrosslinkView, ...]
-    """By shard; a shard never crosslinked has its genesis block."""
+    """Latest crosslink by shard. A shard that was never crosslinked has its genesis block."""
 
 
 @dataclass(frozen=True, slots=True)
 class SupplyTerms:
-    """Every term of the supply invariant at one finalized beacon block, in wei (PROTOCOL 4)."""
+    """The terms of the supply invariant at one finalized beacon block, in wei (docs/reference/protocol/beacon.md#beacon-blocks)."""
 
     block: BlockRef
     crosslinks: tuple[BlockRef, ...]
-    """By shard: the newest crosslinked block, at which the shard's accounts add up to its `supply`."""
+    """Each shard's latest crosslinked block. At that block its balances add up to its entry in `shards`."""
     shards: tuple[int, ...]
-    """`supply` by shard."""
+    """Recorded coin supply by shard."""
     in_flight: tuple[tuple[int, int, int], ...]
-    """(source, destination, value) of each channel that holds value."""
+    """(source, destination, wei) for each channel with undelivered value."""
     stakes: int
-    """Own, delegated, queued and unbonding."""
+    """Total stake: own, delegated, queued and unbonding."""
     unclaimed: int
     fee_pool: int
     treasury: int
@@ -105,7 +105,7 @@ class SupplyTerms:
 
     @property
     def imbalance(self) -> int:
-        """What exists less what should; 0 unless something is broken."""
+        """Actual minus expected supply, in wei. Anything but 0 indicates a bug."""
         held = sum(self.shards) + sum(value for _, _, value in self.in_flight)
         held += self.stakes + self.unclaimed + self.fee_pool + self.treasury
         return held - (self.genesis + self.issued - self.burned)
@@ -113,29 +113,29 @@ class SupplyTerms:
 
 @dataclass(frozen=True, slots=True)
 class ReceiptProgress:
-    """What this node knows of a cross-shard receipt between its source block and its delivery; None: not yet, or not seen."""
+    """A cross-shard receipt's progress between its source block and its delivery. A field is None until this node sees that step."""
 
     crosslink: BlockRef | None
-    """Finalized beacon block that took in the source block."""
+    """The finalized beacon block that crosslinked the receipt's source block."""
     crosslink_timestamp: int | None
-    """Its seconds since 1970."""
+    """Timestamp of the crosslinking beacon block, in Unix seconds."""
     bundle_ms: int | None
-    """When this node first held the body and knew it for true, milliseconds since 1970."""
+    """Time at which this node first had the receipt's verified body, in Unix milliseconds."""
 
 
 @dataclass(frozen=True, slots=True)
 class HeadMoved:
-    """A chain has a new final head; the beacon chain's moves what is finalized on the shards."""
+    """Feed event: a chain has a new final head. A new beacon head also advances the shards' `finalized` blocks."""
 
     chain: int
     number: int
     hash: bytes
     header: bytes
-    """RLP of a shard's header; empty for the beacon chain, and for a shard that may run elsewhere."""
+    """RLP of the shard header. Empty for the beacon chain and for shards that are not hosted permanently."""
 
 
 class TransactionPooled(msgspec.Struct, frozen=True, gc=False):
-    """A transaction was taken into a shard's pool."""
+    """Feed event: a transaction entered a shard's pool."""
 
     shard: int
     hash: bytes
@@ -144,9 +144,9 @@ class TransactionPooled(msgspec.Struct, frozen=True, gc=False):
 
 @dataclass(frozen=True, slots=True)
 class Reverted:
-    """A developer has gone back to a snapshot: every chain has the head it had then, and every pool is empty."""
+    """Feed event: all chains were reverted to a snapshot, and all pools are empty."""
 
 
 FeedEvent = HeadMoved | TransactionPooled | Reverted
 FeedListener = Callable[[FeedEvent], None]
-"""Called on the event loop; must neither wait nor raise."""
+"""A callback for feed events. It runs on the event loop and must not block or raise."""

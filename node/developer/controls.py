@@ -1,4 +1,4 @@
-"""A developer's controls of a network whose validators are all here (docs/decisions/0015)."""
+"""Commands for a development chain whose validators all run on this node (docs/decisions/0015-developer-controls.md)."""
 
 from __future__ import annotations
 
@@ -30,37 +30,37 @@ from shard.transactions.model import intrinsic_gas_of
 from shard.views import AccountView, small
 
 COMMAND_TIMEOUT_SECONDS = 120.0
-"""For one order, waiting for those before it included."""
+"""Timeout for one development command, including its wait for earlier commands."""
 MINED_BLOCKS_MAX = 1000
-"""Blocks of one order to mine."""
+"""Maximum number of blocks that one command may mine."""
 TIMESTAMP_MAX = 253_402_300_799
-"""The last second of the year 9999: what clients show dates with ends there."""
+"""The last second of the year 9999, beyond which clients cannot display dates."""
 TIP_WEI = 10**9
-"""Wei a gas that an operation offers to the proposer."""
+"""Priority fee of the transactions that edit accounts, in wei per gas."""
 FEE_MULTIPLE = 2
-"""Of the next base fee, that an operation offers."""
+"""An account-editing transaction offers this multiple of the next base fee."""
 OPERATION_BLOCKS_MAX = 32
-"""Blocks mined until an operation is in one; its fee is enough at once unless others' transactions raise the base fee meanwhile."""
+"""Maximum blocks mined to include an account edit. One suffices unless other transactions raise the base fee meanwhile."""
 OPERATIONS_AT_ONCE_MAX = 200
-"""Of a state that is loaded: also a busy machine gets them into `OPERATION_BLOCKS_MAX` blocks."""
+"""Account edits per batch when loading a state. Even a busy machine fits them into `OPERATION_BLOCKS_MAX` blocks."""
 LOADING_FEE_MULTIPLE = 100
-"""Of the next base fee, that they offer: full blocks raise it."""
+"""Multiple of the next base fee offered when loading a state. It is high because the full blocks raise the base fee."""
 _EMPTY_CODE = keccak256(b"")
 
 
 class Controls:
-    """Implements `node.backend.controls_interface.ControlsBackend`; one order at a time."""
+    """Implements `node.backend.controls_interface.ControlsBackend`. Runs one command at a time."""
 
     def __init__(
         self, core: Core, clock: Clock, feed: Feed, tell: Callable[[Event], Awaitable[None]], perform: Callable[[list[Effect]], None],
         shard: Callable[[int], ShardBackend | None], snapshots: SnapshotService, impersonated: Impersonated | None = None,
     ) -> None:  # fmt: skip
-        """`tell` has the core handle an event, `perform` the loop carry out effects; `shard` is the way to a shard's chain and pool."""
+        """`tell` sends an event to the core, `perform` schedules effects, and `shard` returns a shard's backend."""
         self._core, self._clock, self._tell, self._perform, self._shard = core, clock, tell, perform, shard
         self._snapshots = snapshots
         self.impersonated = impersonated or Impersonated()
         self._sending: dict[int, trio.Lock] = {}
-        """By shard: one transaction at a time reads the next nonce and takes it."""
+        """Per-shard lock that makes reading and using the next nonce atomic."""
         self._lock = trio.Lock()
         self._moved = trio.Event()
         feed.listen(self._on_event)
@@ -71,7 +71,7 @@ class Controls:
 
     @asynccontextmanager
     async def _command(self) -> AsyncIterator[None]:
-        """The turn of one order, and its time."""
+        """Hold the command lock. Raise Interrupted if waiting for it and running the command exceed the timeout."""
         with trio.move_on_after(COMMAND_TIMEOUT_SECONDS) as scope:
             async with self._lock:
                 yield
@@ -79,7 +79,6 @@ class Controls:
             raise Interrupted("order_seconds_max", f"the request was not finished within {COMMAND_TIMEOUT_SECONDS:g} s")
 
     async def mine(self, chain: int, count: int, interval_s: int) -> int:
-        """See `ControlsBackend`."""
         if count > MINED_BLOCKS_MAX:
             raise InvalidControl(ControlReason.TOO_MANY_BLOCKS, f"{count} blocks are too many for one request: at most {MINED_BLOCKS_MAX}")
         async with self._command():
@@ -88,12 +87,10 @@ class Controls:
         return height
 
     async def set_mining(self, mining: Mining) -> None:
-        """See `ControlsBackend`."""
         async with self._command():
             await self._tell(SetMining(mining is Mining.AT_ONCE, MANUAL_MINING_INTERVAL_MS if mining is Mining.HELD else None))
 
     async def set_interval(self, interval_ms: int) -> None:
-        """See `ControlsBackend`."""
         async with self._command():
             if interval_ms:
                 await self._tell(SetMining(automine=False, interval_ms=interval_ms))
@@ -102,25 +99,21 @@ class Controls:
 
     @property
     def mining(self) -> Mining:
-        """See `ControlsBackend`."""
         context = self._core.context
         return Mining.AT_ONCE if context.automine else Mining.PACED if context.interval_ms is None else Mining.HELD
 
     @property
     def interval_s(self) -> int | None:
-        """See `ControlsBackend`."""
         interval_ms = self._core.context.interval_ms
         return None if interval_ms in (None, MANUAL_MINING_INTERVAL_MS) else int(interval_ms or 0) // 1000
 
     async def drop_transaction(self, shard: int, transaction_hash: bytes) -> bool:
-        """See `ControlsBackend`."""
         async with self._command():
             is_pooled = self._core.shards[shard].pool.get(transaction_hash) is not None
             await self._tell(DropTransaction(shard, transaction_hash))
         return is_pooled
 
     async def jump_epoch(self) -> int:
-        """See `ControlsBackend`."""
         beacon, length = self._core.beacon.number, self._core.context.parameters.epoch_length
         async with self._command():
             epoch = compute_epoch(self._height(beacon) + 1, length) + 1
@@ -139,14 +132,14 @@ class Controls:
         while self._height(chain) < until:
             await self._moved.wait()
         if chain in self._core.shards:
-            # time does not stand still until the machine's clock has caught up
+            # Move the clock up to the block's timestamp, or time would stand still until the system clock caught up.
             newest = self._newest_timestamp(chain)
             if newest > self._wall_s():
                 self._move_clock(newest * 1000)
         return self._height(chain)
 
     def _begun(self, chain: int) -> int:
-        """Height of the newest block that knows nothing of an order given now."""
+        """Return the height of the newest block that is final or already being built, and so cannot reflect a new command."""
         return max(self._height(chain), self._chain(chain).pacer.started_height)
 
     def _height(self, chain: int) -> int:
@@ -158,29 +151,25 @@ class Controls:
         assert followed is not None, "a node with validators follows every chain"
         return followed
 
-    # -- the past
+    # -- snapshots
 
     async def snapshot(self) -> int:
-        """See `ControlsBackend`."""
         async with self._command():
             id = await self._snapshots.take()
         return id
 
     async def revert(self, id: int) -> bool:
-        """See `ControlsBackend`."""
         async with self._command():
             is_back = await self._snapshots.revert(id)
         return is_back
 
     async def reset(self) -> None:
-        """See `ControlsBackend`."""
         async with self._command():
             await self._snapshots.reset()
 
     # -- accounts
 
     async def operate(self, shard: int, operation: Operation) -> None:
-        """See `ControlsBackend`."""
         backend = self._backend(shard)
         async with self._command():
             base_fee, is_awaited = backend.heads().next_base_fee, self._chain(shard).pacer.idle_on == self._height(shard)
@@ -205,7 +194,6 @@ class Controls:
                 await self._tell(AwaitWork(shard))
 
     async def load(self, shard: int, operations: Sequence[Operation]) -> None:
-        """See `ControlsBackend`."""
         backend = self._backend(shard)
         async with self._command():
             for start in range(0, len(operations), OPERATIONS_AT_ONCE_MAX):
@@ -228,13 +216,13 @@ class Controls:
         await self._included(shard, backend, keccak256(raws[-1]))
         done = await self._done(backend, keccak256(raws[0]), keccak256(raws[-1]))
         for raw, operation in zip(raws, operations, strict=True):
-            # a nonce that is higher already stays
+            # A nonce is never lowered, so a failed nonce edit is not an error.
             if operation.kind is not OperationKind.NONCE and keccak256(raw) not in done:
                 raise InvalidControl(ControlReason.IMPOSSIBLE, f"{operation.kind} of 0x{operation.address.hex()} cannot be carried out")
 
     @staticmethod
     async def _done(backend: ShardBackend, first: bytes, last: bytes) -> set[bytes]:
-        """Hashes of the transactions that succeeded in the blocks from one transaction's to another's."""
+        """Return the hashes of all successful transactions in the blocks from that of transaction `first` to that of `last`."""
         ends = [await backend.receipt(name) for name in (first, last)]
         numbers = [receipt.transaction.block_number for receipt in ends if receipt is not None]
         found: set[bytes] = set()
@@ -244,7 +232,7 @@ class Controls:
         return found
 
     async def _included(self, shard: int, backend: ShardBackend, transaction: bytes) -> int:
-        """Mines until a transaction is in a block; its status."""
+        """Mine until a transaction is included, and return its receipt status."""
         for blocks in range(OPERATION_BLOCKS_MAX + 1):
             receipt = await backend.receipt(transaction)
             if receipt is not None:
@@ -254,7 +242,6 @@ class Controls:
         raise Interrupted("operation_blocks_max", f"none of {OPERATION_BLOCKS_MAX} blocks has room for the change: others pay more")
 
     async def send(self, shard: int, wanted: UnsignedTransaction) -> bytes:
-        """See `ControlsBackend`."""
         self.impersonated.require(wanted.sender)
         return await self._submit(shard, wanted)
 
@@ -292,14 +279,12 @@ class Controls:
     # -- time
 
     async def increase_time(self, seconds: int) -> int:
-        """See `ControlsBackend`."""
         async with self._command():
             self._check_time(self._wall_s() + seconds)
             self._move_clock(self._clock().wall_ms + seconds * 1000)
         return self._clock.offset_ms // 1000
 
     async def set_next_timestamp(self, shard: int | None, timestamp: int) -> None:
-        """See `ControlsBackend`."""
         async with self._command():
             self._check_time(timestamp)
             newest = self._core.beacon.final_state.timestamp if shard is None else self._newest_timestamp(shard)

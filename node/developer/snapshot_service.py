@@ -1,4 +1,4 @@
-"""Keeping a moment of a network that one node has alone, and going back to it (docs/decisions/0015)."""
+"""Takes and restores snapshots of a running development chain (docs/decisions/0015-developer-controls.md)."""
 
 from __future__ import annotations
 
@@ -24,34 +24,34 @@ from shard.results import HeadInfo
 
 _LOG = logging.getLogger("shardnet.node")
 STORE = "node"
-"""Name of the node's own store among those of a snapshot."""
+"""Folder name of the node's own store, in the data folder and in snapshots."""
 _INCARNATION_BYTES = 8
 
 
 @dataclass(slots=True)
 class _SnapshotRequest:
-    """What somebody waits for."""
+    """A pending request to take or restore a snapshot, and its outcome."""
 
     revert_to: int | None
-    """None: a snapshot is wanted."""
+    """Id of the snapshot to restore, or None to take a new one."""
     done: trio.Event = field(default_factory=trio.Event)
     outcome: int | InvalidControl | Busy = 0
 
 
 class SnapshotService:
-    """Takes snapshots and goes back to them, in a task of its own: whoever asked may go, and what fails half way ends the node."""
+    """Takes and restores snapshots in its own task, so a cancelled caller cannot interrupt it. A failure halfway stops the node."""
 
     def __init__(
         self, snapshots: Snapshots, store: NodeStore, links: Mapping[int, Executor], loop: CoreLoop, call_gate: CallGate,
         on_restore: Callable[[Mapping[int, HeadInfo]], None], incarnation: Callable[[], int],
     ) -> None:  # fmt: skip
-        """`renew` makes everything anew that knew of what is no more; `incarnation` is how often that has been so."""
+        """`on_restore` rebuilds in-memory state after a revert. `incarnation` returns the number of reverts so far."""
         self._snapshots, self._store, self._links, self._loop, self._call_gate = snapshots, store, links, loop, call_gate
         self._on_restore, self._incarnation = on_restore, incarnation
         self._send, self._receive = trio.open_memory_channel[_SnapshotRequest](0)
 
     async def run(self) -> None:
-        """Serves until cancelled."""
+        """Process snapshot and revert requests until cancelled."""
         async for request in self._receive:
             try:
                 request.outcome = await (self._take() if request.revert_to is None else self._revert(request.revert_to))
@@ -60,28 +60,20 @@ class SnapshotService:
             request.done.set()
 
     async def take(self) -> int:
-        """Keeps all chains as they are now; the id to go back by.
+        """Snapshot all chains and return the snapshot's id.
 
         Raises:
             InvalidControl: TOO_MANY_SNAPSHOTS, SNAPSHOTS_TOO_LARGE.
-            Busy: calls that came before are still being answered.
+            Busy: earlier calls did not finish in time.
         """
         return await self._submit_request(_SnapshotRequest(None))
 
     async def revert(self, id: int) -> bool:
-        """Goes back to a snapshot, which is gone then, and so are later ones; False if there is none of that id.
-
-        Raises:
-            Busy: calls that came before are still being answered.
-        """
+        """Restore a snapshot, then delete it and later ones. Return False for an unknown id. Raise Busy if earlier calls still run."""
         return id != GENESIS_ID and bool(await self._submit_request(_SnapshotRequest(id)))
 
     async def reset(self) -> None:
-        """Goes back to genesis; all snapshots are gone then.
-
-        Raises:
-            Busy: calls that came before are still being answered.
-        """
+        """Reset all chains to genesis and delete all snapshots. Raise Busy if earlier calls do not finish in time."""
         await self._submit_request(_SnapshotRequest(GENESIS_ID))
 
     async def _submit_request(self, request: _SnapshotRequest) -> int:

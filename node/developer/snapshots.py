@@ -1,11 +1,11 @@
-"""Copies of a node's databases on disk, and how one of them takes their place (docs/decisions/0015).
+"""Crash-safe copying and restoring of a node's closed databases (docs/decisions/0015-developer-controls.md).
 
-Nothing here is done while a database is open. Files that LevelDB never changes again are linked, so that a snapshot costs what has
-been written since. Whatever moment the process ends at, the data folder is that before a revert or, with `finish`, that after it:
+LevelDB's immutable files are hard-linked, so a snapshot costs only the data written since. After a crash, the data folder is either in
+its state before the revert or, once `Snapshots.finish` has run, in its state after it.
 
-- `snapshots/N`: a copy of each store; under another name while it is made or removed
-- `revert.new`: the stores as they will be, while they are put together
-- `revert`: the same, complete: from its renaming on the revert is what happened, and `finish` does the rest
+- `snapshots/N`: a copy of each store. It has a temporary name while being created or deleted.
+- `revert.new`: the stores to restore, while they are being assembled.
+- `revert`: the complete stores to restore. Renaming to this name commits the revert.
 """
 
 from __future__ import annotations
@@ -19,11 +19,11 @@ from pathlib import Path
 from primitives.errors import ControlReason, InvalidControl
 
 SNAPSHOTS_MAX = 256
-"""Kept at a time."""
+"""Maximum number of snapshots that exist at once."""
 SNAPSHOTS_BYTES_MAX = 16 * 1024 * 1024 * 1024
-"""Of all snapshots together, what they share with one another counted each time."""
+"""Maximum total size of all snapshots, in bytes. Hard-linked files count once per snapshot."""
 GENESIS_ID = 0
-"""Stands for a snapshot of what no store has written yet; ids begin above it."""
+"""Pseudo snapshot id for empty stores, used to reset to genesis. Real ids are higher."""
 _LINKED = (".ldb", ".sst")
 _LEFT_OUT = ("LOCK", "LOG", "LOG.old")
 _FROM = "from"
@@ -33,29 +33,25 @@ _NEW, _GONE = ".new", ".gone"
 
 @dataclass(frozen=True, slots=True)
 class Snapshots:
-    """Those of one data folder."""
+    """The database snapshots in one data folder."""
 
     folder: Path
-    """The data folder."""
+    """The node's data folder."""
     stores: tuple[str, ...]
-    """Names of the databases' folders in it."""
+    """Names of the database folders inside the data folder."""
 
     @property
     def _kept(self) -> Path:
         return self.folder / "snapshots"
 
     def ids(self) -> list[int]:
-        """Of the snapshots there are, by age."""
+        """Return the ids of the existing snapshots, oldest first."""
         if not self._kept.is_dir():
             return []
         return sorted(int(path.name) for path in self._kept.iterdir() if path.name.isdecimal() and path.is_dir())
 
     def check_room(self) -> None:
-        """Whether there may be one more.
-
-        Raises:
-            InvalidControl: TOO_MANY_SNAPSHOTS, SNAPSHOTS_TOO_LARGE.
-        """
+        """Raise InvalidControl (TOO_MANY_SNAPSHOTS, SNAPSHOTS_TOO_LARGE) if another snapshot would exceed a limit."""
         kept = self.ids()
         if len(kept) >= SNAPSHOTS_MAX:
             raise InvalidControl(
@@ -69,7 +65,7 @@ class Snapshots:
             )
 
     def take(self) -> int:
-        """Copies the stores, which are closed; the copy's id, higher than any before it."""
+        """Copy the stores, which must be closed. Return the new snapshot's id, which is higher than any earlier one."""
         self._kept.mkdir(exist_ok=True)
         counter = self._kept / _NEXT
         number = max([*self.ids(), int(counter.read_text()) if counter.exists() else 0]) + 1
@@ -87,11 +83,9 @@ class Snapshots:
         return number
 
     def revert(self, id: int, prepare: Callable[[Path], None]) -> None:
-        """Puts the stores of a snapshot in the place of those there are, which are closed; it and later snapshots are gone then.
+        """Replace the stores, which must be closed, with snapshot `id` (or `GENESIS_ID`). Delete that snapshot and all later ones.
 
-        Args:
-            id: one of `ids`, or BEGINNING.
-            prepare: is given the folder of the stores as they will be, for what they must say besides.
+        `prepare` receives the folder of the new stores before the revert is committed, and may write to them.
         """
         draft = self.folder / f"revert{_NEW}"
         _remove(draft)
@@ -108,9 +102,9 @@ class Snapshots:
         self.finish()
 
     def finish(self) -> bool:
-        """Does what is left of a revert that happened, and clears what is left of all else; whether there was a revert.
+        """Complete a committed revert and delete temporary files. Return whether there was such a revert.
 
-        Called before the stores are opened at a node's start. Doing it again, after it was interrupted anywhere, is the same.
+        Called at startup, before the stores are opened. Safe to repeat after an interruption at any point.
         """
         revert = self.folder / "revert"
         happened = revert.is_dir()

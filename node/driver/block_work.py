@@ -1,7 +1,4 @@
-"""What the core wants of a shard's executor: each effect becomes requests, and their answers one event.
-
-The daemon and the simulator carry out block work by this alone.
-"""
+"""Turns the core's block effects into executor requests, and their results into events. Shared by the daemon and the simulator."""
 
 from __future__ import annotations
 
@@ -36,35 +33,35 @@ from shard.results import BuiltBlock, FillProgress
 from shard.views import small
 
 Work = Execute | Build | BuildBoth | Finalize | Truncate | ReadOutgoing
-"""Effects that end in an event."""
+"""The effects that need an executor and produce an event for the core."""
 
 
 BringStorage = Callable[[int, bytes, float], Awaitable[None]]
-"""Takes a shard, the parent of the block, and how long to wait."""
+"""A function (shard, parent hash, timeout in seconds) that waits for the contract storage that a block lacks."""
 STORAGE_TIMEOUT_SECONDS = 0.5
-"""Until the executor may do other work. The block is tried again as long as somebody needs it."""
+"""Time that a block waits for missing storage before the executor may do other work. It is retried while it is still needed."""
 
 
 class ExecutorClient(Protocol):
-    """Whoever answers for a shard's executor."""
+    """Anything that accepts executor requests: a real executor, or the simulator's stand-in."""
 
     async def request(self, request: Request[Result]) -> Result:
-        """See `node.executors.executor.Executor`."""
+        """Run a request and return its result."""
         ...
 
 
 class BlockWork:
-    """Carries out block work on the executors of one node."""
+    """Performs the core's block effects on a node's executors."""
 
     def __init__(
         self, executors: Mapping[int, ExecutorClient], observe: Callable[[str, Mapping[str, str], float], None],
         bring_storage: BringStorage | None = None,
     ) -> None:  # fmt: skip
-        """`bring_storage` waits for storage that a block lacks. Without it, the block is tried again at once."""
+        """`bring_storage` waits for storage that a block lacks. Without it, the block is retried at once."""
         self._executors, self._observe, self._bring_storage = executors, observe, bring_storage
 
     async def event_of(self, effect: Work, number: int | None = None) -> Event:
-        """Does what an effect asks for. `number` names an execution that may be withdrawn."""
+        """Perform an effect and return the resulting event. `number` identifies an execution so that it can be withdrawn."""
         match effect:
             case Execute():
                 return await self._execute(effect, number)
@@ -86,14 +83,14 @@ class BlockWork:
                 return await self._read_outgoing(effect)
 
     async def mark_crosslinked(self, effect: MarkCrosslinked) -> None:
-        """Tells an executor what is final for good."""
+        """Advance the executor's finalized height and prune the outgoing receipts that have been delivered."""
         executor = self._executors[effect.shard]
         try:
             await executor.request(work.SetFinalized(effect.height))
             for destination, below in effect.taken.items():
                 await executor.request(work.PruneOutgoing(destination, below))
         except Unavailable:
-            # the next crosslink says it again
+            # The next crosslink repeats this update.
             self._observe("limit_hits", {"limit": "executor_unavailable"}, 1)
 
     async def _execute(self, effect: Execute, number: int | None) -> Event:
@@ -129,7 +126,7 @@ class BlockWork:
         return BlockFilled(shard, parent, view, filled)
 
     async def _built(self, effect: Build) -> BuiltBlock | None:
-        """Returns the block, or None if it cannot be built."""
+        """Build and seal a block. Return None if that fails."""
         shard = effect.shard
         try:
             built = await self._executors[shard].request(work.Build(effect.parent, effect.context, effect.candidates, effect.budget_ms))

@@ -1,4 +1,4 @@
-"""The node's two clocks, of which a developer may move the one for timestamps (docs/decisions/0015)."""
+"""The node's clock, whose wall time a developer can shift (docs/decisions/0015-developer-controls.md)."""
 
 from __future__ import annotations
 
@@ -10,27 +10,27 @@ _BYTES = 8
 
 
 class Clock:
-    """Gives the time; monotonic time, by which everything waits, is never moved."""
+    """A source of monotonic and wall time. Wall time has an adjustable offset; monotonic time, which all timeouts use, has none."""
 
     def __init__(self, stored: bytes | None = None) -> None:
-        """`stored` is what `record` wrote in an earlier life."""
+        """`stored` is the offset that `record` persisted before a restart."""
         self.offset_ms = 0
-        """Milliseconds that timestamps are ahead of the machine's clock; below 0: behind."""
+        """Milliseconds by which wall time is ahead of the system clock. Negative if it is behind."""
         self.restore(stored)
 
     def restore(self, stored: bytes | None) -> None:
-        """Goes on as a record says; None: with the machine's clock."""
+        """Load the offset from a stored record, or reset it to 0 if `stored` is None."""
         self.offset_ms = 0 if stored is None else int.from_bytes(stored, "big", signed=True)
 
     def __call__(self) -> Now:
-        """The time now."""
+        """Return the current monotonic time and the shifted wall time."""
         now = clocks()
         return Now(now.monotonic_ms, now.wall_ms + self.offset_ms)
 
     def move_to(self, wall_ms: int) -> None:
-        """Has it be another time now, milliseconds since 1970."""
+        """Shift the clock so that wall time is now `wall_ms`, in Unix milliseconds."""
         self.offset_ms = wall_ms - clocks().wall_ms
 
     def record(self) -> Persist:
-        """What a restart needs to know."""
+        """Return the effect that persists the clock offset across restarts."""
         return Persist(CLOCK_KEY, self.offset_ms.to_bytes(_BYTES, "big", signed=True))

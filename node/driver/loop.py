@@ -1,7 +1,6 @@
-"""The daemon's side of the core: events in, one turn at a time, and each turn's effects carried out in order.
+"""The core's event loop. Each turn passes a batch of events to the core and performs the resulting effects in order.
 
-What is durable is synced before anything else of its turn happens (node/core/effects.py); everything slow runs beside
-the loop and comes back as an event.
+Durable records are synced before any other effect of their turn. Slow work runs in separate tasks and returns as an event.
 """
 
 from __future__ import annotations
@@ -51,30 +50,30 @@ from primitives.receipts import Bundle
 from primitives.votes import Certificate
 
 INBOX_EVENTS_MAX = 2048
-"""Events waiting for the core; whoever has one more waits."""
+"""Capacity of the core's event inbox. Senders block while it is full."""
 TURN_EVENTS_MAX = 64
-"""Events handled before their effects are carried out."""
+"""Maximum number of events that the core handles in one turn, before their effects are performed."""
 REQUEST_TIMEOUT_SECONDS = 6.0
 DELAYED_MESSAGES_MAX = 4096
-"""Own messages held back on purpose (node/faults/chaos.py, node/faults/personas/); what comes on top is dropped and counted."""
+"""Maximum number of outgoing messages delayed by fault injection. Further ones are dropped and counted."""
 
 
 def clocks() -> Now:
-    """The machine's two clocks."""
+    """Return the system's monotonic and wall time, in milliseconds."""
     return Now(time.monotonic_ns() // 1_000_000, time.time_ns() // 1_000_000)
 
 
 class _PauseRequest:
-    """A wish that no turn runs."""
+    """A request to pause the core loop between turns."""
 
     def __init__(self, *, restart: bool) -> None:
         self.restart = restart
-        """All that is under way is given up, and the core started anew."""
+        """True to cancel all work in progress and restart the core after the pause."""
         self.reached, self.over = trio.Event(), trio.Event()
 
 
 class CoreLoop:
-    """Drives one core until cancelled."""
+    """Feeds events to the core and performs its effects on the store, the network and the executors."""
 
     def __init__(
         self,
@@ -91,7 +90,7 @@ class CoreLoop:
         now: Callable[[], Now] = clocks,
         bring_storage: BringStorage | None = None,
     ) -> None:
-        """`persona` is that of a node that breaks the rules on purpose; `gate` is for faults on demand. See `BlockWork` for the last."""
+        """`persona` and `gate` inject faults on development networks. `bring_storage` waits for contract storage that a block lacks."""
         self._now = now
         self._core, self._store, self._network, self._links, self._topics = core, store, network, links, topics
         self._names = {topic: name for name, topic in topics.items()}
@@ -104,31 +103,31 @@ class CoreLoop:
         self._send, self._receive = trio.open_memory_channel[Event | None](INBOX_EVENTS_MAX)
         self._extra: list[Effect] = []
         self._dropped: set[str] = set()
-        """Peers dropped of whose going the core has not heard yet: what it still would hear of theirs was said before."""
+        """Dropped peers whose disconnect event has not reached the core yet. Their queued gossip is stale and is discarded."""
         self._executing: dict[int, tuple[bytes, int]] = {}
-        """By shard, the block given to its executor last, and the number of that execution."""
+        """(block root, execution number) of the latest execution started, by shard."""
         self._executed = 0
         self._nursery: trio.Nursery | None = None
         self._stop: _PauseRequest | None = None
 
     def delay_gossip(self, seconds: float, for_seconds: float) -> None:
-        """Gossip later by so many seconds, for so long from now on; on networks for development (node/faults/chaos.py)."""
+        """Delay all outgoing gossip by `seconds` for the next `for_seconds`. Used for fault injection."""
         self._delay_seconds, self._delay_until = seconds, trio.current_time() + for_seconds
 
     def perform_soon(self, effects: list[Effect]) -> None:
-        """Effects of something the core was told outside a turn; carried out by the next one."""
+        """Schedule effects that the core produced outside a turn. The next turn performs them."""
         self._extra.extend(effects)
         try:
             self._send.send_nowait(None)
         except trio.WouldBlock:
-            pass  # a full inbox is reason enough for a turn
+            pass  # A full inbox triggers a turn anyway.
 
     async def tell(self, event: Event) -> None:
-        """One more event for the core, from the node itself."""
+        """Queue a locally generated event for the core, waiting if the inbox is full."""
         await self._send.send(event)
 
     async def run(self) -> None:
-        """Starts the core and serves it until cancelled."""
+        """Start the core and process events until cancelled."""
         while True:
             async with trio.open_nursery() as nursery:
                 self._nursery = nursery
@@ -145,7 +144,7 @@ class CoreLoop:
                 self._send.send_nowait(PeerConnected(peer))
 
     async def _run_until_restart(self) -> _PauseRequest:
-        """Takes turns, and stands still where that is wished for, until it is to end."""
+        """Process events, pausing on request, until a restart is requested."""
         while True:
             await self._turn()
             stop = self._stop
@@ -156,7 +155,7 @@ class CoreLoop:
                 await stop.over.wait()
 
     def _discard_pending(self) -> None:
-        """Nothing that was under way comes back any more."""
+        """Discard all queued events, scheduled effects and delayed gossip."""
         for _ in range(self._receive.statistics().current_buffer_used):
             self._receive.receive_nowait()
         self._late.forget()
@@ -164,10 +163,9 @@ class CoreLoop:
 
     @asynccontextmanager
     async def paused(self, *, restart: bool) -> AsyncIterator[None]:
-        """No turn runs within; one caller at a time.
+        """Pause the loop for the duration of the context. One caller at a time.
 
-        Args:
-            is_end: whether all that is under way is given up, and the core started anew after it.
+        With `restart`, all work in progress is cancelled and the core starts again afterwards.
         """
         assert self._stop is None, "one at a time"
         self._stop = stop = _PauseRequest(restart=restart)
@@ -200,7 +198,7 @@ class CoreLoop:
         await trio.lowlevel.checkpoint()
 
     def _take(self, event: Event | None, events: list[Event]) -> None:
-        """Lets an event through to the core, unless its author was shut out while it waited."""
+        """Append an event to this turn's batch, unless it is gossip from a peer that was dropped or banned while it was queued."""
         match event:
             case None:
                 return
@@ -217,7 +215,7 @@ class CoreLoop:
         return False
 
     def _route_to_admission(self, heard: GossipReceived) -> bool:
-        """Hands gossiped transactions to admission, which needs no turn of the core for them. Returns whether `heard` was that."""
+        """Pass a gossiped transaction batch straight to admission, bypassing the core. Return False for any other message."""
         if not isinstance(heard.message, TransactionBatch):
             return False
         if not self._is_blocked(heard.peer):
@@ -273,7 +271,7 @@ class CoreLoop:
                 case SendRequest():
                     self._nursery.start_soon(self._ask, effect)
                 case Execute():
-                    # numbered here, for tasks begin in any order
+                    # Numbered here, because tasks start in arbitrary order.
                     self._executed += 1
                     self._executing[effect.shard] = (effect.root, self._executed)
                     self._nursery.start_soon(self._work_on, effect, None if effect.certified else self._executed)
@@ -308,7 +306,7 @@ class CoreLoop:
         action(*arguments)
 
     def penalize(self, peer: str, reason: Reason) -> None:
-        """Scores a peer, and acts on the verdict."""
+        """Lower a peer's score, and disconnect or ban the peer if the score calls for it."""
         self._observe("penalties", {"reason": reason.code, "fault": reason.fault.value}, 1)
         peer_id, now = net.PeerId(peer), trio.current_time()
         verdict = self._scores.on_fault(peer_id, reason.fault, points_of(reason), now)
@@ -320,7 +318,7 @@ class CoreLoop:
             self._observe("peers_banned", {"reason": reason.code}, 1)
 
     def hear(self, peer: str, certificate: Certificate) -> None:
-        """What a peer tells this node and nobody else; dropped and counted when the inbox is full."""
+        """Queue a certificate that a peer sent directly, as if it were gossip. Drop and count it if the inbox is full."""
         topic = Topic(TopicKind.CONSENSUS, certificate.instance.chain)
         self._hear(GossipReceived(peer, topic, ConsensusBatch((certificate,), (), (), (), ())))
 
@@ -360,7 +358,7 @@ class CoreLoop:
             await self._send.send(event)
 
     async def _withdraw(self, shard: int, number: int) -> None:
-        # the answer is that to the execution; one that cannot be taken back is done to its end
+        # The execution's own response reports the outcome. An execution that cannot be withdrawn runs to completion.
         try:
             await self._links[shard].request(work.WithdrawExecutions(number))
         except Unavailable:

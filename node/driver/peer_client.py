@@ -1,4 +1,4 @@
-"""Requests to the peers that run a shard: one peer after another, those that stalled last."""
+"""Sends sync requests to the peers that host a shard, trying each in turn."""
 
 from __future__ import annotations
 
@@ -12,31 +12,31 @@ from primitives.errors import EncodingReason, InvalidEncoding, Reason
 
 REQUEST_TIMEOUT_SECONDS = 6.0
 PAUSE_SECONDS = 0.5
-"""Before peers are asked again, none of whom had an answer."""
+"""Delay before retrying after no peer could serve a request."""
 
 
 class PeerClient:
-    """Asks peers for one node."""
+    """Sends requests to the peers that host a shard, round-robin. Peers that timed out are tried last."""
 
     def __init__(
         self, followers: Callable[[int], Sequence[str]], request: Callable[[net.PeerId, bytes, float], Awaitable[bytes]],
         observe: Callable[[str, Mapping[str, str], float], None], penalize: Callable[[str, Reason], None],
     ) -> None:  # fmt: skip
-        """`followers` returns the peers that run a shard, `request` sends bytes to one."""
+        """`followers` returns the peers that host a shard. `request` sends a payload to one peer and returns its response."""
         self._followers, self._request, self._observe, self._penalize = followers, request, observe, penalize
         self._turn = 0
         self._stalled: set[str] = set()
-        """Peers that did not answer in time; asked when no other is left."""
+        """Peers that timed out and have not responded since. They are tried last."""
 
     def of(self, shard: int) -> list[str]:
-        """Peers that run a shard, another one first each time; those that stalled come last."""
+        """Return the peers that host a shard, rotating the order on each call. Peers that timed out come last."""
         peers = self._followers(shard)
         self._turn += 1
         first = self._turn % len(peers) if peers else 0
         return sorted([*peers[first:], *peers[:first]], key=self._stalled.__contains__)
 
     async def request(self, request: AncestryOf | StateOf | BundleByNonce) -> tuple[str, Response | None]:
-        """The first answer that a peer has, and who gave it; None after a pause if none has one."""
+        """Try peers in turn and return the first (peer, response). If none has a response, pause briefly and return ("", None)."""
         shard = request.source if isinstance(request, BundleByNonce) else request.chain
         for peer in self.of(shard):
             response = await self.exchange(peer, request)
@@ -46,15 +46,15 @@ class PeerClient:
         return "", None
 
     async def state_of(self, shard: int, parts: tuple[tuple[int, bytes], ...]) -> tuple[str, bytes]:
-        """Nodes of a shard's state, as `shard.sync.nodes.join` makes them, and who gave them; empty if nobody has them."""
+        """Fetch parts of a shard's state trie. Return the peer and the encoded nodes, which are empty if no peer has them."""
         peer, response = await self.request(StateOf(shard, tuple(StatePart(*part) for part in parts)))
         nodes = response.nodes if isinstance(response, StateNodes) else b""
         if response is not None and not nodes:
-            self._penalize(peer, EncodingReason.MALFORMED)  # who has nothing says so in another way
+            self._penalize(peer, EncodingReason.MALFORMED)  # A peer that has nothing must send an empty response instead.
         return peer, nodes
 
     async def exchange(self, peer: str, request: Request) -> Response | None:
-        """The answer of one peer; None if it has none."""
+        """Send a request to one peer. Return its response, or None if it failed or the peer lacks the data."""
         try:
             payload = await self._request(net.PeerId(peer), encode_request(request), REQUEST_TIMEOUT_SECONDS)
             response = decode_response(request, payload)

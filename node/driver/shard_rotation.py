@@ -1,7 +1,7 @@
-"""The shards of a node change while it runs: it follows the seats of its validators, and joins long chains from a snapshot.
+"""Adds and drops shards at runtime, following the committee seats of the node's validators.
 
-Which shards a node runs follows from the newest final beacon block (PROTOCOL 3). It takes up its next shards, and gives up those that
-others have taken over. A shard without blocks here that is long elsewhere comes from a snapshot (PROTOCOL 8).
+The latest final beacon block decides which shards to host (docs/reference/protocol/beacon.md#epochs-and-committees). A shard is dropped
+once its successors have taken over. A long shard with no local blocks is state-synced (docs/reference/protocol/beacon.md#sync-and-restart).
 """
 
 from __future__ import annotations
@@ -30,62 +30,51 @@ from shard.pool import Pool
 from shard.results import HeadInfo
 
 POOL_TIMEOUT_SECONDS = 60.0
-"""For peers to tell which transactions wait. Until then the shard cannot be given up."""
+"""Timeout for fetching a new shard's pooled transactions from peers. The shard cannot be dropped meanwhile."""
 
 _LOG = logging.getLogger("shardnet.node")
 
 
 class ShardListener(Protocol):
-    """A part of the node that has something for each shard that runs here."""
+    """A component that keeps per-shard state and must know when the node adds or drops a shard."""
 
     def host(self, shard: int) -> None:
-        """The node has taken a shard up."""
+        """Set up state for a shard that the node has added."""
 
     async def release(self, shard: int) -> None:
-        """The node gives a shard up."""
+        """Release the state of a shard that the node is dropping."""
 
 
 class ShardRotation:
-    """Changes the shards of one node while it runs."""
+    """Keeps the set of hosted shards in step with the committee seats of the node's validators."""
 
     def __init__(
         self, core: Core, links: Links, loop: CoreLoop, now: Callable[[], Now], listeners: tuple[ShardListener, ...], state_sync: StateSync, *,
         kept: frozenset[int], replay_blocks_max: int | None, make_link: Callable[[int], Executor], make_pool: Callable[[], Pool],
         folder_of: Callable[[int], Path],
     ) -> None:  # fmt: skip
-        """Makes what `run` needs.
+        """`listeners` are notified of each change, before a dropped shard's executor stops. `links` is updated in place.
 
-        Args:
-            core: of the node.
-            links: the executors, which are changed here.
-            loop: drives the core.
-            now: the clocks.
-            followers: told of each change; of a shard that is given up before its executor ends.
-            joiner: fetches snapshots.
-            kept: shards that run here whatever the seats are.
-            replay_blocks_max: a longer chain is joined from a snapshot. None: none is.
-            make_link: makes a shard's executor.
-            make_pool: makes an empty pool.
-            folder_of: where a shard's database is.
+        `kept` shards are hosted regardless of seats. A chain longer than `replay_blocks_max` is state-synced; None disables that.
         """
         self._core, self._links, self._loop, self._now, self._listeners, self._state_sync = core, links, loop, now, listeners, state_sync
         self._kept, self._replay_blocks_max = kept, replay_blocks_max
         self._make_link, self._make_pool, self._folder_of = make_link, make_pool, folder_of
         self._turned = trio.Event()
         self._changing: set[int] = set()
-        """Shards that are on their way here or away."""
+        """Shards that are being added or dropped."""
         self._joining: dict[int, trio.CancelScope] = {}
-        """Of those, the ones whose state is being fetched. Cancelling gives them up."""
+        """Cancel scopes of the running state syncs, by shard. Cancelling one drops the shard."""
         self._lost: set[int] = set()
-        """Shards whose blocks lead here to another state than the one that counts: they need that from others, however short they are."""
+        """Shards whose local state has diverged from the crosslinked one. They need state sync, however short their chain is."""
 
     def after_turn(self) -> None:
-        """The core has taken a turn."""
+        """Wake the tasks that wait for the next core turn."""
         turned, self._turned = self._turned, trio.Event()
         turned.set()
 
     async def run(self, executors: trio.Nursery) -> None:
-        """Follows the seats until cancelled; executors live in their own nursery."""
+        """Add and drop shards as seats change, until cancelled. New executors run in the `executors` nursery."""
         looked_at = None
         async with trio.open_nursery() as changes:
             while True:
@@ -120,9 +109,9 @@ class ShardRotation:
         return self._replay_blocks_max is not None and state.shards[shard].height > self._replay_blocks_max
 
     async def _change(self, shard: int, change: Callable[[], Awaitable[None]]) -> None:
-        """Runs one change of a shard; no other begins meanwhile.
+        """Run `change` for a shard, blocking other changes to that shard meanwhile.
 
-        If its executor is lost, the shard stays as it is on disk, and is taken up again with the next beacon block.
+        If the executor exits, the shard's data stays on disk, and the shard is added again at the next beacon block.
         """
         self._changing.add(shard)
         try:
@@ -145,7 +134,7 @@ class ShardRotation:
         await self._host(shard, head)
 
     async def _resync(self, shard: int) -> None:
-        """A shard that stands at genesis here, and is long elsewhere, comes from a snapshot."""
+        """State-sync a hosted shard that is still at genesis locally while its chain is already long."""
         await self._release(shard, is_resync=True)
         await self._host(shard, await self._links[shard].request(Head()))
 
@@ -176,13 +165,13 @@ class ShardRotation:
         for listener in self._listeners:
             await listener.release(shard)
         self._loop.perform_soon(self._core.release(shard, self._now(), is_resync=is_resync))
-        # the turn that has begun, and the one that writes that the shard is gone
+        # Wait for the current turn, then for the one that persists the shard's removal.
         await self._next_turn()
         self._loop.perform_soon([])
         await self._next_turn()
 
     async def _remove(self, shard: int) -> None:
-        """Ends the executor of a shard and removes its folder, or sets it aside if the shard is lost."""
+        """Stop a shard's executor and delete its folder. If the shard's state has diverged, set the folder aside instead."""
         link = self._links.pop(shard, None)
         if link is not None:
             await link.stop()

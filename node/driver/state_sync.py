@@ -1,6 +1,7 @@
-"""Brings a shard here from its peers: the state of a final block, and what outlives committees, in place of all blocks since genesis.
+"""State sync: downloads a shard's state at a final block, and its undelivered receipts, instead of replaying all blocks.
 
-Nothing that a peer says is believed: `shard.sync` proves the state, and the beacon chain names the block (PROTOCOL 8).
+Peers are not trusted: the beacon chain names the block, and `shard.sync` verifies the state against it
+(docs/reference/protocol/beacon.md#sync-and-restart).
 """
 
 from __future__ import annotations
@@ -30,57 +31,57 @@ from primitives.types import ZERO_ROOT
 from shard.results import HeadInfo, JoinStep
 
 BLOCKS_BEHIND_MAX = 128
-"""If the shard has gone on by more blocks meanwhile, the state of its newest block is fetched, as far as it differs."""
+"""If the shard advances by more blocks than this during a sync, another round fetches the state changes up to its latest block."""
 ROUNDS_MAX = 4
 POOL_PAGES_MAX = 256
 LOG_SHARE = 0.1
-"""Part of the accounts between two lines in the log."""
+"""Progress is logged each time this fraction of the accounts has been downloaded."""
 
 _LOG = logging.getLogger("shardnet.node")
 
 
 class _NotServedError(Exception):
-    """No peer has the state of this block any more, or the block is forged."""
+    """No peer serves this block's state any more, or the block is forged."""
 
 
 @dataclass(slots=True)
 class Progress:
-    """How far one shard is."""
+    """Progress of one shard's state sync."""
 
     height: int
-    """Of the block whose state is fetched."""
+    """Height of the block whose state is being downloaded."""
     nodes: int = 0
     share: float = 0.0
-    """Part of all accounts that is here."""
+    """Fraction of the accounts downloaded so far, from 0 to 1."""
 
 
 class StateSync:
-    """Fetches shards for one node."""
+    """Downloads a shard's state, undelivered receipts and pooled transactions from peers."""
 
     def __init__(
         self, core: Core, peers: PeerClient, observe: Callable[[str, Mapping[str, str], float], None], penalize: Callable[[str, Reason], None],
         admit: Callable[[Admit], None],
     ) -> None:  # fmt: skip
-        """`peers` are asked; `admit` takes transactions that wait."""
+        """`admit` receives the pooled transactions fetched from peers."""
         self._core, self._peers, self._observe, self._penalize, self._admit = core, peers, observe, penalize, admit
         self.progress: dict[int, Progress] = {}
-        """By shard that is on its way here."""
+        """Progress of each running sync, by shard."""
 
     async def bring(self, shard: int, link: Executor) -> HeadInfo:
-        """Brings the state of a block that is final and near the newest one. Returns the head that the executor then has."""
+        """Sync a shard to a recent final block, retrying until it succeeds. Return the executor's new head."""
         rounds = 0
         try:
             while True:
                 try:
                     head = await link.request(work.Head())
                     if head.result.number:
-                        return head  # the executor ended after it had begun with the block, and before it said so
+                        return head  # The executor finished the sync but exited before responding.
                     height, summary = await self._begin(shard, link)
                     await self._fetch_state(shard, link)
                     rounds += 1
                     if self._newest(shard)[0] - height > BLOCKS_BEHIND_MAX and rounds < ROUNDS_MAX:
                         continue
-                    # first the receipts: a node that ends in between begins again, and asks for them again
+                    # Fetch the receipts first: if the node stops in between, it restarts the sync and fetches them again.
                     await self._fetch_receipts(shard, link, summary)
                     while (ended := await link.request(work.EndJoining())) is None:
                         pass
@@ -98,9 +99,9 @@ class StateSync:
         return state.shards[shard].height, state.shards[shard].hash
 
     async def _begin(self, shard: int, link: Executor) -> tuple[int, Summary]:
-        """Chooses the block before the newest one that is crosslinked. That one is executed here, so that its transactions are known.
+        """Choose the parent of the latest crosslinked block as sync target. Return the crosslinked height and the parent's Summary.
 
-        Returns the height of the newest one, and the Summary of the block before it.
+        The crosslinked block itself is executed locally, so that its transactions are known.
         """
         while True:
             height, root = self._newest(shard)
@@ -118,10 +119,9 @@ class StateSync:
             await trio.sleep(PAUSE_SECONDS)
 
     def _check_instance(self, shard: int, header: ShardHeader) -> None:
-        """The core goes on in the instance that a header names, so it must be the one that the beacon chain had open for its height.
+        """Raise _NotServedError unless the header names the consensus instance that the beacon chain had open at its height.
 
-        Raises:
-            _NotServedError: it is another. No peer is blamed, because the newest openings may not be stored here yet.
+        The core resumes in that instance. No peer is penalized, because the latest openings may not be stored locally yet.
         """
         openings = map(Opening.decode, self._core.context.scan(instance_key(shard)).values())
         epoch = max((opening.members.epoch for opening in openings if opening.base_height < header.number), default=0)
@@ -129,10 +129,10 @@ class StateSync:
             raise _NotServedError(f"block {header.number} is not of instance {epoch}")
 
     async def _fetch_state(self, shard: int, link: Executor) -> None:
-        """Fetches all of the state.
+        """Download the whole state of the target block.
 
         Raises:
-            Unavailable: the executor was lost, and no longer knows what it was at. Or the block names a state that is none.
+            Unavailable: the executor exited and lost its progress, or the block's state is invalid.
             _NotServedError: no peer has the state.
         """
 
@@ -156,7 +156,7 @@ class StateSync:
         progress.nodes, progress.share = step.nodes, step.share
 
     async def _fetch_receipts(self, shard: int, link: Executor, summary: Summary) -> None:
-        """Receipts that the shard has sent and their destination has not taken in: those who have them may soon give the shard up."""
+        """Fetch the shard's undelivered outgoing receipts, because the peers that have them may soon drop the shard."""
         form = self._core.context.parameters.receipt_form
         for destination, sent in enumerate(summary.outgoing):
             state = self._core.beacon.final_state
@@ -178,7 +178,7 @@ class StateSync:
                 self._observe("limit_hits", {"limit": "receipts_not_served"}, 1)
 
     async def fetch_pool(self, shard: int) -> None:
-        """Asks one peer for the transactions that wait; each checks them as if they had been gossiped."""
+        """Fetch one peer's pooled transactions for a shard, and validate them like gossip."""
         for peer in self._peers.of(shard)[:3]:
             after: bytes = ZERO_ROOT
             for _ in range(POOL_PAGES_MAX):

@@ -1,7 +1,7 @@
-"""Brings the storage of contracts that move to the shards here, from the request on (PROTOCOL 6, "Contracts that move").
+"""Copies the storage of contracts that move to a hosted shard (docs/reference/protocol/receipts.md#contract-moves).
 
-It comes by hash from this node's executor of the other shard, or from peers that run one of the two. What a peer says of a contract that
-has not left yet is not proven. All such copies share one budget.
+Copying starts when a move is requested. Nodes are fetched by hash from the local executor of the source shard, or from peers that host
+either shard. A peer's report of a contract that has not left yet is unproven, so all such copies share one byte budget.
 """
 
 from __future__ import annotations
@@ -26,21 +26,21 @@ from shard.moving.records import RequiredStorage
 from shard.results import CopyState, CopyStep, Leaving
 
 COPIES_MAX = 8
-"""Contracts that are copied to one shard at the same time."""
+"""Maximum number of contracts copied to one shard at a time."""
 EARLY_COPIES_MAX = 4
-"""If so many are under way, none that is still at home begins. Peers can invent such contracts, and those that have arrived need room."""
+"""No prefetch starts while this many copies run. Peers can invent departing contracts, and arrived contracts need free slots."""
 UNPROVEN_BYTES_MAX = 256 * 1024 * 1024
-"""Budget of all copies that rest on a peer's word. While it is used up, those contracts are copied only after they arrive."""
+"""Byte budget for copies based on a peer's unproven report. While it is exhausted, contracts are copied only after they arrive."""
 UNPROVEN_BYTES_PER_DAY = 32 * 1024 * 1024
-"""Refills that budget. An arrival refunds nothing, because it does not prove the storage that a peer named earlier."""
+"""Refill rate of the budget for unproven copies. An arrival refunds nothing, as it does not prove the storage reported earlier."""
 RECOPY_BLOCKS = 8
-"""A contract that is still at home is copied again after so many blocks, at the end of its notice."""
+"""Minimum age, in blocks, at which a prefetched copy is refreshed just before the contract leaves."""
 LAST_BLOCKS = 2
-"""Of the notice."""
+"""A prefetched copy is refreshed when at most this many blocks of the contract's notice period remain."""
 POLL_PEERS_BLOCKS = 8
-"""Beacon blocks between two questions to peers, what is about to leave a shard that does not run here."""
+"""Beacon blocks between polls of peers for contracts that are about to leave shards not hosted here."""
 REMEMBERED_MAX = 1024
-"""Contracts that were copied or refused. The oldest are forgotten first."""
+"""Maximum number of copied or refused contracts to remember. The oldest are evicted first."""
 
 _DAY_SECONDS = 86_400
 _LOG = logging.getLogger("shardnet.node")
@@ -49,32 +49,32 @@ Value = TypeVar("Value")
 
 
 class StorageSync:
-    """Copies storage for one node."""
+    """Copies the storage of moving contracts into the executors of their target shards."""
 
     def __init__(
         self, core: Core, links: Mapping[int, Executor], peers: PeerClient, observe: Callable[[str, Mapping[str, str], float], None],
         penalize: Callable[[str, Reason], None], ask_leaving: Callable[[int], Awaitable[tuple[Leaving, ...]]],
     ) -> None:  # fmt: skip
-        """`ask_leaving` asks a peer what is about to leave a shard; empty: nobody answers."""
+        """`ask_leaving` fetches from a peer the contracts about to leave a shard. It returns nothing if no peer responds."""
         self._core, self._links, self._peers, self._observe, self._penalize = core, links, peers, observe, penalize
         self._ask_leaving = ask_leaving
         self._turned = trio.Event()
         self._under_way: dict[tuple[int, RequiredStorage], trio.Event] = {}
-        """By target shard and contract: set when the copy has ended."""
+        """Completion event of each running copy, by target shard and contract."""
         self._copied: dict[tuple[int, bytes], int] = {}
-        """By target shard and contract, the height of its own shard at which it was copied last."""
+        """Chain height at which each contract was last prefetched, by target shard and contract."""
         self._refused: dict[tuple[int, RequiredStorage], None] = {}
         self._nursery: trio.Nursery | None = None
         self._refilled_at = -math.inf
-        """Time at which the budget of unproven copies is full again."""
+        """Trio clock time at which the budget for unproven copies will be full again."""
 
     def after_turn(self) -> None:
-        """The core has taken a turn."""
+        """Wake the task that waits for the next core turn."""
         turned, self._turned = self._turned, trio.Event()
         turned.set()
 
     async def run(self) -> None:
-        """Looks at each final block, until cancelled."""
+        """Check for moving contracts whenever a final head changes, until cancelled."""
         looked_at: dict[int, int] = {}
         async with trio.open_nursery() as self._nursery:
             while True:
@@ -90,12 +90,12 @@ class StorageSync:
                 await self._turned.wait()
 
     async def bring(self, shard: int, parent: bytes, seconds_max: float) -> None:
-        """Waits until something has come that a block on top of `parent` may need."""
+        """Copy the storage that a child block of `parent` may need. Return when the copies end, or after `seconds_max`."""
         with trio.move_on_after(seconds_max):
             try:
                 wanted = (await self._links[shard].request(work.StorageUnderWay(parent))).arrived
             except (Unavailable, KeyError):
-                wanted = ()  # the executor comes back, or the shard was given up
+                wanted = ()  # The executor is restarting, or the shard was dropped.
             copies = [copy for one in wanted if (copy := self._begin(shard, one)) is not None]
             if not copies:
                 await trio.sleep(seconds_max)
@@ -106,20 +106,20 @@ class StorageSync:
         try:
             found = await self._links[shard].request(work.StorageUnderWay(None))
         except (Unavailable, KeyError):
-            return  # the next block says it again
+            return  # The next block triggers another check.
         for one in found.arrived:
             self._begin(shard, one)
         self._prefetch(found.leaving, height, is_proven=True)
 
     async def _check_remote_shards(self, height: int) -> None:
-        """Contracts that come from shards of other nodes."""
+        """Poll peers for contracts about to leave shards not hosted here, and prefetch their storage."""
         for shard in range(self._core.context.parameters.shard_count):
             if shard not in self._links:
                 told = await self._ask_leaving(shard)
                 self._prefetch(tuple(one for one in told if one.storage.source == shard), height, is_proven=False)
 
     def _prefetch(self, leaving: tuple[Leaving, ...], height: int, *, is_proven: bool) -> None:
-        """Copies what is still at home: at once, and again when it is about to leave."""
+        """Copy the storage of contracts that have not left yet: once when first seen, and again just before they leave."""
         for one in leaving:
             place = one.target, one.storage.contract
             last = self._copied.get(place)
@@ -130,7 +130,7 @@ class StorageSync:
                     _remember(self._copied, place, height)
 
     def _has_budget(self) -> bool:
-        """Whether an unproven copy may ask for more. A refusal counts as a limit hit."""
+        """Return whether the budget for unproven copies has room. Count a limit hit if it does not."""
         used = (self._refilled_at - trio.current_time()) * UNPROVEN_BYTES_PER_DAY / _DAY_SECONDS
         if max(used, 0) < UNPROVEN_BYTES_MAX:
             return True
@@ -141,11 +141,11 @@ class StorageSync:
         self._refilled_at = max(self._refilled_at, trio.current_time()) + size * _DAY_SECONDS / UNPROVEN_BYTES_PER_DAY
 
     def _has_begun(self, shard: int) -> bool:
-        """Whether a shard has blocks here. One that is about to join must have nothing yet but what comes with its state."""
+        """Return whether a shard has blocks locally. A shard that awaits state sync must stay empty until then."""
         return any(chain.number == shard and chain.tree.head.info.height for chain in self._core.chains)
 
     def _begin(self, shard: int, wanted: RequiredStorage, copies_max: int = COPIES_MAX, *, is_proven: bool = True) -> trio.Event | None:
-        """The end of a copy, which begins unless it is under way; None where it cannot, or `copies_max` are under way."""
+        """Start a copy unless it is running, and return its completion event. Return None if it was refused or `copies_max` are running."""
         name = shard, wanted
         if name in self._under_way:
             return self._under_way[name]
@@ -172,7 +172,7 @@ class StorageSync:
             else:
                 _LOG.info(LogEvent("storage_copied", shard=shard, contract=contract, nodes=last.nodes))
         except (Unavailable, KeyError):
-            await trio.sleep(PAUSE_SECONDS)  # the executor comes back, or the shard was given up
+            await trio.sleep(PAUSE_SECONDS)  # The executor is restarting, or the shard was dropped.
         finally:
             del self._under_way[shard, wanted]
             ended.set()
@@ -201,8 +201,8 @@ class StorageSync:
                 if nodes:
                     return "", nodes
             if not is_proven and not self._has_budget():
-                return "", b""  # the copy ends as if nobody had the rest
-            # peers of the target have it too, if it is open there
+                return "", b""  # End the copy as if no peer had the rest.
+            # The target shard's peers also have the storage once the contract has opened there.
             return await self._peers.state_of(next(turns), requested)
 
         return await fetch_all(take, fetch, lambda peer, reason: self._penalize(peer, reason) if peer else None, lambda step: None)

@@ -1,4 +1,4 @@
-"""The node's own store: agreement and the beacon chain, one LevelDB beside the executors' (node/core/records.py has the keys)."""
+"""The node's own LevelDB store, for consensus records and the beacon chain. `node.core.records` defines the keys."""
 
 from __future__ import annotations
 
@@ -18,10 +18,9 @@ REMEDY = "a node without validators may remove it and sync again; validators mus
 
 
 class NodeStore:
-    """Records by key; what a turn has written is visible to reads at once, on disk when `write` returns.
+    """Key-value store for the core's records. A write is visible to reads at once, and on disk when `write` returns.
 
-    Raises:
-        StartupRefused: the folder is in use, or belongs to another network.
+    Opening raises StartupRefused if the folder is in use or belongs to another network. Reads raise Busy between `hold` and `resume`.
     """
 
     def __init__(self, database: Database, genesis_root: Root, where: str) -> None:
@@ -37,18 +36,18 @@ class NodeStore:
 
     @classmethod
     def open(cls, path: Path, genesis_root: Root) -> NodeStore:
-        """The store in a folder, made if it is not there."""
+        """Open the store in a folder, creating it if needed."""
         return cls(LevelDatabase(path, REMEDY), genesis_root, str(path))
 
     def read(self, key: bytes) -> bytes | None:
-        """A record, or None; this and all below raise Busy while the files are another's (`hold`)."""
+        """Return the value of a key, or None if it is absent."""
         self._check_held()
         if key in self._unwritten:
             return self._unwritten[key]
         return self._database.get(key)
 
     def scan(self, prefix: bytes) -> Mapping[bytes, bytes]:
-        """Records whose key starts with `prefix`, by rising key."""
+        """Return the records whose key starts with `prefix`, in ascending key order."""
         self._check_held()
         found = dict(self._database.iterate(prefix, prefix_end(prefix)))
         for key, value in self._unwritten.items():
@@ -60,16 +59,12 @@ class NodeStore:
         return found
 
     def first_from(self, start: bytes, prefix: bytes) -> tuple[bytes, bytes] | None:
-        """The first record at or after `start` whose key starts with `prefix`."""
+        """Return the first (key, value) at or after `start` whose key starts with `prefix`, or None."""
         self._check_held()
         return next(iter(self._database.iterate(start, prefix_end(prefix))), None)
 
     async def write(self, records: Sequence[Persist]) -> None:
-        """Writes one batch in a worker thread; synced when any record is durable.
-
-        Raises:
-            StorageFailed: the disk is full or broken.
-        """
+        """Write a batch in a worker thread, syncing if any record is durable. Raise StorageFailed if the disk is full or broken."""
         if not records:
             return
         items = [(record.key, record.value) for record in records]
@@ -85,17 +80,17 @@ class NodeStore:
             raise Busy("store_held", "busy: the network's past is being copied or put back, try again")
 
     async def hold(self) -> None:
-        """Closes the files for somebody else's use of them, until the same task asks for `resume`; writing waits."""
+        """Close the database so that its files can be copied or replaced. Writes block until the same task calls `resume`."""
         await self._writing.acquire()
         self._is_held = True
         await trio.to_thread.run_sync(self._database.close)
 
     async def resume(self) -> None:
-        """Opens the files again, which may be others now."""
+        """Reopen the database after `hold`. Its files may have been replaced."""
         await trio.to_thread.run_sync(self._database.reopen)
         self._is_held = False
         self._writing.release()
 
     def close(self) -> None:
-        """Ends use."""
+        """Close the database."""
         self._database.close()

@@ -1,4 +1,4 @@
-"""Brings a state, or the storage of one contract, to an executor: several requests at a time, until it has all."""
+"""Downloads a shard's state or a contract's storage into an executor, with several requests in flight."""
 
 from __future__ import annotations
 
@@ -10,26 +10,26 @@ import trio
 from primitives.errors import InvalidEncoding, Reason, Unavailable
 
 REQUESTS_MAX = 4
-"""At the same time."""
+"""Maximum number of concurrent requests per download."""
 EMPTY_RESPONSES_MAX = 12
-"""One after another. Then nobody has it."""
+"""Consecutive empty responses after which a download concludes that no peer has the data."""
 
 Parts = tuple[tuple[int, bytes], ...]
-"""`shard.sync.nodes.Part`s of one request."""
+"""The (kind, hash) pairs of the trie nodes or code that one request fetches."""
 Fetch = Callable[[Parts], Awaitable[tuple[str, bytes]]]
-"""Returns the peer that answered, and the nodes; empty where nobody has them."""
+"""A function that fetches parts. It returns the responding peer and the encoded nodes, which are empty if no peer has them."""
 
 
 class Step(Protocol):
-    """What the executor says after each answer."""
+    """The executor's progress report after it has imported a response."""
 
     @property
     def wanted(self) -> tuple[Parts, ...]:
-        """What to ask for next, by request."""
+        """The parts to fetch next, grouped by request."""
 
     @property
     def is_done(self) -> bool:
-        """Whether there is nothing more to do."""
+        """True if the download has finished."""
 
 
 StepT = TypeVar("StepT", bound=Step)
@@ -41,16 +41,16 @@ async def fetch_all(
     penalize: Callable[[str, Reason], None],
     on_step: Callable[[StepT], None],
 ) -> StepT | None:
-    """Asks until the executor has all, and returns its last step. None: nobody has the rest.
+    """Fetch parts until the executor has the whole trie. Return its last step, or None if no peer has the rest.
 
     Args:
-        take: gives the executor an answer, and says how many more requests may be sent.
-        fetch: asks for parts.
-        penalize: is told of a peer whose answer is none.
-        note: is given each step but the last.
+        take: passes the requested parts, their response and the number of free request slots to the executor.
+        fetch: fetches parts.
+        penalize: called for a peer whose response is invalid.
+        on_step: called with every step but the last.
 
     Raises:
-        Unavailable: the executor was lost, and no longer knows what it was at.
+        Unavailable: the executor exited and lost its progress.
     """
     lost, found = "", None
     try:
@@ -83,7 +83,7 @@ async def _fetch_all(
                 nursery.start_soon(fetch_one, requested)
             under_way += len(step.wanted)
             if not under_way:
-                step = await take((), b"", REQUESTS_MAX)  # it has work of its own
+                step = await take((), b"", REQUESTS_MAX)  # The executor has local work to continue.
                 continue
             requested, peer, nodes = await receive.receive()
             under_way -= 1

@@ -1,8 +1,12 @@
-"""Where a node's shard executors run: in a process each, or in threads of the node (ARCHITECTURE, Processes).
+"""Runs each shard's executor off the event loop, in a child process or in threads (docs/contributing/architecture.md#processes).
 
-- `requests`: what an executor can be asked, one type per operation; `executor`: who is asked, wherever it runs
-- `link`: an executor in a child process, restarted when it is lost
-- `inline`: an executor in worker threads
-- `child`: the child process; `connection`, `wire`: the way to it
-- `service`, `handlers`, `gate`, `use`: how requests are answered, in either place
+The entry point is `node.executors.executor.Executor`, which takes the request types of `requests`. `link` supervises a `child` process
+and talks to it through `connection` and `wire`; `inline` uses threads instead. Either way, `service` passes each request to `handlers`.
+
+Invariants:
+
+- Each request type belongs to one lane. A lane is a bounded queue that one thread serves in order.
+- Block work has priority: long client calls pause while it runs, and have a deadline (`gate`).
+- No request touches the database while it is closed for a snapshot (`database_guard`).
+- A child process that exits is restarted. Requests that fail with ExecutorLost may be repeated.
 """

@@ -1,8 +1,7 @@
-"""The executor process: `python -m node.executors.child`, frames on its standard input and output.
+"""The executor process, run as `python -m node.executors.child`. It exchanges frames over standard input and output.
 
-The main thread takes questions in and puts each into its lane; a lane is a bounded queue and the thread that works it off.
-The process ends when its input ends, and with its parent. A bug ends it too, with a traceback, and the node
-starts it anew; but one met in answering a client is told to that client alone.
+The main thread routes each request to its lane, a bounded queue with one worker thread. The process exits when its input closes or its
+parent dies. A bug also ends it, and the node restarts it, except that a bug in a client's request fails only that request.
 """
 
 from __future__ import annotations
@@ -30,19 +29,19 @@ from primitives.genesis import Genesis
 from shard.database import LevelDatabase
 
 NICE = 5
-"""Added to the process's niceness: votes come before blocks."""
+"""Niceness added to the executor process, so that consensus gets the CPU before block execution."""
 SWITCH_SECONDS = 0.001
-"""After this long a thread hands the interpreter to one that waits for it, so that block work never waits long for questions."""
+"""GIL switch interval. It is short so that block work never waits long behind client requests."""
 STACK_BYTES = 64 * 1024 * 1024
-"""Address space of a lane's stack: calls in the EVM nest 1024 deep."""
+"""Stack size of each lane's thread. It is large because EVM calls nest 1024 deep."""
 PR_SET_PDEATHSIG = 1
 EXIT_BUG = 70
 FINISH_TIMEOUT_SECONDS = 3.0
-"""For the lanes to finish what they are at; what is unfinished then is given up."""
+"""Time for the lanes to finish their current requests at shutdown. Unfinished work is abandoned."""
 
 
 class _Output:
-    """Frames to the node, from any thread."""
+    """Thread-safe writer of frames to the node."""
 
     def __init__(self, stream: BinaryIO) -> None:
         self._stream = stream
@@ -58,14 +57,14 @@ class _Output:
 
 
 class _Worker:
-    """A lane: its queue and its thread."""
+    """The request queue and worker thread of one lane."""
 
     def __init__(self, lane: Lane, service: Service, output: _Output) -> None:
         self._lane = lane
         self._service = service
         self._output = output
         self._waiting: dict[int, tuple[wire.RequestFrame, int]] = {}
-        """By id, in the order asked, and how often the database had been held then."""
+        """Queued requests by id, in arrival order, each with the value of `Service.times_held` at its arrival."""
         self._current: int | None = None
         self._changed = threading.Condition()
         self._stopping = False
@@ -73,7 +72,7 @@ class _Worker:
         self._thread.start()
 
     def take(self, frame: wire.RequestFrame) -> None:
-        """Queues a question, or answers that the queue is full."""
+        """Queue a request, or respond with Busy if the queue is full."""
         with self._changed:
             if has_room := len(self._waiting) < QUEUE_MAX[self._lane]:
                 self._waiting[frame.id] = frame, self._service.times_held
@@ -82,19 +81,19 @@ class _Worker:
             self._output.send(wire.failure(frame.id, Busy(queue_limit(self._lane))))
 
     def withdraw(self, request_id: int) -> None:
-        """Forgets a question that still waits; its place is free at once. A call that runs is ended; nothing else that is begun is."""
+        """Remove a request from the queue. If it is already running, interrupt it only if it is a client call."""
         with self._changed:
             if self._waiting.pop(request_id, None) is None and request_id == self._current and self._lane is Lane.CALL:
                 self._service.end_call()
 
     def end(self) -> None:
-        """Lets the thread end when it is done with what it is at."""
+        """Signal the worker thread to exit after its current request."""
         with self._changed:
             self._stopping = True
             self._changed.notify()
 
     def await_end(self, seconds_max: float) -> bool:
-        """Whether it has ended in time."""
+        """Wait up to `seconds_max` for the worker thread to exit. Return whether it did."""
         self._thread.join(seconds_max)
         return not self._thread.is_alive()
 
@@ -108,7 +107,7 @@ class _Worker:
             self._output.send(self._respond(*asked))
 
     def _next(self) -> tuple[wire.RequestFrame, int] | None:
-        """The oldest question, waited for; None when the lane ends."""
+        """Wait for the oldest queued request and remove it. Return None if the lane is stopping."""
         with self._changed:
             self._changed.wait_for(lambda: self._stopping or self._waiting)
             if self._stopping:
@@ -147,7 +146,7 @@ def _end_process(arguments: threading.ExceptHookArgs) -> None:
 
 def _configure_process() -> None:
     faulthandler.enable()
-    # A terminal's interrupt goes to the whole group, a service manager's end to all of a service: the node ends its executors itself.
+    # Terminals and service managers signal the whole process group. The node stops its executors itself.
     signal.signal(signal.SIGINT, signal.SIG_IGN)
     signal.signal(signal.SIGTERM, signal.SIG_IGN)
     ctypes.CDLL(None).prctl(PR_SET_PDEATHSIG, signal.SIGKILL)
@@ -171,12 +170,12 @@ def _serve(frames: Iterator[bytes], service: Service, output: _Output) -> None:
     for worker in workers.values():
         worker.end()
     if not all(worker.await_end(max(0.0, deadline - time.monotonic())) for worker in workers.values()):
-        # The database takes a block's changes whole or not at all: nothing is lost but the work.
+        # The database applies a block's changes atomically, so only the work is lost.
         os._exit(0)
 
 
 def main() -> int:
-    """Runs the process; its exit code."""
+    """Open the shard's database and serve requests until standard input closes. Return the exit code."""
     _configure_process()
     output = _Output(os.fdopen(os.dup(sys.stdout.fileno()), "wb"))
     os.dup2(sys.stderr.fileno(), sys.stdout.fileno())
@@ -194,7 +193,7 @@ def main() -> int:
         output.send(wire.failure(wire.OPENING_ID, error))
         return error.exit_code
     output.send(wire.success(wire.OPENING_ID, service.perform(Head(), service.times_held)))
-    # code and settings live as long as the process does: a full collection need not look through them in the middle of a transaction
+    # Code and settings live as long as the process. Freeze them so that a full collection during a transaction skips them.
     gc.collect()
     gc.freeze()
     _serve(frames, service, output)

@@ -1,4 +1,4 @@
-"""A running executor process as the node sees it: its pipes, and who waits for which answer."""
+"""The node's connection to one executor process: its pipes and its pending requests."""
 
 from __future__ import annotations
 
@@ -23,11 +23,11 @@ from shard.results import HeadInfo
 _LOG = logging.getLogger(__name__)
 CHUNK_BYTES = 256 * 1024
 OUTBOX_FRAMES_MAX = 16
-"""Frames that wait for the pipe; asking waits when there are as many."""
+"""Maximum number of frames queued for the executor's pipe. Further requests wait."""
 
 
 class _Pending:
-    """A question that waits for its answer."""
+    """A request that awaits its response."""
 
     def __init__(self, frame: bytes) -> None:
         self.frame = frame
@@ -37,15 +37,15 @@ class _Pending:
 
 
 class Connection:
-    """Starts a child process; `open` makes it ready, `run` serves it until it ends."""
+    """Spawns an executor process and multiplexes requests to it. Call `open` to initialize it, then `run` to relay frames."""
 
     def __init__(self, name: str) -> None:
         self._name = name
         their_input, our_output = os.pipe()
         our_input, their_output = os.pipe()
-        # Started from this very thread: the kernel ends the child with the thread that started it.
+        # Spawn from the current thread, because the kernel kills the child when the spawning thread exits.
         try:
-            # -P: it runs this very package, whatever the working directory holds.
+            # -P makes the child import this package, whatever the working directory contains.
             self.process = subprocess.Popen(
                 [sys.executable, "-P", "-m", "node.executors.child"], stdin=their_input, stdout=their_output, env=environment()
             )
@@ -57,16 +57,16 @@ class Connection:
         self._buffer = bytearray()
         self._outbox, self._to_send = trio.open_memory_channel[_Pending | None](OUTBOX_FRAMES_MAX)
         self._withdrawals = bytearray()
-        """Frames that go before the next question, or alone where None is in the outbox; one a question at most."""
+        """Withdrawal frames, at most one per request. They are sent before the next request, or alone when None is in the outbox."""
         self._ids = count(wire.OPENING_ID + 1)
         self._pending: dict[int, _Pending] = {}
 
     async def open(self, opening: wire.Opening) -> HeadInfo:
-        """Sends the first frame and waits until the child is ready.
+        """Send the opening frame, wait until the child is ready, and return its head.
 
         Raises:
-            StartupRefused: the child says so.
-            ExecutorLost: it ended before it was ready.
+            StartupRefused: the child refused to start.
+            ExecutorLost: the child exited before it was ready.
         """
         try:
             await self._output.send_all(wire.frame(opening))
@@ -85,7 +85,7 @@ class Connection:
         return head
 
     async def run(self) -> None:
-        """Serves questions until the child ends, or says what is no answer; then all that wait are told it was lost."""
+        """Relay requests and responses until the child exits or sends an invalid frame. `close` then fails the pending requests."""
         async with trio.open_nursery() as nursery:
             nursery.start_soon(self._send_frames)
             try:
@@ -103,10 +103,10 @@ class Connection:
             nursery.cancel_scope.cancel()
 
     async def request(self, request: Request[Result]) -> Result:
-        """Sends a request and waits for the answer. Cancelling withdraws the request, unless it may have changed something.
+        """Send a request and return its result. Cancelling withdraws the request, unless it may have changed something.
 
         Raises:
-            ExecutorLost: the child ended first.
+            ExecutorLost: the child exited before responding.
             ShardnetError: see the request type.
         """
         number = next(self._ids)
@@ -136,11 +136,11 @@ class Connection:
         raise refusal
 
     def end_input(self) -> None:
-        """Lets the child finish: its input ends after the frames that wait."""
+        """Close the child's input once the queued frames are sent, so that it exits cleanly."""
         self._outbox.close()
 
     async def close(self) -> int:
-        """Ends the child at once, if it still runs, and frees all that was held for it; its exit code."""
+        """Kill the child if it still runs, close its pipes and fail the pending requests. Return its exit code."""
         with trio.CancelScope(shield=True):
             self.process.kill()
             code = await trio.to_thread.run_sync(self.process.wait)
@@ -157,7 +157,7 @@ class Connection:
             pending.is_withdrawn = True
             return
         self._withdrawals += wire.withdrawal(number)
-        # Where the outbox is full, there is something to go before.
+        # If the outbox is full, the withdrawal goes out with the next queued frame.
         with suppress(trio.WouldBlock, trio.BrokenResourceError, trio.ClosedResourceError):
             self._outbox.send_nowait(None)
 
@@ -203,9 +203,9 @@ class Connection:
 
 
 def environment() -> dict[str, str]:
-    """What a Python process needs to run this very package."""
+    """Return the environment in which a child Python process imports the same copy of this package."""
     root = str(Path(node.__file__).parent.parent)
     inherited = os.environ.get("PYTHONPATH")
     path = root if not inherited else root + os.pathsep + inherited
-    # Without the named implementation eth_hash takes a slow one.
+    # eth_hash picks a slow backend unless one is named.
     return {**os.environ, "PYTHONPATH": path, "ETH_HASH_BACKEND": "pysha3"}

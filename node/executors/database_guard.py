@@ -1,4 +1,4 @@
-"""Who is at work on a database whose files may be needed by somebody else for a moment."""
+"""Keeps operations away from a shard's database while it is closed for a snapshot or revert."""
 
 from __future__ import annotations
 
@@ -9,27 +9,27 @@ from contextlib import contextmanager
 from primitives.errors import Busy, Interrupted
 
 ACCESS_TIMEOUT_SECONDS = 60.0
-"""How long an operation waits for a database that is held."""
+"""Maximum time that an operation waits for a closed database to reopen."""
 
 
 class DatabaseGuard:
-    """Operations come and go; between `end` and `begin` none is at work."""
+    """A readers-writer lock on a database: operations run concurrently, but none runs between `end` and `begin`."""
 
     def __init__(self) -> None:
         self._changed = threading.Condition()
         self._at_work = 0
         self.is_ended = False
-        """Whether the database is held."""
+        """True while the database is closed to operations."""
         self.times_ended = 0
-        """How often it has been."""
+        """Number of times the database has been closed to operations."""
 
     @contextmanager
     def one(self, generation: int | None = None) -> Iterator[None]:
-        """An operation; one that was `asked` when `times_ended` was so many, and not for another time, ends with that.
+        """Hold shared access for one operation, waiting while the database is closed.
 
         Raises:
             Busy: use_seconds_max.
-            Interrupted: executor_stopping: the database has been held since.
+            Interrupted: executor_stopping: `generation` is given and differs from `times_ended`, so the operation is stale.
         """
         with self._changed:
             if not self._changed.wait_for(lambda: not self.is_ended or self._is_over(generation), ACCESS_TIMEOUT_SECONDS):
@@ -45,7 +45,7 @@ class DatabaseGuard:
                 self._changed.notify_all()
 
     def end(self) -> None:
-        """Lets no further operation begin, and waits for those at work."""
+        """Block new operations and wait for the running ones to finish."""
         with self._changed:
             self.is_ended = True
             self.times_ended += 1
@@ -53,7 +53,7 @@ class DatabaseGuard:
             self._changed.wait_for(lambda: not self._at_work)
 
     def begin(self) -> None:
-        """Lets operations begin again."""
+        """Allow operations again after `end`."""
         with self._changed:
             self.is_ended = False
             self._changed.notify_all()

@@ -1,4 +1,4 @@
-"""Block work comes first: long questions stand still while it runs, and end at their deadline."""
+"""Gives block work priority in an executor: long client calls pause while it runs, and abort at their deadline."""
 
 from __future__ import annotations
 
@@ -10,19 +10,19 @@ from primitives.errors import Interrupted
 from shard.engine.interface import Meter
 
 CALL_DEADLINE_MS = 5000
-"""Wall-clock time of one call, standing still included (PROTOCOL 5)."""
+"""Wall-clock timeout of one client call, including pauses for block work (docs/reference/protocol/shards.md#shard-blocks)."""
 
 EXECUTION_WITHDRAWN = "execution_withdrawn"
-"""Why the execution of a block ends before it is done: nobody needs it any more, or whoever runs it stops."""
+"""Reason for aborting a block's execution: the block is no longer needed, or the executor is stopping."""
 READ_PAUSE_MS_MAX = 100
-"""How long a part of a large read stands still for block work."""
+"""Maximum time that each chunk of a large read pauses for block work."""
 
 
 class Gate:
-    """Closed while block work runs."""
+    """Pauses client calls while block work runs, and interrupts calls and block executions on request."""
 
     def __init__(self, call_deadline_ms: int, monotonic: Callable[[], float]) -> None:
-        """`monotonic` in seconds."""
+        """`monotonic` returns the time in seconds."""
         self._deadline = call_deadline_ms / 1000
         self._monotonic = monotonic
         self._open = threading.Event()
@@ -32,7 +32,7 @@ class Gate:
 
     @contextmanager
     def block_work(self) -> Iterator[None]:
-        """Holds calls back."""
+        """Pause client calls for the duration of the context."""
         self._open.clear()
         try:
             yield
@@ -40,12 +40,15 @@ class Gate:
             self._open.set()
 
     def pause(self) -> None:
-        """Lets block work that runs go first, before a part of a large read."""
+        """Wait briefly for running block work to finish. Called before each chunk of a large read."""
         if not self._ended and not self._open.is_set():
             self._open.wait(READ_PAUSE_MS_MAX / 1000)
 
     def meter(self) -> Meter:
-        """The meter of a call that starts now; raises Interrupted: call_deadline_ms, call_withdrawn, or executor_stopping after `end`."""
+        """Return the check that a new call runs periodically. It pauses for block work, and raises Interrupted to abort the call.
+
+        The limit names are call_deadline_ms, call_withdrawn and, after `end`, executor_stopping.
+        """
         deadline = self._monotonic() + self._deadline
 
         def check() -> None:
@@ -61,7 +64,7 @@ class Gate:
         return check
 
     def execution_meter(self, number: int) -> Meter:
-        """The meter of the execution of a block; raises Interrupted: execution_withdrawn."""
+        """Return the check that block execution `number` runs periodically. It raises Interrupted once that execution is withdrawn."""
 
         def check() -> None:
             if number <= self._executions_withdrawn or self._ended:
@@ -70,22 +73,22 @@ class Gate:
         return check
 
     def withdraw_executions(self, number: int) -> None:
-        """Ends the execution that has a number, also where it is yet to begin; those with lower numbers are over."""
+        """Abort the block execution with this number and all lower ones, even if they have not started yet."""
         self._executions_withdrawn = max(self._executions_withdrawn, number)
 
     def withdraw(self) -> None:
-        """Ends the call that runs, when block work is done, and all that start before `admit`."""
+        """Abort the running call at its next check, and any call that starts before `admit`."""
         self._withdrawn = True
 
     def admit(self) -> None:
-        """Lets the next call run."""
+        """Clear an earlier withdrawal, so that the next call can run."""
         self._withdrawn = False
 
     def end(self) -> None:
-        """Ends all calls and the executions that have a meter, now and until `begin`."""
+        """Abort all calls and all withdrawable block executions, from now until `begin`."""
         self._ended = True
         self._open.set()
 
     def begin(self) -> None:
-        """Lets calls run again, after `end`; those that were ended are over."""
+        """Allow new calls again after `end`."""
         self._ended = False

@@ -1,4 +1,4 @@
-"""Answers the requests of a shard executor: one handler for each request type."""
+"""The handlers of a shard executor, one per request type."""
 
 from __future__ import annotations
 
@@ -31,17 +31,17 @@ from shard.views import AccountView, BalancePage, BlockSelector, small
 
 Fields = ParamSpec("Fields")
 ACCOUNTS_PER_PART = 16
-"""Accounts read before the next check whether block work runs."""
+"""Number of accounts read between pauses for block work."""
 
 
 class Handlers:
-    """A handler for each request type. It takes the fields of the request, by the same names, and returns its result."""
+    """Registry of one handler per request type. A handler takes the request's fields as arguments and returns its result."""
 
     def __init__(self) -> None:
         self._by_type: dict[object, Callable[..., Any]] = {}
 
     def on(self, kind: Callable[Fields, Request[Result]]) -> Callable[[Callable[Fields, Result]], None]:
-        """Registers the handler of a request type: `on(Account)(handler)`."""
+        """Return a function that registers the handler of a request type: `on(Account)(handler)`."""
 
         def register(handler: Callable[Fields, Result]) -> None:
             self._by_type[kind] = handler
@@ -50,17 +50,17 @@ class Handlers:
 
     @property
     def types(self) -> set[object]:
-        """Request types that have a handler."""
+        """The request types that have a handler."""
         return set(self._by_type)
 
     def answer(self, request: Request[Result]) -> Result:
-        """Calls the handler of a request."""
+        """Call the handler for a request and return its result."""
         result: Result = self._by_type[type(request)](*astuple(request))
         return result
 
 
 def add_block_work(handlers: Handlers, executor: ShardExecutor, gate: Gate) -> None:
-    """Adds the handlers of block work, and of the node's own reads."""
+    """Register the handlers for block work and for the node's own reads."""
 
     def execute(block: bytes, reference: bytes, coinbase: bytes, available: work.Receipts | None, number: int | None) -> BlockResult:
         proven = None if available is None else _decoded(available)
@@ -77,7 +77,7 @@ def add_block_work(handlers: Handlers, executor: ShardExecutor, gate: Gate) -> N
     joining, copies = ShardJoin(executor), StorageCopies(executor)
 
     def settle() -> None:
-        """The answer is all that is asked for."""
+        """Do nothing. The response alone shows that earlier block work has finished."""
 
     on = handlers.on
     on(work.Fill)(executor.fill)
@@ -106,7 +106,7 @@ def add_block_work(handlers: Handlers, executor: ShardExecutor, gate: Gate) -> N
 
 
 def add_reads(handlers: Handlers, executor: ShardExecutor, gate: Gate) -> None:
-    """Adds the handlers of clients' reads. Those that may take seconds ask a meter of the gate whether to go on."""
+    """Register the handlers for client reads. Slow ones get a check from `gate` that can pause or abort them."""
     reader = ShardReader(executor)
     simulator, simulations = CallSimulator(executor, reader), BlockSimulator(executor, reader)
     tracing = BlockTracer(executor, reader, simulator)
@@ -124,7 +124,7 @@ def add_reads(handlers: Handlers, executor: ShardExecutor, gate: Gate) -> None:
         return found
 
     def accounts_page(height: int, after: bytes | None, count: int) -> BalancePage:
-        # A page is bounded by its number of accounts, so an audit needs no deadline and never waits for calls.
+        # A page has a bounded number of accounts, so an audit needs no deadline and never waits for calls.
         return auditor.page(height, after, count, lambda: None)
 
     on, meter = handlers.on, gate.meter

@@ -1,4 +1,4 @@
-"""A shard executor in worker threads of the node: for tests, and for the smallest set-up."""
+"""A shard executor that runs in the node's worker threads, for tests and minimal setups."""
 
 from __future__ import annotations
 
@@ -20,12 +20,12 @@ from shard.results import HeadInfo
 
 
 class InlineExecutor(Executor):
-    """Runs a lane's requests one after another, in the order asked, outside the event loop."""
+    """An executor that runs requests in worker threads, one at a time per lane and in arrival order."""
 
     def __init__(
         self, genesis: Genesis, shard: int, database: Database, *, call_deadline_ms: int = CALL_DEADLINE_MS, engine: str = DEFAULT_ENGINE
     ) -> None:
-        """`database` is the shard's own, and closed by `stop`."""
+        """`database` is the shard's database. `stop` closes it."""
         self._genesis = genesis
         self._shard = shard
         self._database = database
@@ -35,13 +35,11 @@ class InlineExecutor(Executor):
         self._held: Counter[Lane] = Counter()
 
     async def start(self, nursery: trio.Nursery) -> HeadInfo:
-        """See `Executor.start`; needs no background."""
         del nursery
         self._service = await trio.to_thread.run_sync(self._open)
         return await self.request(Head())
 
     async def stop(self) -> None:
-        """See `Executor.stop`."""
         service, self._service = self._service, None
         if service is None:
             return
@@ -52,7 +50,6 @@ class InlineExecutor(Executor):
             service.close()
 
     async def request(self, request: Request[Result]) -> Result:
-        """See `Executor.ask`."""
         lane = request.lane
         if self._held[lane] > QUEUE_MAX[lane]:
             raise Busy(queue_limit(lane))

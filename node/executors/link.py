@@ -1,4 +1,4 @@
-"""A shard executor in a process of its own, started anew whenever it is lost (ARCHITECTURE, Processes)."""
+"""Runs a shard executor in a child process and restarts it when it exits (docs/contributing/architecture.md#processes)."""
 
 from __future__ import annotations
 
@@ -21,14 +21,14 @@ from shard.engine.engines import DEFAULT_ENGINE
 from shard.results import HeadInfo
 
 START_TIMEOUT_SECONDS = 120.0
-"""From starting the process to its being ready; making a large genesis state takes long."""
+"""Timeout for an executor process to become ready. Building a large genesis state is slow."""
 STOP_TIMEOUT_SECONDS = 4.0
-"""The process may end by itself for so long, then it is killed."""
+"""Time for an executor process to exit cleanly before it is killed."""
 RESTART_TIMEOUT_SECONDS = 30.0
-"""A question asked while the process is being restarted waits for so long."""
+"""Maximum time that a request waits for its executor process to restart."""
 BACKOFF_SECONDS_MIN = 0.1
 BACKOFF_SECONDS_MAX = 10.0
-"""Pause before a restart: doubled from the least to the most, and the least again after a run of more than the most."""
+"""Cap on the restart delay, which doubles with each attempt. The delay resets once a process has run for longer than this."""
 
 _LOG = logging.getLogger(__name__)
 _EXITED = "the executor of shard {shard} ended (exit code {exit_code}): starting it anew in {delay_seconds:g} s"
@@ -36,7 +36,7 @@ _START_FAILED = "the executor of shard {shard} does not start ({error}): trying 
 
 
 class ExecutorLink(Executor):
-    """The node's end of an executor process."""
+    """An executor in a supervised child process, which is restarted with backoff when it exits."""
 
     def __init__(
         self, genesis: Genesis, shard: int, path: Path, *, call_deadline_ms: int = CALL_DEADLINE_MS, engine: str = DEFAULT_ENGINE
@@ -48,20 +48,20 @@ class ExecutorLink(Executor):
         self._up = trio.Event()
         self._may_open = trio.Event()
         self._may_open.set()
-        """Not set while the database is held: then no new process opens it."""
+        """Unset while the database is closed for a snapshot, so that a restarted process cannot open it."""
         self._stopping = False
         self._scope: trio.CancelScope | None = None
         self._ended = trio.Event()
         self.restarts = 0
-        """Times the process was lost and came back."""
+        """Number of times the process has been restarted."""
 
     @property
     def process_id(self) -> int | None:
-        """Of the child; None while there is none."""
+        """The child's process id, or None while it is not running."""
         return None if self._connection is None else self._connection.process.pid
 
     async def start(self, nursery: trio.Nursery) -> HeadInfo:
-        """See `Executor.start`; the child ends when `nursery` does."""
+        """Start the child process and return the shard's head. The child exits when `nursery` ends."""
         connection, head = await self._open()
         self._connection = connection
         self._up.set()
@@ -70,7 +70,7 @@ class ExecutorLink(Executor):
         return head
 
     async def stop(self) -> None:
-        """See `Executor.stop`; a process that does not end within `STOP_SECONDS_MAX` is killed."""
+        """Stop the child process, killing it if it does not exit within `STOP_TIMEOUT_SECONDS`."""
         self._stopping = True
         if self._scope is None:
             return
@@ -82,18 +82,16 @@ class ExecutorLink(Executor):
         await self._ended.wait()
 
     async def hold(self) -> None:
-        """See `Executor.hold`; a process that is lost holds nothing any more."""
+        """Close the database until `resume`. A process that has exited counts as having closed it."""
         self._may_open = trio.Event()
         with suppress(ExecutorLost):
             await super().hold()
 
     async def resume(self) -> HeadInfo:
-        """See `Executor.resume`."""
         self._may_open.set()
         return await super().resume()
 
     async def request(self, request: Request[Result]) -> Result:
-        """See `Executor.ask`."""
         return await (await self._connected()).request(request)
 
     async def _connected(self) -> Connection:
@@ -125,7 +123,7 @@ class ExecutorLink(Executor):
             self._ended.set()
 
     async def _keep_running(self, connection: Connection) -> None:
-        """Serves one process after another until `stop`."""
+        """Serve the connection, restarting the process whenever it exits, until `stop` is called."""
         backoff = BACKOFF_SECONDS_MIN
         while True:
             started = trio.current_time()

@@ -1,4 +1,4 @@
-"""The executors of a node, by shard. Which shards they are may change while the node runs (node/driver/shard_rotation.py)."""
+"""The executors of a node by shard. `node.driver.shard_rotation` changes the set at runtime."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from shard.results import HeadInfo
 
 
 class Links(dict[int, Executor]):
-    """An executor by shard; that of a shard which the node has given up refuses whatever is still under way."""
+    """Executors by shard. Looking up a dropped shard returns a stand-in that fails every request with ExecutorLost."""
 
     def __missing__(self, shard: int) -> Executor:
         return _NotHosted(shard)
@@ -22,14 +22,12 @@ class _NotHosted(Executor):
         self._shard = shard
 
     async def start(self, nursery: trio.Nursery) -> HeadInfo:
-        """Never called: it stands for one that has ended."""
         raise self._lost()
 
     async def stop(self) -> None:
-        """It has stopped."""
+        """Do nothing: the shard's executor has already stopped."""
 
     async def request(self, request: Request[Result]) -> Result:
-        """Refuses, as one that was lost does."""
         raise self._lost()
 
     def _lost(self) -> ExecutorLost:

@@ -1,4 +1,4 @@
-"""One shard's executor behind its requests. It is synchronous: lanes are threads of the process that runs it."""
+"""Synchronous request dispatch for one shard's executor. The caller provides one thread per lane."""
 
 from __future__ import annotations
 
@@ -19,10 +19,9 @@ from shard.results import HeadInfo
 
 
 class Service:
-    """Answers requests; those of one lane must come one after another.
+    """Runs requests on a shard's database. Requests of the same lane must not run concurrently.
 
-    Raises:
-        StartupRefused: the database is of another network or shard.
+    Construction raises StartupRefused if the database belongs to another network or shard.
     """
 
     def __init__(self, genesis: Genesis, shard: int, database: Database, call_deadline_ms: int, engine_name: str) -> None:
@@ -44,18 +43,19 @@ class Service:
 
     @property
     def times_held(self) -> int:
-        """How often the database has been held. Any thread may read it when a request arrives."""
+        """Number of times the database has been closed for a snapshot or revert. Safe to read from any thread."""
         return self._guard.times_ended
 
     def perform(self, request: Request[Result], generation: int) -> Result:
-        """Answers a request that arrived when `times_held` was `asked`.
+        """Run a request and return its result. `generation` is the value of `times_held` when the request arrived.
 
-        Holding the database ends every call that arrived before, whether it runs or still waits. Which of them a thread had begun is
-        chance, and calls about a past that may be gone must not delay those that arrive after.
+        Closing the database aborts every client call that arrived earlier, running or queued. Which ones had started is arbitrary, and
+        calls
+        about state that may have been reverted must not delay newer ones.
 
         Raises:
             InvalidBlock, InvalidTransaction, InvalidQuery, Interrupted: see the request type.
-            Busy: use_seconds_max: the database has been held for so long.
+            Busy: use_seconds_max: the database stayed closed for too long.
         """
         if request.lane is Lane.CONTROL:
             return self._handlers.answer(request)
@@ -66,10 +66,7 @@ class Service:
             return self._handlers.answer(request)
 
     def work_ahead(self) -> bool:
-        """Goes on with the block that is being put together, for a moment; for the block lane, when nothing waits there.
-
-        Returns whether there is more to do.
-        """
+        """Do a short slice of work on the pending block while the block lane is idle. Return whether more work remains."""
         if self._guard.is_ended:
             return False
         try:
@@ -92,17 +89,17 @@ class Service:
         return self._executor.head()
 
     def begin_call(self) -> None:
-        """What is performed next in the call lane is another call."""
+        """Mark the start of a new client call, clearing any withdrawal of the previous one."""
         self._gate.admit()
 
     def end_call(self) -> None:
-        """Ends the call begun last."""
+        """Abort the most recently started client call."""
         self._gate.withdraw()
 
     def end_calls(self) -> None:
-        """Ends calls that run, and all that start after this."""
+        """Abort the running client call and all future ones."""
         self._gate.end()
 
     def close(self) -> None:
-        """Closes the database, after the last request."""
+        """Close the database. No request may follow."""
         self._executor.close()

@@ -1,4 +1,4 @@
-"""Frames between a node and an executor process: a length of four bytes, big-endian, then MessagePack; and errors as data."""
+"""The frame format between a node and its executor processes: a four-byte big-endian length, then MessagePack."""
 
 from __future__ import annotations
 
@@ -27,46 +27,46 @@ from primitives.errors import (
 from shard.views import Big, big, small
 
 FRAME_BYTES_MAX = 128 * 1024 * 1024
-"""Above the genesis file's limit, which travels in the first frame."""
+"""Maximum size of a frame body. It exceeds the genesis file's size limit, because the first frame carries that file."""
 LENGTH_BYTES = 4
 
 
 class Opening(msgspec.Struct, frozen=True, array_like=True):
-    """The first frame to a child."""
+    """The first frame to an executor process, with its startup settings."""
 
     genesis: bytes
-    """JSON, already checked."""
+    """The genesis as JSON, already validated."""
     shard: int
     path: str
     """Folder of the shard's database."""
     call_deadline_ms: int
     engine: str
-    """Of `ENGINES`."""
+    """Name of the EVM engine to use."""
     parent: int
     """Process id of the node."""
 
 
 class RequestFrame(msgspec.Struct, frozen=True, array_like=True):
-    """A request with an id for its answer."""
+    """An encoded executor request, with the id that its response will carry."""
 
     id: int
     kind: str
-    """Name of the request type in `REQUESTS`. `WITHDRAW` withdraws the question with this id, if it still waits."""
+    """Name of the request type in `REQUESTS`, or `WITHDRAW` to cancel the request with this id."""
     request: msgspec.Raw
 
 
 class Failure(msgspec.Struct, frozen=True, array_like=True):
-    """A typed error as it travels."""
+    """A typed error, serialized for the pipe from an executor process."""
 
     kind: str
     code: str
-    """Of its reason, or the name of its limit."""
+    """The error's reason code, or the name of the limit that was hit."""
     message: str
     details: dict[str, Big]
 
 
 class ResponseFrame(msgspec.Struct, frozen=True, array_like=True):
-    """What came of a question."""
+    """An executor's response to the request with the same id: a result or a failure."""
 
     id: int
     failure: Failure | None
@@ -75,7 +75,7 @@ class ResponseFrame(msgspec.Struct, frozen=True, array_like=True):
 
 WITHDRAW = "withdraw"
 OPENING_ID = 0
-"""Id of the answer to `Opening`."""
+"""Id of the response to the `Opening` frame."""
 
 encode = msgspec.msgpack.Encoder().encode
 decode_opening = msgspec.msgpack.Decoder(Opening).decode
@@ -92,11 +92,7 @@ _NOTHING = msgspec.Raw(encode(None))
 
 
 def frame(message: msgspec.Struct) -> bytes:
-    """A message as a frame.
-
-    Raises:
-        Interrupted: it is over `FRAME_BYTES_MAX`.
-    """
+    """Encode a message as a length-prefixed frame. Raise Interrupted if it exceeds `FRAME_BYTES_MAX`."""
     body = encode(message)
     if len(body) > FRAME_BYTES_MAX:
         raise Interrupted("frame_bytes_max", f"{len(body)} bytes, at most {FRAME_BYTES_MAX}")
@@ -104,21 +100,17 @@ def frame(message: msgspec.Struct) -> bytes:
 
 
 def request_frame(id: int, request: Request[Any]) -> bytes:
-    """Frame of a request."""
+    """Encode an executor request as a frame."""
     return frame(RequestFrame(id, type(request).__name__, msgspec.Raw(encode(request))))
 
 
 def withdrawal(request_id: int) -> bytes:
-    """Frame that takes a question back; it has no answer."""
+    """Return the frame that cancels a request. It gets no response."""
     return frame(RequestFrame(request_id, WITHDRAW, _NOTHING))
 
 
 def frame_length(prefix: bytes) -> int:
-    """Bytes of the frame's body.
-
-    Raises:
-        InvalidEncoding: more than `FRAME_BYTES_MAX`.
-    """
+    """Return the body length that a frame's prefix declares. Raise InvalidEncoding if it exceeds `FRAME_BYTES_MAX`."""
     length = int.from_bytes(prefix, "big")
     if length > FRAME_BYTES_MAX:
         raise InvalidEncoding(EncodingReason.TOO_LARGE, f"a frame of {length} bytes, at most {FRAME_BYTES_MAX}")
@@ -126,11 +118,7 @@ def frame_length(prefix: bytes) -> int:
 
 
 def decode_response(data: bytes) -> ResponseFrame:
-    """What a child answered.
-
-    Raises:
-        InvalidEncoding: not an answer.
-    """
+    """Decode the body of a response frame. Raise InvalidEncoding if it is malformed."""
     try:
         return _decode_response(data)
     except msgspec.MsgspecError as error:
@@ -138,7 +126,7 @@ def decode_response(data: bytes) -> ResponseFrame:
 
 
 def success(request_id: int, result: object) -> bytes:
-    """Frame of an answer; one that is too large becomes a failure."""
+    """Return the response frame for a result, or a failure frame if the result is too large."""
     try:
         return frame(ResponseFrame(request_id, None, msgspec.Raw(encode(result))))
     except Interrupted as error:
@@ -146,7 +134,7 @@ def success(request_id: int, result: object) -> bytes:
 
 
 def failure(request_id: int, error: ShardnetError) -> bytes:
-    """Frame of an answer that is an error."""
+    """Return the response frame for an error."""
     return frame(ResponseFrame(request_id, _failure_of(error), _NOTHING))
 
 
@@ -165,11 +153,7 @@ def _failure_of(error: ShardnetError) -> Failure:
 
 
 def error_of(failure: Failure) -> ShardnetError:
-    """The error that travelled.
-
-    Raises:
-        InvalidEncoding: there is no such error.
-    """
+    """Rebuild the exception that a `Failure` describes. Raise InvalidEncoding if its kind or code is unknown."""
     reason = _REASONS.get(failure.kind, {}).get(failure.code)
     match failure.kind, reason:
         case "InvalidTransaction", TransactionReason():

@@ -1,8 +1,7 @@
-"""What is done to pages of cross-shard receipts on purpose, on networks for development: rules without clock or network.
+"""Fault injection for bundles of cross-shard receipts, without clock or network (docs/guide/fault-injection.md#message-faults).
 
-A page meets the faults of its channel where it leaves the node that has it: on the way from the node's own executor (to
-the node's own destination shard, and from there into gossip), and in the answer to a peer. The core knows nothing of it.
-Source: docs/guide/operating.md, "Message faults".
+A channel's faults apply where a bundle leaves its source: between the local executor and the core (and from there into gossip), and in
+responses to peers. The core is unaware of them.
 """
 
 from __future__ import annotations
@@ -18,59 +17,61 @@ import msgspec
 from primitives.receipts import Bundle, ReceiptForm
 
 FAULTS_MAX = 8
-"""Faults a node has at once; one more is refused."""
+"""Maximum number of bundle faults active on a node. Further ones are rejected."""
 FAULT_SECONDS_MAX = 4000.0
 FAULT_DELAY_MS_MAX = 60_000
 HELD_BUNDLES_MAX = 64
-"""Pages that wait at a node, of all faults; one more is dropped and counted, and asked for again like any lost page."""
+"""Maximum number of bundles held back by all faults together. Further ones are dropped, counted and refetched like lost ones."""
 CORRUPTED_SENT_MAX = 3
-"""Wrong pages that a node tells others under one order, as each costs it ten points at who hears it (p2p/scoring.py): with fewer
-than five no honest peer drops it for longer than the fault lasts. The ones after that it keeps to itself."""
+"""Maximum number of corrupted bundles sent to peers per fault. Further ones are withheld.
+
+Each costs the sender ten penalty points (`p2p.scoring`). Below five, no honest peer drops it for longer than the fault lasts.
+"""
 NONCE_MAX = 2**63 - 1
 _RECEIPT_ID = re.compile("0x[0-9a-f]{64}")
 
 
 class FaultKind(StrEnum):
-    """What is done to a page."""
+    """The way in which a fault tampers with a bundle of receipts."""
 
     HOLD = "hold"
-    """It comes when the fault ends."""
+    """Deliver the bundle when the fault ends."""
     DROP = "drop"
-    """It does not come."""
+    """Discard the bundle."""
     DUPLICATE = "duplicate"
-    """It comes twice."""
+    """Deliver the bundle twice."""
     REORDER = "reorder"
-    """The page after it comes first."""
+    """Deliver the bundle after the next one."""
     DELAY = "delay"
-    """It comes later, and at the fault's end at the latest."""
+    """Deliver the bundle after a delay, or when the fault ends if that is sooner."""
     CORRUPT = "corrupt"
-    """The amount of its first receipt is another."""
+    """Change the amount of the bundle's first receipt."""
 
 
 class FaultSite(StrEnum):
-    """Where a page met a fault."""
+    """The point on a bundle's path at which a fault affected it."""
 
     OWN = "own"
-    """From the node's own executor of the source."""
+    """Between the local executor of the source shard and the core."""
     PUSH = "push"
-    """Into gossip."""
+    """On publication to gossip."""
     ANSWER = "answer"
-    """In the answer to a peer that asked for it."""
+    """In a response to a peer's request."""
 
 
 class BundleFault(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
-    """A fault of one channel; a second one of the same kind and channel takes the first one's place."""
+    """A fault to inject on one channel. It replaces an active fault of the same kind and channel."""
 
     kind: FaultKind
     source: Annotated[int, msgspec.Meta(ge=0, le=2**32 - 1)]
     destination: Annotated[int, msgspec.Meta(ge=0, le=2**32 - 1)]
     seconds: Annotated[float, msgspec.Meta(ge=0, le=FAULT_SECONDS_MAX)]
-    """0: no more."""
+    """Duration of the fault in seconds. 0 ends an active fault."""
     first_nonce: Annotated[int, msgspec.Meta(ge=0, le=NONCE_MAX)] = 0
     last_nonce: Annotated[int, msgspec.Meta(ge=0, le=NONCE_MAX)] = NONCE_MAX
-    """A page is met when it holds a receipt between the two, both included."""
+    """The fault affects bundles that contain a nonce from `first_nonce` to `last_nonce`, inclusive."""
     receipt: str = ""
-    """Only the page with the receipt of this id, written 0x and 64 hex digits in lower case; empty: whichever."""
+    """Restricts the fault to the bundle with this receipt id (0x and 64 lower-case hex digits). Empty matches any bundle."""
     delay_ms: Annotated[int, msgspec.Meta(ge=0, le=FAULT_DELAY_MS_MAX)] = 0
 
     def __post_init__(self) -> None:
@@ -83,12 +84,12 @@ class BundleFault(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 
     @property
     def nonces(self) -> tuple[int, int] | None:
-        """The two nonces; None where it names none."""
+        """The fault's (first, last) nonce range, or None if it is unrestricted."""
         named = (self.first_nonce, self.last_nonce)
         return None if named == (0, NONCE_MAX) else named
 
     def meets(self, bundle: Bundle, form: ReceiptForm) -> bool:
-        """Whether a page is of its channel and among what it names."""
+        """Return whether a bundle matches the fault's channel, nonce range and receipt id."""
         if (bundle.source, bundle.destination) != (self.source, self.destination):
             return False
         end = bundle.first_nonce + len(bundle.receipts)
@@ -98,24 +99,24 @@ class BundleFault(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 
 
 def corrupted(bundle: Bundle) -> Bundle:
-    """The page with another amount in its first receipt: in order, well formed, and not what the source sent."""
+    """Return the bundle with its first receipt's amount changed. It stays well formed, but is not what the source sent."""
     first = bundle.receipts[0]
     return replace(bundle, receipts=(replace(first, amount=first.amount ^ 1), *bundle.receipts[1:]))
 
 
 @dataclass(slots=True)
 class ActiveFault:
-    """A fault that is on at this node."""
+    """A bundle fault that is in effect on this node, with its counters."""
 
     fault: BundleFault
     until: float
-    """Seconds on the clock of whoever began it."""
+    """Expiry time in seconds, on the caller's monotonic clock."""
     margin_seconds: float = 0.0
-    """Of that, after the time that it was begun for."""
+    """Grace period after the requested duration, in seconds. It is included in `until`."""
     met: dict[FaultSite, int] = field(default_factory=dict)
-    """Pages altered, by where."""
+    """Number of bundles affected, by site."""
     told: int = 0
-    """Wrong pages told to others."""
+    """Number of attempts to send a corrupted bundle to peers."""
 
 
 @dataclass(slots=True)
@@ -126,11 +127,11 @@ class _Waiting:
 
 
 Observe = Callable[[str, Mapping[str, str], float], None]
-"""Takes an observation (node/monitoring/metrics.py)."""
+"""A function that records a metric observation: (name, labels, value)."""
 
 
 class BundleFaults:
-    """The faults of one node. Every time is in seconds on one clock that never goes back."""
+    """The active bundle faults of one node, and the bundles that they hold back. Times are seconds on a monotonic clock."""
 
     def __init__(self, form: ReceiptForm, observe: Observe) -> None:
         self._form, self._observe = form, observe
@@ -138,9 +139,9 @@ class BundleFaults:
         self._waiting: list[_Waiting] = []
 
     def begin(self, fault: BundleFault, now: float, margin_seconds: float = 0.0) -> bool:
-        """Begins a fault, or ends the one of its kind and channel if it is for 0 s; False where there are too many.
+        """Start a fault, replacing one of the same kind and channel. A duration of 0 only ends that one. Return False at the limit.
 
-        Where nobody ends it, it lasts `margin_seconds` longer than its time.
+        Unless it is ended explicitly, the fault lasts `margin_seconds` beyond its duration.
         """
         for old in [one for one in self._active if _key(one.fault) == _key(fault)]:
             self._end(old, now)
@@ -152,12 +153,12 @@ class BundleFaults:
         return True
 
     def active(self, now: float) -> list[ActiveFault]:
-        """Those that are on, oldest first; one whose time is over is forgotten."""
+        """Return the active faults, oldest first, and discard the expired ones."""
         self._active = [one for one in self._active if one.until > now]
         return self._active
 
     def own(self, bundle: Bundle, now: float) -> tuple[Bundle, ...]:
-        """What the core gets, now and in this order, in place of a page of the node's own executor."""
+        """Apply faults to a bundle from the local executor. Return the bundles to pass to the core now, in order."""
         active = self._find(bundle, now)
         if active is None:
             return (bundle,)
@@ -182,9 +183,9 @@ class BundleFaults:
         return ()
 
     def answer(self, bundle: Bundle, now: float) -> tuple[Bundle | None, float]:
-        """What a peer is answered in place of a page, None for nothing, and after how many seconds.
+        """Apply faults to a bundle that a peer requested. Return the bundle to send, or None, and the delay in seconds.
 
-        Nothing is kept for a peer, which asks again; and an answer is one page of its own, which nothing can come before.
+        Nothing is held for a peer, because it retries. A response has a single bundle, so it cannot be duplicated or reordered.
         """
         active = self._find(bundle, now)
         if active is None or active.fault.kind in (FaultKind.DUPLICATE, FaultKind.REORDER):
@@ -198,7 +199,7 @@ class BundleFaults:
         return None, 0.0
 
     def may_push(self, bundle: Bundle, now: float) -> bool:
-        """Whether a page goes into gossip. It is what `own` made of it: only of wrong ones there are not to be many."""
+        """Return whether a bundle that came from `own` may be gossiped. Only corrupted bundles are limited."""
         active = self._find(bundle, now)
         if active is None or active.fault.kind is not FaultKind.CORRUPT:
             return True
@@ -206,13 +207,13 @@ class BundleFaults:
         return self._may_send_corrupted(active)
 
     def due(self, now: float) -> list[Bundle]:
-        """Pages that have waited long enough, in the order of their time; they are on their way then."""
+        """Remove and return the held bundles whose release time has come, earliest first."""
         found = sorted((one for one in self._waiting if one.due <= now), key=lambda one: one.due)
         self._waiting = [one for one in self._waiting if one.due > now]
         return [one.bundle for one in found]
 
     def next_due(self) -> float:
-        """When `due` has something; infinite where nothing waits."""
+        """Return the release time of the next held bundle, or infinity if none is held."""
         return min((one.due for one in self._waiting), default=float("inf"))
 
     def _find(self, bundle: Bundle, now: float) -> ActiveFault | None:
@@ -226,7 +227,7 @@ class BundleFaults:
 
     def _wait(self, active: ActiveFault, due: float, bundle: Bundle) -> None:
         if any(one.bundle == bundle for one in self._waiting):
-            return  # asked for again while it waits: it comes once
+            return  # The bundle was requested again while held. Deliver it only once.
         if len(self._waiting) >= HELD_BUNDLES_MAX:
             self._observe("limit_hits", {"limit": "held_bundles_max"}, 1)
             return

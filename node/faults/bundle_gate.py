@@ -1,4 +1,4 @@
-"""The clock behind `node.faults.bundle_faults`: where pages of receipts pass on their way out of a node for development."""
+"""Connects `node.faults.bundle_faults` to the trio clock."""
 
 from __future__ import annotations
 
@@ -11,11 +11,11 @@ from node.faults.bundle_faults import BundleFault, BundleFaults, Observe
 from primitives.receipts import Bundle, ReceiptForm
 
 DELAYED_RESPONSES_MAX = 64
-"""Answers to peers that wait on purpose; one more is answered with nothing, and counted."""
+"""Maximum number of responses to peers that faults delay at once. Further requests get an empty response and are counted."""
 
 
 class BundleGate:
-    """One node's; without an order everything passes as it is."""
+    """Applies injected faults to a node's outgoing receipt bundles. Without an active fault, bundles pass unchanged."""
 
     def __init__(self, form: ReceiptForm, observe: Observe) -> None:
         self._faults, self._observe = BundleFaults(form, observe), observe
@@ -23,23 +23,23 @@ class BundleGate:
         self._delayed = 0
 
     def begin(self, fault: BundleFault, margin_seconds: float = 0.0) -> bool:
-        """See `BundleFaults.begin`; from now on."""
+        """Start a fault now, or end it if its duration is 0. Return False if too many faults are active."""
         is_begun = self._faults.begin(fault, trio.current_time(), margin_seconds)
         self._changed.set()
         return is_begun
 
     def own(self, bundle: Bundle) -> tuple[Bundle, ...]:
-        """See `BundleFaults.own`."""
+        """Apply faults to a bundle from the local executor. Return the bundles to pass to the core now."""
         passed = self._faults.own(bundle, trio.current_time())
         self._changed.set()
         return passed
 
     def may_push(self, bundle: Bundle) -> bool:
-        """See `BundleFaults.may_push`."""
+        """Return whether a bundle may be gossiped under the active faults."""
         return self._faults.may_push(bundle, trio.current_time())
 
     async def answer(self, bundle: Bundle) -> Bundle | None:
-        """See `BundleFaults.answer`; when it is time."""
+        """Apply faults to a bundle that a peer requested, waiting out any delay. Return the bundle to send, or None."""
         told, seconds = self._faults.answer(bundle, trio.current_time())
         if seconds <= 0:
             return told
@@ -54,7 +54,7 @@ class BundleGate:
         return told
 
     async def run(self, release: Callable[[Bundle], Awaitable[None]]) -> None:
-        """Hands over what has waited long enough; until cancelled."""
+        """Pass each held bundle to `release` when it is due, until cancelled."""
         while True:
             self._changed = trio.Event()
             for bundle in self._faults.due(trio.current_time()):
@@ -63,7 +63,7 @@ class BundleGate:
                 await self._changed.wait()
 
     def report(self) -> list[dict[str, Any]]:
-        """The faults that are on, for `/health`: what, of which channel for how long (0: in its margin), and the pages each has met."""
+        """Describe the active faults for `/health`: kind, channel, remaining seconds (0 in the grace period) and bundles affected."""
         now = trio.current_time()
         return [
             {

@@ -1,7 +1,6 @@
-"""Faults on demand, for networks for development: an order in the data folder, and SIGUSR1 to have it carried out.
+"""Fault commands for development networks: a file in the data folder, applied on SIGUSR1 (docs/guide/fault-injection.md#chaos).
 
-Whoever may write into the folder and signal the process may give orders, and nobody else; shardnet/cluster/chaos.py does.
-Source: docs/guide/operating.md, "Chaos".
+Only a user who can write to the folder and signal the process can send commands. `shardnet.cluster.chaos` is the sending side.
 """
 
 from __future__ import annotations
@@ -23,7 +22,7 @@ from primitives.errors import ShardnetError
 from primitives.log_events import LogEvent
 
 ORDER_FILE = "chaos.json"
-"""In the data folder."""
+"""Name of the command file in the data folder."""
 ORDER_BYTES_MAX = 64 * 1024
 SECONDS_MAX = 4000.0
 DELAY_MS_MAX = 60_000
@@ -32,52 +31,52 @@ _LOG = logging.getLogger(__name__)
 
 
 class ChaosCommand(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
-    """What a node is to suffer; a second order about the same thing takes the first one's place."""
+    """A command to inject faults into a node. It replaces an earlier command about the same fault."""
 
     refuse: Annotated[tuple[str, ...], msgspec.Meta(max_length=256)] = ()
-    """Peers that it cuts, and takes nothing from."""
+    """Ids of the peers to disconnect and ban."""
     refuse_seconds: Annotated[float, msgspec.Meta(ge=0, le=SECONDS_MAX)] = 0.0
-    """0: no more."""
+    """Duration of the ban in seconds. 0 lifts it."""
     delay_ms: Annotated[int, msgspec.Meta(ge=0, le=DELAY_MS_MAX)] | None = None
-    """On top, for all that it gossips; None: the order is not about it."""
+    """Extra delay for all outgoing gossip, in milliseconds. None leaves the delay unchanged."""
     delay_seconds: Annotated[float, msgspec.Meta(ge=0, le=SECONDS_MAX)] = 0.0
     bundles: Annotated[tuple[BundleFault, ...], msgspec.Meta(max_length=FAULTS_MAX)] = ()
-    """What happens to pages of receipts; an order with some is about nothing else."""
+    """Faults for receipt bundles. If there are any, the command's ban and delay are ignored."""
     margin_seconds: Annotated[float, msgspec.Meta(ge=0, le=MARGIN_SECONDS_MAX)] = 0.0
-    """How much longer all of it lasts where nobody ends it: whoever gave the order was to do that."""
+    """Grace period after which the faults expire by themselves, in case the command's sender fails to end them."""
 
 
 class Refuser(Protocol):
-    """What cuts peers off."""
+    """The part of the network that can ban peers."""
 
     def ban(self, peer: PeerId, seconds: float) -> bool:
-        """Refuse a peer for so long, counted from now."""
+        """Ban a peer for `seconds` from now."""
         ...
 
     def pardon(self, peer: PeerId) -> None:
-        """Refuse it no more."""
+        """Lift a peer's ban."""
         ...
 
 
 class Delayer(Protocol):
-    """What gossips."""
+    """The part of the core loop that can delay gossip."""
 
     def delay_gossip(self, seconds: float, for_seconds: float) -> None:
-        """Gossip so much later, for so long."""
+        """Delay all outgoing gossip by `seconds` for the next `for_seconds`."""
         ...
 
 
 class Gate(Protocol):
-    """What pages of receipts pass."""
+    """The component that applies faults to receipt bundles."""
 
     def begin(self, fault: BundleFault, margin_seconds: float) -> bool:
-        """Begin a fault, or end it; False where there are too many."""
+        """Start a fault, or end it if its duration is 0. Return False if too many faults are active."""
         ...
 
 
 @dataclass(slots=True)
 class ActiveChaos:
-    """What is on by order, apart from what happens to pages of receipts; times are of one clock that never goes back."""
+    """The injected partition and gossip delay that are in effect. Times are seconds on a monotonic clock."""
 
     refused: tuple[str, ...] = ()
     refused_until: float = 0.0
@@ -87,7 +86,7 @@ class ActiveChaos:
     delayed_margin: float = 0.0
 
     def report(self, now: float) -> list[dict[str, Any]]:
-        """For `/health`, as `BundleGate.report`: what kind, and for how long still; 0 s while only its margin is left."""
+        """Describe the active faults for `/health`, with their remaining seconds (0 during the grace period)."""
         found: list[dict[str, Any]] = []
         if self.refused and now < self.refused_until + self.refused_margin:
             found.append({"kind": "partition", "peers": list(self.refused), "seconds_left": _left(self.refused_until, now)})
@@ -104,7 +103,7 @@ async def serve_commands(
     folder: Path, network: Refuser, loop: Delayer, gate: Gate, active: ActiveChaos, *,
     task_status: TaskStatus[None] = trio.TASK_STATUS_IGNORED,
 ) -> None:  # fmt: skip
-    """Carries out the order in a folder at each SIGUSR1, and removes it; until cancelled."""
+    """Apply and delete the command file in `folder` on each SIGUSR1, until cancelled."""
     with trio.open_signal_receiver(signal.SIGUSR1) as signals:
         task_status.started()
         async for _ in signals:
@@ -112,7 +111,7 @@ async def serve_commands(
 
 
 def apply_command(path: Path, network: Refuser, loop: Delayer, gate: Gate, active: ActiveChaos, now: float) -> None:
-    """Does what an order says; one that makes no sense is logged and removed."""
+    """Read, delete and apply a command file. An invalid command is logged and ignored."""
     try:
         content = path.read_bytes()
         path.unlink()

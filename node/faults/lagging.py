@@ -1,4 +1,4 @@
-"""What a node that lags on purpose (node/faults/personas/) has yet to hear."""
+"""Delays incoming gossip for a persona that lags on purpose."""
 
 from __future__ import annotations
 
@@ -9,21 +9,21 @@ import trio
 from node.core.effects import GossipReceived
 
 DELAYED_GOSSIP_MAX = 1024
-"""Messages that wait to be heard; one more is dropped and counted."""
+"""Maximum number of incoming messages held back. Further ones are dropped and counted."""
 DELAYED_GOSSIP_BYTES_MAX = 32 * 1024 * 1024
 
 
 class DelayedGossip:
-    """Messages of peers that are heard some time after they came, apart from those that the node itself says late."""
+    """Holds back incoming gossip and delivers each message after its delay. Its limits are separate from those of outgoing delays."""
 
     def __init__(self, hear: Callable[[GossipReceived], None], observe: Callable[[str, Mapping[str, str], float], None]) -> None:
         self._hear, self._observe = hear, observe
         self._waiting: dict[int, tuple[GossipReceived, int]] = {}
-        """With the bytes of each, by the number it has."""
+        """Held (message, size in bytes) pairs by sequence number."""
         self._bytes = self._count = 0
 
     def add(self, nursery: trio.Nursery, heard: GossipReceived, size_bytes: int, seconds: float) -> None:
-        """One more message, heard in so many seconds."""
+        """Deliver a message after `seconds`, or drop it if too many are held."""
         if len(self._waiting) >= DELAYED_GOSSIP_MAX or self._bytes + size_bytes > DELAYED_GOSSIP_BYTES_MAX:
             self._observe("limit_hits", {"limit": "heard_late_max"}, 1)
             return
@@ -33,7 +33,7 @@ class DelayedGossip:
         nursery.start_soon(self._wait, self._count, seconds)
 
     def forget(self, author: str | None = None) -> None:
-        """What an author said is not heard any more, since it went; None: what anybody said."""
+        """Discard the held messages of a disconnected peer, or of all peers if `author` is None."""
         for number in [number for number, (heard, _) in self._waiting.items() if author in (None, heard.peer)]:
             self._take(number)
 

@@ -1,1 +1,5 @@
-"""Which shards run at a node, and the genesis file they begin with."""
+"""Startup and storage of the shards that a node hosts.
+
+`genesis` loads the genesis file, and `predeployed` lists the contracts for a new one. `shards` decides which shards are hosted
+permanently, and `folders` deletes the data of dropped shards.
+"""

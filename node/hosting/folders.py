@@ -1,4 +1,4 @@
-"""The folders of shards that a node gives up: each goes as a whole, whatever moment the node ends at."""
+"""Crash-safe removal of the database folders of dropped shards."""
 
 from __future__ import annotations
 
@@ -10,17 +10,17 @@ GONE, LOST = ".gone", ".lost"
 
 
 def remove(folder: Path) -> None:
-    """Removes a shard's folder. What a kill leaves of it has another name, so no node takes it for a database."""
+    """Delete a shard's folder. It is renamed first, so that leftovers from a crash are never opened as a database."""
     shutil.rmtree(_move(folder, GONE), ignore_errors=True)
 
 
 def set_aside(folder: Path) -> None:
-    """Keeps the folder of a shard whose blocks lead here to another state than the recorded one. It may be the last good copy."""
+    """Rename the folder of a shard whose state has diverged from the crosslinked one. It is kept because it may be the last good copy."""
     _move(folder, LOST)
 
 
 def remove_leftovers(data_dir: Path) -> None:
-    """Removes what a kill has left of folders that were being removed."""
+    """Delete the shard folders whose removal was interrupted by a crash."""
     for rest in data_dir.glob(f"shard-*{GONE}"):
         shutil.rmtree(rest, ignore_errors=True)
 

@@ -1,4 +1,4 @@
-"""Reads a genesis file, and holds its accounts against the addresses that belong to the protocol."""
+"""Loads a genesis file and checks that its accounts avoid the protocol's reserved addresses."""
 
 from __future__ import annotations
 
@@ -21,11 +21,7 @@ _RESERVED_SINCE_2: dict[bytes, str] = {
 
 
 def load_genesis(path: Path) -> Genesis:
-    """The genesis in a file, its accounts held against the addresses that belong to the protocol.
-
-    Raises:
-        InvalidGenesis: names the field and what is wrong with it.
-    """
+    """Load and validate a genesis file. Raise InvalidGenesis, naming the field and the problem, if it is invalid."""
     try:
         content = path.read_bytes()
     except OSError as error:
@@ -42,11 +38,7 @@ def load_genesis(path: Path) -> Genesis:
 
 
 def check_accounts(genesis: Genesis) -> None:
-    """Refuses accounts at addresses of the protocol (PROTOCOL 6; EIP-4788, EIP-2935, precompiled contracts).
-
-    Raises:
-        InvalidGenesis: names the account.
-    """
+    """Raise InvalidGenesis if a genesis account has the address of a system contract, a system account or a precompile."""
     reserved = _RESERVED | _RESERVED_SINCE_2 if genesis.parameters.rules.has_staking else _RESERVED
     for i, account in enumerate(genesis.accounts):
         taken = reserved.get(account.address)

@@ -1,4 +1,4 @@
-"""Contracts that tools expect on every chain, and that a new network therefore has in its genesis file."""
+"""Contracts that Ethereum tools expect on every chain. New networks include them in genesis."""
 
 from __future__ import annotations
 
@@ -9,9 +9,9 @@ DETERMINISTIC_DEPLOYER = GenesisAccount(
     nonce=1,
     code=bytes.fromhex("7f" + "ff" * 31 + "e0" + "3601600081602082378035828234f58015156039578182fd5b8082525050506014600cf3"),
 )
-"""Creates a contract with CREATE2 from a salt and its init code: at the same address on every chain. `forge script` uses it for salts.
+"""The standard CREATE2 factory, which `forge script` uses to deploy to the same address on every chain.
 
-The transaction that creates it elsewhere is signed without a chain id, which no shard accepts
+It is predeployed because its usual deployment transaction has no chain id, which shards reject
 (github.com/Arachnid/deterministic-deployment-proxy).
 """
 PREDEPLOYED = (DETERMINISTIC_DEPLOYER,)

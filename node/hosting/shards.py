@@ -1,4 +1,4 @@
-"""Which shards a node runs itself, and what it needs to know of those it does not (PROTOCOL 8)."""
+"""Decides which shards a node hosts, and computes all shards' genesis (docs/reference/protocol/beacon.md#sync-and-restart)."""
 
 from __future__ import annotations
 
@@ -17,12 +17,10 @@ from shard.views import small
 
 
 def hosted_shards(genesis: Genesis, listed: Collection[int] | None, *, has_validators: bool) -> tuple[int, ...]:
-    """The shards a node runs as long as it lives: those its operator lists (None: all), and those its validators always serve.
+    """Return the shards that a node hosts permanently. Raise InvalidConfig if a listed shard does not exist.
 
-    Without sampled committees validators serve every shard. With them, a node follows their seats (node/driver/shard_rotation.py).
-
-    Raises:
-        InvalidConfig: a listed shard is not of this network.
+    A node without validators hosts the `listed` shards (None: all). A node with validators hosts all shards, unless committees are sampled:
+    then only the listed ones are permanent, and `node.driver.shard_rotation` follows the validators' seats.
     """
     count = genesis.parameters.shard_count
     for shard in listed or ():
@@ -37,7 +35,7 @@ def hosted_shards(genesis: Genesis, listed: Collection[int] | None, *, has_valid
 
 
 def genesis_of_shards(genesis: Genesis, heads: Mapping[int, HeadInfo]) -> list[ShardGenesis]:
-    """Block 0 of every shard: from the executors of the hosted ones, else made in memory and forgotten again."""
+    """Return every shard's genesis block and supply. Hosted shards use `heads`; the others are computed in memory."""
     return [_of_head(heads.get(shard) or _make_head(genesis, shard)) for shard in range(genesis.parameters.shard_count)]
 
 

@@ -1,4 +1,4 @@
-"""Metrics of the economy, in floating-point numbers: `beacon_getEconomy` has exact ones."""
+"""Staking and treasury metrics. They are floats; `beacon_getEconomy` returns exact values."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from consensus.economy.records import Validator
 
 
 def economy_families(state: BeaconState) -> Iterator[GaugeMetricFamily]:
-    """What a scrape says of stakes and of the last epoch. On networks without an economy nothing is delegated, and nothing flows."""
+    """Yield gauges for stakes, the treasury and the last epoch's flows. Without staking, delegations and flows are 0."""
     flows = GaugeMetricFamily("shardnet_epoch_flow_wei", "Wei moved in the last epoch, by flow.", labels=("flow",))
     for name, place in FLOW_INDEX.items():
         flows.add_metric((name,), state.economy.last_accounts.flows[place] if isinstance(state, StakedState) else 0)

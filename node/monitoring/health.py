@@ -1,4 +1,4 @@
-"""What /health says besides whether the node is well (docs/guide/operating.md, "Health")."""
+"""The informational fields of the `/health` response (docs/guide/operating.md#health)."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from node.faults.chaos import ActiveChaos
 
 
 def health_fields(core: Core, gate: BundleGate | None, active: ActiveChaos, joining: Mapping[int, Progress]) -> dict[str, Any]:
-    """The faults that are on, channels that wait for receipts that this node lacks, and shards on their way here: none makes it unwell."""
+    """Return running state syncs, injected faults and channels with missing receipts. None of these makes the node unhealthy."""
     return {
         "joining": [
             {"shard": shard, "height": progress.height, "percent": int(100 * progress.share), "nodes": progress.nodes}

@@ -1,7 +1,7 @@
-"""Logs: an event name and key=value fields, or one JSON object a line; to standard error, or to a file of bounded size.
+"""Log output as text or JSON lines, to standard error or a rotating file (docs/guide/operating.md#logs).
 
-Lines go through a queue to a thread of their own: whoever logs never waits for a disk. Whatever else the process and its
-executors print (a traceback, a C library's complaint) is taken up line by line and goes the same way.
+A background thread writes the lines, so logging never waits for the disk. Anything else that the process or its executors print, such as
+a traceback or a C library's warning, is captured line by line and logged too.
 """
 
 from __future__ import annotations
@@ -24,20 +24,20 @@ from primitives.errors import UserError
 from primitives.log_events import LogEvent
 
 QUEUE_LINES_MAX = 10_000
-"""Lines that wait for the disk; those that find no room there or on it are dropped, and counted under this limit's name."""
+"""Capacity of the log queue. Lines that fit neither in the queue nor on the disk are dropped and counted."""
 BATCH_LINES_MAX = 256
-"""Lines written at once."""
+"""Maximum number of log lines per write."""
 TEXT_CHARACTERS_MAX = 64 * 1024
-"""Of a message, and of an exception; what is longer is cut."""
+"""Length at which a log line's text, a field value or a traceback is truncated."""
 OUTPUT_LINE_BYTES_MAX = 4 * 1024
-"""Of a line that something else than the logger prints; what is longer is cut into more lines."""
+"""Length at which captured output without a newline is split into another log line."""
 EXIT_BUG = 70
 CLOSE_TIMEOUT_SECONDS = 1.0
-"""For what is queued to be written at the end."""
+"""Time to wait for queued log lines to be written at shutdown."""
 _LOG = logging.getLogger("shardnet.chain")
 _OUTPUT = logging.getLogger("shardnet.output")
 _QUIET = ("libp2p", "multiaddr", "noiseprotocol", "async_service", "anyio", "eth")
-"""Libraries that log for their own authors; their warnings and worse stay."""
+"""Noisy libraries, whose records are logged only at level error and above."""
 _RESERVED_KEYS = frozenset({"time", "level", "logger", "event", "exception"})
 """JSON keys that only the formatter sets. A field with such a name gets the prefix `field_`."""
 _EXACT_INTEGER_LIMIT = 10**15
@@ -112,58 +112,47 @@ def _needs_message(value: object) -> bool:
 
 
 class Sink(Protocol):
-    """Where lines end up."""
+    """A destination for encoded log lines."""
 
     def write(self, data: bytes) -> None:
-        """Writes whole lines.
-
-        Raises:
-            OSError: they were not written, or not all.
-        """
+        """Write complete lines. Raise OSError if not all of them were written."""
         ...
 
     def close(self) -> None:
-        """After the last line."""
+        """Release the destination after the last line."""
         ...
 
 
 class StreamSink:
-    """A file descriptor that is open already, and stays so."""
+    """A log sink that writes to an open file descriptor and never closes it."""
 
     def __init__(self, descriptor: int) -> None:
         self._descriptor = descriptor
 
     def write(self, data: bytes) -> None:
-        """See `Sink`."""
         while data:
             data = data[os.write(self._descriptor, data) :]
 
     def close(self) -> None:
-        """See `Sink`."""
+        """Leave the descriptor open."""
 
 
 class RotatingFile:
-    """A file that is set aside as `.1`, and `.1` as `.2`, before it grows over its limit; the oldest is deleted.
-
-    Raises:
-        OSError: the file cannot be opened.
-    """
+    """A log file that rotates to `.1`, `.2` and so on before it exceeds its size limit. Raises OSError if it cannot be opened."""
 
     def __init__(self, path: Path, bytes_max: int, files_max: int) -> None:
-        """`bytes_max` of each file, `files_max` with the one that is written."""
+        """`bytes_max` limits each file. `files_max` counts the current file too; older ones are deleted."""
         self._path, self._bytes_max, self._files_max = path, bytes_max, files_max
         path.parent.mkdir(parents=True, exist_ok=True)
         self._open()
 
     def write(self, data: bytes) -> None:
-        """See `Sink`."""
         if self._size > 0 and self._size + len(data) > self._bytes_max:
             self._rotate()
         self._size += len(data)
         StreamSink(self._descriptor).write(data)
 
     def close(self) -> None:
-        """See `Sink`."""
         os.close(self._descriptor)
 
     def _open(self) -> None:
@@ -171,7 +160,7 @@ class RotatingFile:
         self._size = os.fstat(self._descriptor).st_size
 
     def _rotate(self) -> None:
-        # what was kept under another setting goes too
+        # Also delete files left over from a higher `files_max`.
         for path in rotated(self._path)[self._files_max - 1 :]:
             path.unlink(missing_ok=True)
         for number in range(self._files_max - 1, 0, -1):
@@ -186,25 +175,25 @@ class RotatingFile:
 
 
 def aside(path: Path, number: int) -> Path:
-    """Where a log's n-th last part is."""
+    """Return the path of a log's rotated file with this number. 1 is the newest."""
     return path.with_name(f"{path.name}.{number}")
 
 
 def rotated(path: Path) -> list[Path]:
-    """The parts of a log that were set aside, youngest first."""
+    """Return the paths of a log's rotated files, newest first."""
     prefix = path.name + "."
     numbers = (entry.name.removeprefix(prefix) for entry in path.parent.glob(prefix + "*"))
     return [aside(path, number) for number in sorted(int(text) for text in numbers if text.isdecimal())]
 
 
 class QueuedLines(logging.Handler):
-    """Formats where the event happens, and leaves the writing to a thread."""
+    """A non-blocking log handler: it formats records in the calling thread and writes them in a background thread."""
 
     def __init__(self, formatter: logging.Formatter, sink: Sink) -> None:
         super().__init__()
         self.setFormatter(formatter)
         self.on_drop: Callable[[str], None] = lambda limit: None
-        """Told of the limit's name for each line that finds no room; may be called from any thread."""
+        """Callback that receives the limit's name for each dropped line. It may be called from any thread."""
         self._sink = sink
         self._queue: queue.Queue[str | None] = queue.Queue(QUEUE_LINES_MAX)
         self._dropped = 0
@@ -213,14 +202,14 @@ class QueuedLines(logging.Handler):
         self._thread.start()
 
     def emit(self, record: logging.LogRecord) -> None:
-        """Queues a line, or drops it."""
+        """Queue a formatted record, or drop it if the queue is full."""
         try:
             self._queue.put_nowait(self.format(record))
         except queue.Full:
             self._count_dropped(1)
 
     def finish(self) -> None:
-        """Writes what is queued, as far as `CLOSE_SECONDS_MAX` allow, and closes the sink."""
+        """Flush the queue and close the sink, giving up after `CLOSE_TIMEOUT_SECONDS`."""
         try:
             self._queue.put(None, timeout=CLOSE_TIMEOUT_SECONDS)
         except queue.Full:
@@ -245,7 +234,7 @@ class QueuedLines(logging.Handler):
         try:
             self._sink.write("".join(line + "\n" for line in lines).encode(errors="replace"))
         except OSError:
-            # a full disk: the node goes on, and says what is missing once there is room again
+            # The disk is probably full. Keep running, and report the dropped lines once writing succeeds again.
             self._count_dropped(len(lines) - bool(dropped))
         else:
             self._count_dropped(-dropped)
@@ -258,7 +247,7 @@ class QueuedLines(logging.Handler):
 
 
 class _Capture:
-    """Takes up what is printed to standard output and standard error, line by line, for the log."""
+    """Redirects standard output and standard error into the log, line by line."""
 
     def __init__(self) -> None:
         sys.stdout.flush()
@@ -274,7 +263,7 @@ class _Capture:
         self._thread.start()
 
     def end(self) -> None:
-        """Gives the descriptors back; what was printed until now is in the log."""
+        """Restore standard output and standard error, and wait until the captured output is logged."""
         sys.stdout.flush()
         sys.stderr.flush()
         for descriptor, saved in zip((1, 2), self.saved, strict=True):
@@ -305,17 +294,9 @@ def _log_output(line: bytes) -> None:
 
 @contextmanager
 def logging_to(level: str, log_format: str, file: Path | None, bytes_max: int, files_max: int) -> Iterator[QueuedLines]:
-    """Logs as told while it is open; a bug that leaves it is logged, and ends the process with `EXIT_BUG`.
+    """Set up logging for the duration of the context. An unexpected exception is logged, and exits with `EXIT_BUG`.
 
-    Args:
-        level: `debug`, `info`, `warning` or `error`.
-        log_format: `text` or `json`.
-        file: where to; None: standard error.
-        bytes_max: of the file, before it is set aside.
-        files_max: how many are kept, with the one that is written.
-
-    Raises:
-        OSError: the file cannot be opened.
+    `file` is None for standard error. It rotates at `bytes_max`, keeping `files_max` files. Raise OSError if it cannot be opened.
     """
     with ExitStack() as stack:
         rotating = None if file is None else RotatingFile(file, bytes_max, files_max)
@@ -329,7 +310,7 @@ def logging_to(level: str, log_format: str, file: Path | None, bytes_max: int, f
             logging.getLogger(name).setLevel(logging.ERROR)
         capture.start()
         stack.callback(capture.end)
-        # no thread writes after a crash of the interpreter: that goes where standard error went before
+        # No thread can write after an interpreter crash, so that report goes to the original standard error.
         faulthandler.enable(capture.saved[1])
         stack.callback(faulthandler.disable)
         try:

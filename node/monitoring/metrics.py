@@ -1,6 +1,6 @@
-"""Metrics of one node: a registry of its own, so that many nodes can live in one process (docs/reference/metrics.md says which to watch).
+"""Prometheus metrics (docs/reference/metrics.md). Each node has its own registry, so several can share a process.
 
-Counters and histograms are fed by `Observe`; what is a state of the core is read off it at each scrape.
+Observations feed the counters and histograms. Gauges are read from the core at each scrape.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ _SECONDS = (0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.0, 4.0, 8.0, 16.0, 
 
 @dataclass(frozen=True, slots=True)
 class CounterField:
-    """A counter: the observation that feeds it, and its labels among the observation's."""
+    """Definition of a Prometheus counter: the observation that increments it, and the observation's labels that it keeps."""
 
     observation: str
     name: str
@@ -142,19 +142,19 @@ COUNTERS = (
 )
 VIEW_OUTCOMES = ("notarized", "nullified", "finalized")
 LIMIT_OBSERVATIONS = ("simplex_limit_hits_total", "p2p_limit_hits", "transaction_dropped")
-"""Other observations that count under the same metric, by their label `limit`."""
+"""Observations that count toward `shardnet_limit_hits`, by their `limit` label."""
 STATES = frozenset({"simplex_view", "p2p_peers"})
-"""Observations of a state, which the collector reads off the core itself."""
+"""Observations without a metric of their own, because a gauge reads the same state at each scrape."""
 
 
 class NodeMetrics:
-    """Takes observations, renders a scrape."""
+    """A node's Prometheus metrics: records observations and renders scrapes."""
 
     def __init__(self, core: Core) -> None:
         disable_created_metrics()  # type: ignore[no-untyped-call]
         self.registry = CollectorRegistry()
         self.peers: Callable[[], int] = lambda: 0
-        """Connected peers; set once the network is there."""
+        """Returns the number of connected peers. Set once the network exists."""
         parameters = core.context.parameters
         topics = topics_of(parameters.shard_count, parameters.rules_version)
         self._topics = {topic.name(core.context.genesis.root): f"{topic.kind}/{topic.chain}" for topic in topics}
@@ -182,7 +182,7 @@ class NodeMetrics:
             registry=self.registry,
         )
         self._calls_by_labels: dict[tuple[str, str], Counter] = {}
-        """Of `_calls`, what has been counted already: looking it up by its labels takes longer than counting."""
+        """Cache of `_calls` counters by (method, outcome). Prometheus's label lookup costs more than the increment."""
         self._connections = 0
         self._core, self.pending_receipts, self.usage = core, PendingReceipts(), UsageCollector()
         for shard in core.shards:
@@ -198,11 +198,11 @@ class NodeMetrics:
 
     @property
     def open_connections(self) -> int:
-        """Open JSON-RPC connections."""
+        """Number of open JSON-RPC connections."""
         return self._connections
 
     def observe(self, name: str, labels: Mapping[str, str], value: float) -> None:
-        """Takes one observation of the core, the network or the loop."""
+        """Log an observation from the core, the network or the driver, and update its metric."""
         log_observation(name, labels)
         if name in self._counters:
             field, counter = self._counters[name]
@@ -226,38 +226,38 @@ class NodeMetrics:
             assert name in STATES, f"observation {name} has no metric"
 
     def update_pending_receipts(self) -> None:
-        """Looks at what the newest final beacon block records of receipts."""
+        """Update the ages of undelivered receipts from the latest final beacon state."""
         state = self._core.beacon.final_state
         self.pending_receipts.note(state)
 
     def request(self, method: str, outcome: str) -> None:
-        """See `node.backend.interface.RpcObserver`."""
+        """Count a finished JSON-RPC call."""
         counter = self._calls_by_labels.get((method, outcome))
         if counter is None:
             counter = self._calls_by_labels[method, outcome] = self._calls.labels(method, outcome)
         counter.inc()
 
     def limit_hit(self, limit: str) -> None:
-        """See `node.backend.interface.RpcObserver`."""
+        """Count a hit of the named limit."""
         self._counters["limit_hits"][1].labels(limit).inc()
 
     def connections(self, open_now: int) -> None:
-        """See `node.backend.interface.RpcObserver`."""
+        """Record the number of open JSON-RPC connections."""
         self._connections = open_now
 
     def render(self) -> bytes:
-        """The text exposition format."""
+        """Return all metrics in the Prometheus text format."""
         return generate_latest(self.registry)
 
 
 class _CoreCollector(Collector):
-    """Gauges read off the core at each scrape."""
+    """Collects gauges from the core's state at each scrape."""
 
     def __init__(self, core: Core, metrics: NodeMetrics) -> None:
         self._core, self._metrics = core, metrics
 
     def collect(self) -> Iterator[GaugeMetricFamily]:
-        """Heads, pools, receipts in flight, supply, peers."""
+        """Yield gauges for heads, pools, undelivered receipts, the economy and connections."""
         core, state = self._core, self._core.beacon.final_state
         self._metrics.update_pending_receipts()
         heads = GaugeMetricFamily("shardnet_head_height", "Height of a chain's newest block, by tag.", labels=("chain", "tag"))

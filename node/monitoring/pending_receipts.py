@@ -1,4 +1,4 @@
-"""Since when the oldest receipt of each channel waits to be taken in, as far as this node has seen final beacon blocks."""
+"""Tracks the age of each channel's oldest undelivered receipt, from the final beacon states that this node has seen."""
 
 from __future__ import annotations
 
@@ -8,17 +8,17 @@ from itertools import permutations
 from consensus.beacon.state import BeaconState
 
 MARKS_MAX = 1024
-"""Of each channel: beacon blocks that recorded receipts which still wait. Beyond it, younger receipts count as old as the last mark."""
+"""Maximum number of timestamps kept per channel. Beyond it, newer receipts share the last timestamp."""
 
 
 class PendingReceipts:
-    """Remembers which final beacon block recorded which receipts as sent."""
+    """Records when the beacon chain first saw each channel's undelivered receipts, to report their age."""
 
     def __init__(self) -> None:
         self._marks: dict[tuple[int, int], deque[tuple[int, int]]] = {}
 
     def note(self, state: BeaconState) -> None:
-        """Takes in a final beacon state, not older than the one before."""
+        """Update the timestamps from a final beacon state, which must not be older than the previous one."""
         for source, destination in permutations(range(state.beacon + 1), 2):
             sent, taken = state.recorded_out(source, destination).count, state.recorded_in(source, destination).count
             marks = self._marks.get((source, destination))
@@ -33,6 +33,6 @@ class PendingReceipts:
                 marks.append((sent, at))
 
     def oldest_seconds(self, source: int, destination: int, now: float) -> float:
-        """Age of the oldest receipt that waits, by the time of the beacon block that recorded it; 0 when none waits."""
+        """Return the seconds since the beacon chain recorded a channel's oldest undelivered receipt, or 0 if there is none."""
         marks = self._marks.get((source, destination))
         return max(0.0, now - marks[0][1]) if marks else 0.0

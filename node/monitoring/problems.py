@@ -1,4 +1,4 @@
-"""Tells the log what /health reports, for those who look there first."""
+"""Logs the problems that `/health` reports, for operators who check the log first."""
 
 from __future__ import annotations
 
@@ -12,17 +12,17 @@ from primitives.log_events import LogEvent
 
 POLL_SECONDS = 5.0
 REPEAT_SECONDS = 60.0
-"""For which a problem that lasts is not logged again."""
+"""Interval at which an ongoing problem is logged again."""
 _LOG = logging.getLogger("shardnet.node")
 _DURATION = re.compile(r"\d+ s\b")
 
 
 async def log_problems(health: Callable[[], list[str]]) -> None:
-    """Logs each problem when it begins, once a minute while it lasts, and when it is over."""
+    """Log each health problem when it starts, once a minute while it lasts, and when it ends."""
     logged: dict[str, float] = {}
-    """When each problem was logged last, by `_kind`."""
+    """Time at which each problem was last logged, keyed by `_kind`."""
     last: dict[str, str] = {}
-    """Each problem as it was found last."""
+    """Latest text of each problem, keyed by `_kind`."""
     while True:
         await trio.sleep(POLL_SECONDS)
         now, found = trio.current_time(), {_kind(problem): problem for problem in health()}
@@ -37,5 +37,5 @@ async def log_problems(health: Callable[[], list[str]]) -> None:
 
 
 def _kind(problem: str) -> str:
-    """A problem without how long it has lasted, and without what is added after a semicolon while it lasts."""
+    """Return a stable key for a problem: its text without durations and without anything after a semicolon."""
     return _DURATION.sub("", problem).partition(";")[0]

@@ -1,4 +1,4 @@
-"""What the executor processes use, read from the system at each scrape."""
+"""Resource usage metrics of the executor processes, read at each scrape."""
 
 from __future__ import annotations
 
@@ -11,26 +11,25 @@ from prometheus_client.registry import Collector
 
 
 class ExecutorProcess(Protocol):
-    """An executor that has a process of its own."""
+    """An executor that runs in its own process."""
 
     restarts: int
-    """Times it was lost and came back."""
+    """Number of times the process has been restarted."""
 
     @property
     def process_id(self) -> int | None:
-        """None while there is none."""
+        """The executor's process id, or None while it is not running."""
         ...
 
 
 class UsageCollector(Collector):
-    """CPU time, memory and restarts of each executor process; a process that is away has no sample."""
+    """Collects CPU time, memory and restarts of each executor process. A stopped process reports only restarts."""
 
     def __init__(self) -> None:
         self.executors: Mapping[int, ExecutorProcess] = {}
-        """By shard; set once they are started."""
+        """The executors to measure, by shard. Set once they have started."""
 
     def collect(self) -> Iterator[CounterMetricFamily | GaugeMetricFamily]:
-        """See prometheus_client."""
         cpu = CounterMetricFamily("shardnet_executor_cpu_seconds", "CPU time of an executor process.", labels=("shard",))
         memory = GaugeMetricFamily("shardnet_executor_resident_memory_bytes", "Resident memory of an executor process.", labels=("shard",))
         restarts = CounterMetricFamily("shardnet_executor_restarts", "Restarts of an executor process.", labels=("shard",))

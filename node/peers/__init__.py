@@ -1,1 +1,12 @@
-"""What nodes ask one another: blocks, receipts, addresses and calls for shards hosted elsewhere."""
+"""The node's request-response protocols with its peers, on top of `p2p`.
+
+`node.peers.serving.Server` handles all incoming requests: status, blocks, certificates and receipts, and state sync through
+`sync_serving`. `discovery` exchanges the peer addresses that `addresses` keeps. `forwarding` sends JSON-RPC calls for shards hosted
+elsewhere to a peer, and serves such calls for others.
+
+Invariants:
+
+- An empty response means "not available here", and the requester tries another peer.
+- Responses have bounded size, and a peer that sends a malformed one is penalized.
+- Only crosslinked receipts are served, because others may still be undone.
+"""

@@ -1,10 +1,10 @@
-"""Addresses of nodes: which are told to a peer that asks, and which of those that peers tell are dialled (PROTOCOL 8).
+"""Peer exchange rules: which addresses to share, and which received ones to dial (docs/reference/protocol/beacon.md#sync-and-restart).
 
-A node tells the port it listens on; its host is what its connection shows, so that nobody can send others to a stranger's host
-by announcing it as its own, and a node need not know the address under which others see it.
+A node announces only its port; its host is taken from the connection. So no node can direct others to a third party by claiming its
+address, and none needs to know its own public address.
 
-Nothing is told that its hearer would have to hold against us: one check decides what is told and what is believed. Nor does
-anybody far away send this node to addresses that only its own surroundings have.
+The same check filters shared and received addresses, so sharing never earns a penalty. A remote peer cannot make this node dial
+loopback or private addresses.
 """
 
 from __future__ import annotations
@@ -21,60 +21,56 @@ from primitives.errors import EncodingReason, InvalidEncoding
 
 PORT_MAX = 65_535
 LEARNED_PEER_TIMEOUT_SECONDS = 120.0
-"""How long a peer that others told of is dialled in vain before its place is given away."""
+"""Time after which an unreachable discovered peer is forgotten, freeing its slot."""
 
 
 _IpAddress = ipaddress.IPv4Address | ipaddress.IPv6Address
 
 
 class Reach(IntEnum):
-    """From where an address can be reached; each is of use to those within it."""
+    """The scope from which an IP address is reachable, from narrowest to widest."""
 
     MACHINE = 0
-    """This one alone."""
+    """Reachable only from the same machine (loopback)."""
     SITE = 1
-    """A private network."""
+    """Reachable only within a private network."""
     WORLD = 2
 
 
 class Connections(Protocol):
-    """What is asked of the network; `p2p.adapter.host.Network` is it."""
+    """The network operations that the address book needs. `p2p.adapter.host.Network` implements them."""
 
     def peers(self) -> list[PeerId]:
-        """The connected peers."""
+        """Return the connected peers."""
         ...
 
     def address_of(self, peer: PeerId) -> str | None:
-        """IP address of a connected peer."""
+        """Return a peer's IP address, or None if it is not connected."""
         ...
 
     def learn(self, address: PeerAddress) -> bool:
-        """Dial a peer from now on; False where it is already, or there is no room."""
+        """Start dialling a discovered peer. Return False if it is already known or there is no free slot."""
         ...
 
     def unlearn(self, peer: PeerId) -> None:
-        """Dial it no more."""
+        """Stop dialling a discovered peer."""
         ...
 
 
 class AddressBook:
-    """Who listens where, as far as this node was told."""
+    """The known listening addresses of peers: configured, announced and discovered."""
 
     def __init__(self, network: Connections, kept: Iterable[PeerAddress], check_peer_id: Callable[[str], PeerId]) -> None:
-        """`kept` are the peers of the configuration; `check_peer_id` raises InvalidEncoding for what can be no node's name."""
+        """`kept` lists the configured peers. `check_peer_id` raises InvalidEncoding for an invalid peer id."""
         self._network, self._check_peer_id = network, check_peer_id
         self._ports = {address.peer_id: address.port for address in kept}
         self._announced: dict[PeerId, int] = {}
         self._learned: dict[PeerId, tuple[PeerAddress, float]] = {}
-        """With the time at which each was last connected, or was learned."""
+        """Discovered peers, each with the time at which it was last connected or first learned."""
         self._turn = 0
 
     def announce(self, peer: PeerId, port: int) -> None:
-        """A connected peer says on which port it listens.
-
-        Raises:
-            InvalidEncoding: there is no such port.
-        """
+        """Record the listening port that a connected peer announced. Raise InvalidEncoding if the port is out of range."""
         if port > PORT_MAX:
             raise InvalidEncoding(EncodingReason.MALFORMED, f"port {port}")
         connected = set(self._network.peers())
@@ -83,7 +79,7 @@ class AddressBook:
             self._announced[peer] = port
 
     def known(self, requester: PeerId) -> KnownPeers:
-        """What `asker` is told: connected peers that listen somewhere it may reach, others first the next time."""
+        """Return the addresses of connected peers that `requester` can reach. The order rotates with each call."""
         reach, peers = _reach_of(self._network.address_of(requester)), self._network.peers()
         self._turn += 1
         start = self._turn % len(peers) if peers else 0
@@ -92,7 +88,7 @@ class AddressBook:
         return KnownPeers(tuple(itertools.islice(usable, PEERS_PER_RESPONSE_MAX)))
 
     def _row(self, peer: PeerId) -> KnownPeer | None:
-        """Where a connected peer listens; None where that is not known, or nothing that anybody would take from us."""
+        """Return a connected peer's listening address, or None if it is unknown or other nodes would reject it."""
         port, host = self._ports.get(peer) or self._announced.get(peer), self._network.address_of(peer)
         if port is None or host is None:
             return None
@@ -102,12 +98,9 @@ class AddressBook:
             return None
 
     def learn(self, source: PeerId, answer: KnownPeers, now_seconds: float) -> bool:
-        """Dials those of a peer's addresses that are new, while there is room; whether there were any.
+        """Dial the new addresses in a peer's response while there are free slots. Return whether any was added.
 
-        A row that is none is passed over, and so is one of a network nearer than the teller is.
-
-        Raises:
-            InvalidEncoding: no row is one.
+        Skip invalid addresses, and those with a narrower reach than the responding peer's. Raise InvalidEncoding if all are invalid.
         """
         addresses = self._usable(answer)
         if answer.peers and not addresses:
@@ -130,7 +123,7 @@ class AddressBook:
         return bool(taken)
 
     def expire(self, now_seconds: float) -> None:
-        """Gives up learned peers that could not be reached for long."""
+        """Forget discovered peers that have been unreachable for too long."""
         connected = set(self._network.peers())
         for peer, (address, since) in list(self._learned.items()):
             if peer in connected:
@@ -140,11 +133,11 @@ class AddressBook:
                 self._network.unlearn(peer)
 
     def encode(self) -> bytes:
-        """The learned addresses, for the next start."""
+        """Encode the discovered addresses, to store them for the next start."""
         return KnownPeers(tuple(_row_of(address) for address, _ in self._learned.values())).encode()
 
     def restore(self, stored: bytes, now_seconds: float) -> None:
-        """Dials what `encode` gave before a restart."""
+        """Dial the addresses that `encode` stored before a restart."""
         self._dial(self._usable(KnownPeers.decode(stored)), now_seconds)
 
     def _check(self, known: KnownPeer) -> PeerAddress:
@@ -163,18 +156,18 @@ def _row_of(address: PeerAddress) -> KnownPeer:
 
 
 def _ip(text: str) -> _IpAddress:
-    """An address, IPv4 where it is one written as IPv6; ValueError for what is none."""
+    """Parse an IP address, converting IPv4-mapped IPv6 to IPv4. Raise ValueError if it is invalid."""
     address = ipaddress.ip_address(text)
     return getattr(address, "ipv4_mapped", None) or address
 
 
 def _is_unusable(address: _IpAddress) -> bool:
-    is_reserved = address.is_reserved and not address.is_loopback  # the library counts ::1 among the reserved
+    is_reserved = address.is_reserved and not address.is_loopback  # The library counts ::1 as reserved.
     return address.is_unspecified or address.is_multicast or address.is_link_local or is_reserved
 
 
 def _reach_of(host: str | None) -> Reach:
-    """Of the address of a connection; without one the peer may be anywhere."""
+    """Return the reach of a host's IP address. An unknown host counts as public."""
     address = None if host is None else _ip(host)
     if address is None or address.is_global:
         return Reach.WORLD
@@ -182,7 +175,7 @@ def _reach_of(host: str | None) -> Reach:
 
 
 def announced_port(listen_host: str, port: int, peer_host: str | None) -> int:
-    """The port a node tells a peer at `peer_host`; 0 where that cannot reach what listens on this machine alone."""
+    """Return the port to announce to a peer, or 0 if this node listens only on loopback and the peer is remote."""
     is_local = listen_host == "localhost" or (_is_ip(listen_host) and _reach_of(listen_host) is Reach.MACHINE)
     return 0 if is_local and _reach_of(peer_host) is not Reach.MACHINE else port
 

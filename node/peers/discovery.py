@@ -1,4 +1,4 @@
-"""Finding more peers than the configuration names: each connected one is asked whom it knows, and told where this node listens."""
+"""Peer discovery: requests known addresses from connected peers, and announces this node's port to them."""
 
 from __future__ import annotations
 
@@ -16,17 +16,17 @@ from p2p.network import PeerId, RequestFailed
 from primitives.errors import InvalidEncoding, Reason
 
 PEERS_SOUGHT = 8
-"""Connections below which peers are asked again and again."""
+"""Target number of connections. Below it, peers are polled repeatedly for more addresses."""
 ROUND_SECONDS = 1.0
-"""Between two looks at who is connected."""
+"""Interval between discovery rounds."""
 ASK_AGAIN_SECONDS = 10.0
-"""After which the same peer is asked once more, while too few are connected."""
+"""Interval at which the same peer is polled for addresses while the node has too few connections."""
 ASKED_PER_ROUND_MAX = 4
 REQUEST_TIMEOUT_SECONDS = 6.0
 
 
 class Discovery:
-    """Asks, believes within bounds, and remembers for the next start."""
+    """Polls connected peers for addresses, dials new ones, and stores them for the next start."""
 
     def __init__(
         self,
@@ -40,7 +40,7 @@ class Discovery:
         self._asked: dict[PeerId, float] = {}
 
     async def run(self) -> None:
-        """Until cancelled."""
+        """Dial the stored addresses, then run discovery rounds until cancelled."""
         stored = self._store.read(LEARNED_PEERS_KEY)
         if stored is not None:
             self._book.restore(stored, trio.current_time())

@@ -1,6 +1,6 @@
-"""JSON-RPC between nodes: calls for a shard that this node does not host go to a peer that does, over libp2p (PROTOCOL 8).
+"""Forwards JSON-RPC calls for shards not hosted here to peers, over libp2p (docs/reference/protocol/beacon.md#sync-and-restart).
 
-Whoever answers is not trusted with anything but the answer: its form is checked, and the next peer is asked where it is wrong.
+A peer is trusted only for the content of its response. The form is validated, and a malformed response moves on to the next peer.
 """
 
 from __future__ import annotations
@@ -26,36 +26,36 @@ from primitives.errors import EncodingReason, InvalidEncoding, Reason
 from primitives.hashing import keccak256
 
 CALLS_PER_REQUEST_MAX = 100
-"""Calls of one batch that travel together."""
+"""Maximum number of JSON-RPC calls in one forwarded request."""
 FORWARDED_MAX = 64
-"""Requests passed on at once."""
+"""Maximum number of forwarded requests in flight."""
 FORWARDED_PER_PEER_MAX = 8
-"""Requests at once with one peer; half of what the network allows, so that there is always room for blocks."""
+"""Maximum number of forwarded requests in flight per peer. It is half the network's limit, leaving room for block requests."""
 SERVED_MAX = 64
-"""Requests of peers that are answered at once."""
+"""Maximum number of requests forwarded by peers that this node serves at once."""
 SERVED_PER_PEER_MAX = 8
 PEERS_TRIED_MAX = 3
 HISTORIES_TRIED_MAX = 8
-"""Peers asked besides the first for what is older than its history."""
+"""Maximum number of further peers to try when the first one lacks the requested history."""
 RESPONSE_TIMEOUT_SECONDS = 10.0
-"""For one peer to answer; a simulated call may take it five, and `SERVED_BATCH_SECONDS_MAX` those before it."""
+"""Timeout for a peer's response. It covers the peer's time limit for a batch, plus five seconds for a last simulated call."""
 MESSAGE_CHARACTERS_MAX = 4096
-"""Of an error that is passed on; the rest is cut off."""
+"""Length at which a peer's error message is truncated."""
 RESPONSE_NESTING_MAX = 2048
-"""Levels of arrays and objects in an answer: the decoder recurses, and the stack must not end first."""
+"""Maximum JSON nesting depth of a peer's response. The decoder recurses, so this prevents a stack overflow."""
 
 Observe = Callable[[str, Mapping[str, str], float], None]
 
 
 class PeerNetwork(Protocol):
-    """What is asked of the network; `p2p.adapter.host.Network` is it."""
+    """The network operations that forwarding needs. `p2p.adapter.host.Network` implements them."""
 
     def peers(self) -> list[PeerId]:
-        """The connected peers."""
+        """Return the connected peers."""
         ...
 
     async def request(self, peer: PeerId, payload: bytes, timeout_s: float) -> bytes:
-        """One request; raises RequestFailed."""
+        """Send a request to a peer and return its response. Raise RequestFailed on failure."""
         ...
 
 
@@ -73,7 +73,7 @@ class _Response(msgspec.Struct, forbid_unknown_fields=True):
 
 
 class _Refusal(msgspec.Struct, forbid_unknown_fields=True):
-    """The answer to a request that did not get as far as its calls: its users asked what no node answers."""
+    """A JSON-RPC error response that rejects a whole batch before any of its calls ran."""
 
     jsonrpc: str
     id: None
@@ -92,12 +92,11 @@ class Forwarder:
         self._in_flight = 0
         self._per_peer: Counter[PeerId] = Counter()
         self._last: dict[int, PeerId] = {}
-        """Who answered last, by shard: as long as it does it is asked, so that what one call saw the next one sees too."""
+        """The peer that last responded, by shard. It is preferred, so that consecutive calls see consistent state."""
         self._oldest: dict[int, PeerId] = {}
-        """Who last had what another peer lacked, by shard."""
+        """The peer that last served history that another peer lacked, by shard."""
 
     async def call(self, shard: int, name: str, calls: Sequence[Sequence[object]]) -> list[object]:
-        """See `node.rpc.remote_shards.RemoteShards`."""
         results: list[object] = []
         deadline = trio.current_time() + BATCH_TIMEOUT_SECONDS
         for body, count in _bodies(shard, name, calls):
@@ -119,7 +118,7 @@ class Forwarder:
         return results
 
     async def _forward(self, shard: int, name: str, body: bytes, count: int) -> tuple[list[object], bool]:
-        """What peers answered, and whether another had been asked the same before."""
+        """Send a batch to peers until one serves it. Return the results, and whether a failed peer had received the batch before."""
         peers = self._hosts(shard)
         if not peers:
             raise Unhosted(f"shard {shard} is not hosted by this node, nor by a peer of it: ask a node that hosts it, or try again")
@@ -137,7 +136,7 @@ class Forwarder:
                 is_repeated, failed = True, failed + 1
             elif not results:
                 self._last[shard], results = peer, found
-                # what it lacks, one whose history is longer may have: first the one that had such the last time
+                # A peer with a longer history may have the missing results. Try the one that had them last time first.
                 peers = sorted(peers, key=lambda other: other != self._oldest.get(shard))[:HISTORIES_TRIED_MAX]
             else:
                 if any(_lacks(old) and not _lacks(new) for old, new in zip(results, found, strict=True)):
@@ -167,7 +166,7 @@ class Forwarder:
                 del self._per_peer[peer]
 
     def _hosts(self, shard: int) -> list[PeerId]:
-        """Peers to ask, the best first: none that is still catching up, the one that answered last, those that say they host it."""
+        """Return the peers to try for a shard. Prefer those that are caught up, then the last one used, then those with a known height."""
         connected, fetcher = set(self._network.peers()), self._core.context.fetcher
         state = self._core.beacon.final_state
         recorded = state.shards[shard].height
@@ -179,11 +178,7 @@ class Forwarder:
         return sorted((PeerId(peer) for peer in fetcher.followers(shard) if peer in connected), key=rank)
 
     async def _exchange(self, peer: PeerId, shard: int, body: bytes, count: int) -> list[object] | None:
-        """What a peer answered; None where the next one is to be asked.
-
-        Raises:
-            TimeoutError: it has not answered in time.
-        """
+        """Send a batch to one peer. Return its results, or None to try the next peer. Raise TimeoutError if it does not respond in time."""
         request = RpcCall(shard, body)
         try:
             answer = decode_response(request, await self._network.request(peer, encode_request(request), RESPONSE_TIMEOUT_SECONDS))
@@ -205,12 +200,12 @@ class Forwarder:
 
 
 def _lacks(result: object) -> bool:
-    """Whether a peer has no answer where another may: its history begins later, or its release is older."""
+    """Return whether a result is an error that another peer might not give: pruned history, or a method unknown to an older release."""
     return isinstance(result, RpcError) and result.code in (PRUNED, METHOD_NOT_FOUND)
 
 
 def _accepted(arguments: Sequence[object], result: object) -> object:
-    """Of a transaction sent twice: a peer that did not answer may have passed it on, and then it is no error that others know it."""
+    """Turn "already known" for a resent transaction into its hash. The peer that failed to respond may have gossiped it."""
     raw = arguments[0]
     if not isinstance(result, RpcError) or result.message != "already known" or not isinstance(raw, str):
         return result
@@ -218,7 +213,7 @@ def _accepted(arguments: Sequence[object], result: object) -> object:
 
 
 def _bodies(shard: int, name: str, calls: Sequence[Sequence[object]]) -> Iterator[tuple[bytes, int]]:
-    """Batches to pass on, with the number of calls in each; ids count from 0."""
+    """Split calls into JSON-RPC batches. Yield each encoded batch with its number of calls. Ids start at 0 in each."""
     group: list[bytes] = []
     size = 0
     for arguments in calls:
@@ -238,18 +233,14 @@ def _bodies(shard: int, name: str, calls: Sequence[Sequence[object]]) -> Iterato
 
 
 async def decode_responses(body: bytes, count: int) -> list[object]:
-    """Results and errors in the order of the calls, whose ids were 0 to `count - 1`.
-
-    Raises:
-        InvalidEncoding: it is not the answer to such a batch.
-    """
+    """Decode the response to a batch with ids 0 to `count - 1` into results and errors. Raise InvalidEncoding if it is malformed."""
     if await is_deeper(body, RESPONSE_NESTING_MAX):
         raise InvalidEncoding(EncodingReason.TOO_LARGE, f"an answer of more than {RESPONSE_NESTING_MAX} levels")
     try:
         if body[:1] == b"{":
             return [_error(_REFUSAL.decode(body).error)] * count
         responses = _RESPONSES.decode(body)
-        # The decoder has looked at the form of a result only, and it is written out as it is.
+        # The decoder checked only the structure of the results, which are passed on verbatim. Check their encoding too.
         str(body, "utf-8")
     except (msgspec.DecodeError, UnicodeDecodeError, RecursionError) as error:
         raise InvalidEncoding(EncodingReason.MALFORMED, f"not a JSON-RPC answer: {error}") from error
@@ -268,14 +259,14 @@ def _error(told: _Error) -> RpcError:
 
 
 class PeerRpc:
-    """Answers what peers pass on, as many at once as there is room for."""
+    """Serves the JSON-RPC calls that peers forward to this node, with concurrency limits."""
 
     def __init__(self, app: Application, observe: Observe) -> None:
         self._app, self._observe = app, observe
         self._serving: Counter[str] = Counter()
 
     async def answer(self, peer: str, chain: int, body: bytes) -> bytes:
-        """An encoded `RpcAnswer`; nothing where the shard is not hosted here, or there is no room."""
+        """Serve a forwarded batch and return the encoded response. Return empty bytes if the shard is not hosted or a limit is reached."""
         if self._serving[peer] >= SERVED_PER_PEER_MAX or self._serving.total() >= SERVED_MAX:
             limit = "rpc_served_per_peer_max" if self._serving[peer] >= SERVED_PER_PEER_MAX else "rpc_served_max"
             self._observe("limit_hits", {"limit": limit}, 1)

@@ -1,4 +1,4 @@
-"""Answers to peers' requests, from the core's memory, the node's store and the executors (design page LIBP2P, Structure)."""
+"""Serves peers' requests from the core's memory, the node's store and the executors."""
 
 from __future__ import annotations
 
@@ -36,11 +36,11 @@ from primitives.receipts import BUNDLE_RECEIPTS_MAX, Bundle
 from primitives.votes import Certificate
 
 AnswerRpc = Callable[[str, int, bytes], Awaitable[bytes]]
-"""Takes the asking peer, a chain and a JSON-RPC request; gives the encoded `RpcAnswer`, or nothing."""
+"""A function (peer, chain, body) that serves forwarded JSON-RPC. It returns the encoded response, or empty bytes."""
 
 
 class Server:
-    """Answers requests; an empty answer means "not here"."""
+    """Handles requests from peers. An empty response means that the data is not available here."""
 
     def __init__(
         self,
@@ -52,10 +52,7 @@ class Server:
         hear: Callable[[str, Certificate], None] = lambda peer, certificate: None,
         gate: BundleGate | None = None,
     ) -> None:
-        """Without `book` it knows no addresses, without `answer_rpc` it takes no JSON-RPC of others; `hear` takes what a peer tells.
-
-        `gate` is for faults on demand, on a network for development.
-        """
+        """`book` enables peer exchange, and `answer_rpc` forwarded JSON-RPC. `hear` receives pushed certificates. `gate` injects faults."""
         self._core = core
         self._store = store
         self._links = links
@@ -66,15 +63,11 @@ class Server:
         self._sync = SyncServer(core)
 
     async def answer(self, peer: str, payload: bytes) -> bytes:
-        """The encoded response to a peer's request.
-
-        Raises:
-            InvalidEncoding: not a request.
-        """
+        """Return the encoded response to a peer's request. Raise InvalidEncoding if the request is malformed."""
         try:
             return await self._answer(peer, payload)
         except Unavailable:
-            return b""  # an executor that is busy or coming back: the peer asks somebody else
+            return b""  # The executor is busy or restarting. The peer will try another node.
 
     async def _answer(self, peer: str, payload: bytes) -> bytes:
         match decode_request(payload):
@@ -123,7 +116,7 @@ class Server:
         return self._book.known(PeerId(peer)).encode()
 
     async def _blocks(self, chain: int, roots: tuple[bytes, ...]) -> bytes:
-        """Blocks by root, as many as fit the bytes of an answer."""
+        """Return the encoded response with the known blocks among `roots`, up to the response size limit."""
         found: list[bytes] = []
         size = 0
         for root in roots:
@@ -137,7 +130,7 @@ class Server:
         return Blocks(tuple(found), ()).encode() if found else b""
 
     async def _range(self, chain: int, first: int, count: int) -> bytes:
-        """Blocks from `first` up to the highest one whose own finalization is stored, within count and bytes."""
+        """Return the encoded response with blocks from height `first`, ending at the last one within the limits that has a finalization."""
         followed = self._core.chain(chain)
         if followed is None or not 1 <= first <= followed.tree.head.info.height:
             return b""
@@ -154,20 +147,20 @@ class Server:
                 continue
             found = Certificate.decode(stored)
             if finalization is not None and found.instance != finalization.instance:
-                break  # whoever asks has yet to enter the next instance, and knows no committee of it
-            if followed.decode(data).root == found.root:  # not one that a forced close left behind
+                break  # The requester has not entered the next instance and does not know its committee.
+            if followed.decode(data).root == found.root:  # Skip a certificate left behind by a forced close.
                 certified, finalization = len(blocks), found
         if finalization is None:
             return b""
         return Blocks(tuple(blocks[:certified]), (finalization,)).encode()
 
     def _sent(self, source: int, destination: int) -> int:
-        """Receipts a hosted source has sent to a destination; a peer's numbers go no further than what there is."""
+        """Return the number of crosslinked receipts from a hosted source to a destination. It bounds the nonces that a peer may request."""
         chain = self._core.chain(source)
         if chain is None or destination > self._core.context.parameters.shard_count:
             return 0
         state = self._core.beacon.final_state
-        # what is not crosslinked may become void, and nobody may take it in yet
+        # Receipts that are not crosslinked may be undone, and must not be delivered yet.
         return state.recorded_out(source, destination).count
 
     async def _final_blocks(self, chain: int, first: int, count: int) -> list[bytes]:

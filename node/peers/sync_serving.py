@@ -1,4 +1,4 @@
-"""What a node tells a peer that takes up a shard: where to begin, the state there, and the transactions that wait."""
+"""Serves peers that state-sync a shard: headers, state and pooled transactions."""
 
 from __future__ import annotations
 
@@ -17,15 +17,15 @@ from shard.pool import Pool
 
 
 class SyncServer:
-    """Answers peers that join."""
+    """Handles the state sync requests of peers."""
 
     def __init__(self, core: Core) -> None:
         self._core = core
         self._reading: defaultdict[int, trio.CapacityLimiter] = defaultdict(lambda: trio.CapacityLimiter(1))
-        """By shard. Parts of a state are read one at a time, so the node's own reads never wait for more than one."""
+        """Per-shard limiter that allows one state read at a time, so the node's own reads never queue behind more than one."""
 
     async def answer(self, request: AncestryOf | StateOf | Pooled, link: Executor) -> bytes:
-        """The encoded answer of a node that runs the shard; empty: not here."""
+        """Return the encoded response to a sync request for a hosted shard, or empty bytes if the data is unavailable."""
         match request:
             case AncestryOf(_, root):
                 headers, summary = await link.request(work.Ancestry(root, ANCESTORS_PER_RESPONSE_MAX))
@@ -39,7 +39,7 @@ class SyncServer:
 
 
 def _pooled(pool: Pool, after: bytes) -> bytes:
-    """The transactions that came after one, or all where that one is gone: whoever asks knows what it has."""
+    """Encode the pooled transactions that arrived after hash `after`. If that one has left the pool, start from the beginning."""
     last = pool.get(after)
     arrival = -1 if last is None else last.arrival
     following = (pooled.transaction.raw for pooled in pool.by_arrival() if pooled.arrival > arrival)

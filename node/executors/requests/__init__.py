@@ -1,10 +1,6 @@
 """The operations of a shard executor, one request type each.
 
-- `base`: `Request`, its lanes and their limits
-- `work`: block work, control of the executor, and the node's own reads
-- `reads`: quick reads of clients
-- `calls`: reads of clients that may take seconds
-
+`base` defines the lanes. `work` has the node's own requests, `reads` the quick client reads, and `calls` the slow ones.
 To add an operation, add its type here and its handler in `node.executors.handlers`.
 """
 
@@ -21,4 +17,4 @@ REQUESTS: dict[str, type[Request[Any]]] = {
     for name, kind in vars(module).items()
     if isinstance(kind, type) and issubclass(kind, Request) and kind.__module__ == module.__name__
 }
-"""Every request type by its name, which stands for it between node and executor process."""
+"""Every request type by class name. The name identifies the type in frames to the executor process."""

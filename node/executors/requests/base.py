@@ -1,6 +1,6 @@
-"""What all requests to a shard executor share: a lane, a result type, and how they travel.
+"""Base classes of executor requests, which fix each request's lane and result type.
 
-Containers of the protocol travel in their own encoding (SSZ, headers RLP), 256-bit quantities as `shard.views.Big`.
+Protocol containers are sent in their own encoding (SSZ, or RLP for headers), and 256-bit integers as `shard.views.Big`.
 """
 
 from __future__ import annotations
@@ -13,28 +13,28 @@ import msgspec
 
 
 class Lane(StrEnum):
-    """A queue and its thread."""
+    """A class of executor requests that has its own queue and worker thread."""
 
     BLOCK = "block"
-    """Everything that writes, in the order asked."""
+    """The lane for all requests that write. They run in arrival order."""
     OWN = "own"
-    """Quick reads of the node itself and its peers, which never wait for those of clients."""
+    """The lane for quick reads by the node and its peers, so that they never queue behind clients."""
     READ = "read"
-    """Quick reads of clients."""
+    """The lane for quick client reads."""
     CONTROL = "control"
-    """Closing and reopening the database, and withdrawing block work: these never wait for another lane."""
+    """The lane for closing and reopening the database and withdrawing block work. It never queues behind other work."""
     CALL = "call"
-    """Reads that may take seconds: they pause while block work runs, and end at a deadline."""
+    """The lane for client reads that may take seconds. They pause during block work and have a deadline."""
 
 
 CLIENTS = frozenset({Lane.READ, Lane.CALL})
-"""Lanes that anybody may use: a bug met there fails one request and does not end the executor."""
+"""The lanes open to untrusted clients. A bug there fails one request instead of crashing the executor."""
 QUEUE_MAX = {Lane.BLOCK: 256, Lane.OWN: 256, Lane.READ: 256, Lane.CONTROL: 4, Lane.CALL: 8}
-"""Requests that wait in a lane, besides the running one. One more is refused as busy."""
+"""Queue capacity of each lane, not counting the running request. Further requests fail as busy."""
 
 
 def queue_limit(lane: Lane) -> str:
-    """Name of the limit of a lane's queue."""
+    """Return the limit name that errors and metrics use for a lane's full queue."""
     return f"{lane}_queue_max"
 
 
@@ -43,62 +43,62 @@ Result_co = TypeVar("Result_co", covariant=True)
 
 
 class Request(msgspec.Struct, Generic[Result_co], frozen=True, array_like=True):
-    """An operation with its arguments. `Result_co` is the type of its answer."""
+    """An executor operation with its arguments. `Result_co` is the type of its result."""
 
     lane: ClassVar[Lane]
     pauses_calls: ClassVar[bool] = False
-    """Whether calls stand still while it is answered."""
+    """True if client calls pause while this request runs."""
 
 
 class BlockWork(Request[Result_co], frozen=True):
-    """A request that writes."""
+    """An executor request that writes to the shard's database or block state."""
 
     lane = Lane.BLOCK
     pauses_calls = True
 
 
 class Control(Request[Result_co], frozen=True):
-    """A request that no other lane delays."""
+    """A request that controls the executor itself and never queues behind other work."""
 
     lane = Lane.CONTROL
 
 
 class OwnRead(Request[Result_co], frozen=True):
-    """A quick read of the node itself."""
+    """A quick executor read that the node makes for itself or for a peer."""
 
     lane = Lane.OWN
 
 
 class ClientRead(Request[Result_co], frozen=True):
-    """A quick read of a client."""
+    """A quick executor read on behalf of a client."""
 
     lane = Lane.READ
 
 
 class BackendRead(Request[Result_co], frozen=True):
-    """A quick read that `node.backend` makes for clients, because a rule of its own comes with it."""
+    """A quick client read that must go through a dedicated method of `node.backend`, which adds visibility or batching rules."""
 
     lane = Lane.READ
 
 
 class ClientCall(Request[Result_co], frozen=True):
-    """A read of a client that may take seconds."""
+    """An executor read on behalf of a client that may take seconds."""
 
     lane = Lane.CALL
 
 
 ClientRequest = ClientRead[Result_co] | ClientCall[Result_co]
-"""What JSON-RPC may ask a shard as it is."""
+"""The executor requests that JSON-RPC may send to a shard directly."""
 
 
 @cache
 def result_decoder(kind: type[Request[Any]]) -> msgspec.msgpack.Decoder[Any]:
-    """Decodes the result of a request type, which is the argument of its base class."""
+    """Return the decoder for a request type's result, whose type is the type argument of its base class."""
     (base,) = kind.__orig_bases__  # type: ignore[attr-defined]
     return msgspec.msgpack.Decoder(*get_args(base))
 
 
 @cache
 def request_decoder(kind: type[Request[Any]]) -> msgspec.msgpack.Decoder[Any]:
-    """Decodes requests of one type."""
+    """Return the decoder for requests of one type."""
     return msgspec.msgpack.Decoder(kind)

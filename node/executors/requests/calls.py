@@ -1,4 +1,4 @@
-"""Reads of clients that may take seconds. Calls on top of a block execute transactions that leave no trace.
+"""Client reads that may take seconds. Simulated transactions change no state.
 
 Raises:
     Interrupted: call_deadline_ms.
@@ -28,7 +28,7 @@ from shard.views import (
 
 
 class Proof(ClientCall[AccountProof | None], frozen=True):
-    """An account and storage slots with their Merkle proofs. None if the block is unknown."""
+    """Request for an account and storage slots with their Merkle proofs. The result is None if the block is unknown."""
 
     selector: BlockSelector
     address: bytes
@@ -36,57 +36,53 @@ class Proof(ClientCall[AccountProof | None], frozen=True):
 
 
 class Logs(ClientCall[tuple[LogView, ...]], frozen=True):
-    """Matching logs in chain order.
-
-    Raises:
-        InvalidQuery: BAD_RANGE or BEYOND_HEAD, besides those of all calls.
-    """
+    """Request for the logs that match a filter, in chain order. May also fail with InvalidQuery (BAD_RANGE, BEYOND_HEAD)."""
 
     wanted: LogFilter
 
 
 class ReceiptPath(ClientCall[OutgoingPath | None], frozen=True):
-    """A sent cross-shard receipt and the ids that follow it in its channel. See `ShardReader.outgoing_path`."""
+    """Request for an outgoing cross-shard receipt and the ids of the receipts after it in its channel, for building a proof."""
 
     receipt_id: bytes
     count: int
-    """Receipts of the channel up to the last id."""
+    """The channel's receipt count at which the list of following ids ends."""
 
 
 class Call(ClientCall[CallOutcome], frozen=True):
-    """Simulates a message call."""
+    """Request to simulate a message call, as `eth_call` does."""
 
     selector: BlockSelector
     request: CallRequest
 
 
 class CreateAccessList(ClientCall[AccessOutcome], frozen=True):
-    """What a simulated call accesses, and its outcome with that access list."""
+    """Request for the access list of a simulated call, and the call's outcome with that list."""
 
     selector: BlockSelector
     request: CallRequest
 
 
 class EstimateGas(ClientCall[Estimate], frozen=True):
-    """The lowest gas limit with which a simulated call succeeds, or how it fails."""
+    """Request for the lowest gas limit at which a simulated call succeeds, or else its failure."""
 
     selector: BlockSelector
     request: CallRequest
 
 
 class Simulate(ClientCall[tuple[SimulatedBlock, ...]], frozen=True):
-    """Simulates blocks of calls, one on top of the other."""
+    """Request to simulate a sequence of blocks of calls, each on top of the previous one."""
 
     selector: BlockSelector
     blocks: tuple[BlockToSimulate, ...]
     validation: bool
-    """Whether nonces and base fees must be right."""
+    """True to enforce nonces and base fees."""
     transfers: bool
-    """Whether transfers of value make logs."""
+    """True to emit a log for each value transfer."""
 
 
 class TraceCall(ClientCall[bytes], frozen=True):
-    """The trace of a simulated call, as JSON."""
+    """Request for the JSON trace of a simulated call."""
 
     selector: BlockSelector
     request: CallRequest
@@ -94,60 +90,52 @@ class TraceCall(ClientCall[bytes], frozen=True):
 
 
 class TraceTransaction(ClientCall[bytes | None], frozen=True):
-    """The trace of a canonical transaction, as JSON. None if it is unknown."""
+    """Request for the JSON trace of a canonical transaction. The result is None if the transaction is unknown."""
 
     transaction_hash: bytes
     config: TraceConfig
 
 
 class TraceBlock(ClientCall[bytes | None], frozen=True):
-    """The traces of all transactions in a block, as JSON. None if the block is unknown.
-
-    Raises:
-        InvalidQuery: NOT_TRACEABLE for block 0, besides those of all calls.
-    """
+    """Request for the JSON traces of a block's transactions; None if the block is unknown. Block 0 fails with NOT_TRACEABLE."""
 
     selector: BlockSelector
     config: TraceConfig
 
 
 class DumpState(ClientCall[bytes], frozen=True):
-    """All accounts after a block, as compressed JSON.
-
-    Raises:
-        InvalidQuery: NO_PREIMAGE, besides those of all calls.
-    """
+    """Request for all accounts after a block, as compressed JSON. May also fail with InvalidQuery (NO_PREIMAGE)."""
 
     selector: BlockSelector
 
 
 class FeeHistory(ClientCall[tuple[FeeHistoryBlock, ...]], frozen=True):
-    """Fees of at most `count` blocks up to the newest one, oldest first."""
+    """Request for the fees of up to `count` blocks ending at height `newest`, oldest first."""
 
     count: int
     newest: int
-    """Height."""
+    """Height of the last block in the range."""
     percentiles: tuple[float, ...]
 
 
 class Search(ClientCall[SearchPage], frozen=True):
-    """Transactions that an account is party to, nearest to a height first."""
+    """Request for the transactions that involve an account, ordered by distance from `height`."""
 
     address: bytes
     height: int
     count: int
     before: bool
-    """Whether to search the blocks before `height`, or those after it."""
+    """True to search the blocks before `height`, False to search those after it."""
 
 
 class SentBy(ClientCall[bytes | None], frozen=True):
-    """Hash of the transaction that an account sent with a nonce."""
+    """Request for the hash of the transaction that an account sent with a given nonce."""
 
     address: bytes
     nonce: int
 
 
 class Creator(ClientCall[tuple[bytes, bytes] | None], frozen=True):
-    """Hash of the transaction that created a contract, and the account that created it there."""
+    """Request for the hash of the transaction that created a contract, and the creator's address."""
 
     address: bytes

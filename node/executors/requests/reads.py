@@ -1,8 +1,4 @@
-"""Quick reads of clients. A read of one block returns None if the block is unknown.
-
-Raises:
-    InvalidQuery: UNKNOWN_BLOCK, which means the same as None.
-"""
+"""Quick client reads. For an unknown block they return None or, equivalently, raise InvalidQuery (UNKNOWN_BLOCK)."""
 
 from __future__ import annotations
 
@@ -14,86 +10,86 @@ from shard.views import AccountView, BalancePage, Big, BlockSelector, BlockView,
 
 
 class Load(ClientRead[ShardLoad], frozen=True):
-    """What final blocks say about load and affinity."""
+    """Request for the shard's load and contract affinity, as measured over final blocks."""
 
 
 class RecordedLoad(ClientRead[RecordedPage], frozen=True):
-    """A page of what is recorded of the load of final blocks."""
+    """Request for a page of the load records of final blocks."""
 
     first: int
     count: int
 
 
 class LeavingStorage(ClientRead[tuple[Leaving, ...]], frozen=True):
-    """Contracts that are about to leave the shard."""
+    """Request for the contracts that are about to leave the shard."""
 
 
 class Header(ClientRead[bytes | None], frozen=True):
-    """RLP of a block's `primitives.headers.ShardHeader`."""
+    """Request for a block's RLP-encoded header."""
 
     selector: BlockSelector
 
 
 class Block(ClientRead[BlockView | None], frozen=True):
-    """A block with its transactions."""
+    """Request for a block with its transactions."""
 
     selector: BlockSelector
 
 
 class BlockReceipts(ClientRead[tuple[ReceiptView, ...] | None], frozen=True):
-    """The receipt of each transaction in a block, in order."""
+    """Request for the receipts of all transactions in a block, in order."""
 
     selector: BlockSelector
 
 
 class BlockLogs(ClientRead[tuple[LogView, ...]], frozen=True):
-    """Every log of a block executed here, canonical or not. An unknown block has none."""
+    """Request for all logs of a locally executed block, canonical or not. The result is empty for an unknown block."""
 
     block_hash: bytes
 
 
 class Transaction(BackendRead[TransactionView | None], frozen=True):
-    """A canonical transaction."""
+    """Request for a canonical transaction by hash."""
 
     transaction_hash: bytes
 
 
 class TransactionAt(ClientRead[TransactionView | None], frozen=True):
-    """A transaction by its position in a block."""
+    """Request for a transaction by its position in a block."""
 
     selector: BlockSelector
     index: int
 
 
 class Receipt(BackendRead[ReceiptView | None], frozen=True):
-    """The receipt of a canonical transaction. A delivered cross-shard receipt has its id as transaction hash."""
+    """Request for a canonical transaction's receipt. A delivered message uses its id as transaction hash."""
 
     transaction_hash: bytes
 
 
 class Account(ClientRead[AccountView | None], frozen=True):
-    """An account. One that does not exist has nonce and balance 0."""
+    """Request for an account at a block. A nonexistent account has nonce and balance 0."""
 
     selector: BlockSelector
     address: bytes
 
 
 class Accounts(BackendRead[tuple[AccountView | None, ...]], frozen=True):
-    """Many accounts, in the order asked."""
+    """Request for many accounts. Results are in request order."""
 
     wanted: tuple[tuple[BlockSelector, bytes], ...]
-    """Block and address of each."""
+    """The (block, address) pair of each account to read."""
 
 
 class Code(ClientRead[bytes | None], frozen=True):
-    """The code of an account. An account without code has empty code."""
+    """Request for an account's code, which is empty if it has none."""
 
     selector: BlockSelector
     address: bytes
 
 
 class Storage(ClientRead[bytes | None], frozen=True):
-    """The 32 bytes of a storage slot."""
+    """Request for the 32-byte value of a storage slot."""
 
     selector: BlockSelector
     address: bytes
@@ -101,32 +97,28 @@ class Storage(ClientRead[bytes | None], frozen=True):
 
 
 class OutgoingById(BackendRead[OutgoingReceipt | None], frozen=True):
-    """A cross-shard receipt that a canonical block of this shard sent."""
+    """Request for a cross-shard receipt sent by a canonical block of this shard, by id."""
 
     receipt_id: bytes
 
 
 class OutgoingOf(BackendRead[tuple[OutgoingReceipt, ...]], frozen=True):
-    """Cross-shard receipts that a canonical transaction sent, in order."""
+    """Request for the cross-shard receipts that a canonical transaction sent, in order."""
 
     transaction_hash: bytes
 
 
 class OutgoingIn(ClientRead[tuple[OutgoingReceipt, ...]], frozen=True):
-    """Cross-shard receipts that a canonical block sent, in order. An unknown block has none."""
+    """Request for the cross-shard receipts that a canonical block sent, in order. The result is empty for an unknown block."""
 
     block_hash: bytes
 
 
 class AccountsPage(ClientRead[BalancePage], frozen=True):
-    """The balances of a page of accounts, summed. See `Auditor.page`.
-
-    Raises:
-        InvalidQuery: UNKNOWN_BLOCK.
-    """
+    """Request for the total balance of one page of accounts, for supply audits. May fail with InvalidQuery (UNKNOWN_BLOCK)."""
 
     height: int
-    """The same for all pages, so never a tag."""
+    """Block height to read at. It is never a tag, because all pages must use the same block."""
     after: bytes | None
-    """`last` of the page before. None: this is the first page."""
+    """Pagination cursor: `last` of the previous page, or None for the first page."""
     count: int

@@ -1,4 +1,4 @@
-"""Requests of the node itself: block work, control of the executor, and quick reads."""
+"""The node's own executor requests: block work, executor control and quick reads."""
 
 from __future__ import annotations
 
@@ -10,45 +10,41 @@ from shard.moving.records import RequiredStorage
 from shard.results import BlockResult, BuildContext, BuiltBlock, CopyStep, FillProgress, FinalizedBlock, HeadInfo, JoinStep, MovingStorage
 
 Receipts = dict[int, tuple[bytes, ...]]
-"""Inbound receipts by source chain, each as SSZ of `primitives.receipts.CrossShardReceipt`."""
+"""SSZ-encoded inbound cross-shard receipts, by source chain."""
 
 
 def encode_receipts(available: Mapping[int, tuple[CrossShardReceipt, ...]]) -> Receipts:
-    """Inbound receipts as they travel in a request."""
+    """Encode inbound cross-shard receipts for an executor request."""
     return {source: tuple(receipt.encode() for receipt in receipts) for source, receipts in available.items()}
 
 
 class Fill(BlockWork[FillProgress], frozen=True):
-    """Executes transactions in the block that is being put together. See `ShardExecutor.fill`. Calls go on beside it.
-
-    Raises:
-        InvalidBlock: WRONG_PARENT.
-    """
+    """Request to execute transactions in the pending block, without pausing client calls. May fail with InvalidBlock (WRONG_PARENT)."""
 
     pauses_calls = False
 
     parent_hash: bytes
     context: BuildContext
     candidates: tuple[tuple[bytes, bytes], ...]
-    """(signed bytes, sender) in the order to try."""
+    """Transactions to try, in order, as (signed bytes, sender)."""
     budget_ms: float
 
 
 class Build(BlockWork[BuiltBlock], frozen=True):
-    """As `Fill`, then seals the block. See `ShardExecutor.build`."""
+    """Request to execute transactions in the pending block and then seal it."""
 
     parent_hash: bytes
     context: BuildContext
     candidates: tuple[tuple[bytes, bytes], ...]
-    """(signed bytes, sender) in the order to try."""
+    """Transactions to try, in order, as (signed bytes, sender)."""
     budget_ms: float
 
 
 class Execute(BlockWork[BlockResult], frozen=True):
-    """Checks and executes a block. See `ShardExecutor.execute`.
+    """Request to validate and execute a block.
 
     Raises:
-        InvalidBlock: the block is not valid.
+        InvalidBlock: the block is invalid.
         Interrupted: execution_withdrawn. The executor keeps nothing of the block.
     """
 
@@ -58,92 +54,92 @@ class Execute(BlockWork[BlockResult], frozen=True):
     """SSZ of `primitives.blocks.ShardReference`."""
     coinbase: bytes
     available: Receipts | None
-    """None skips the check of inbound receipts."""
+    """The proven inbound receipts to check the block against, or None to skip that check."""
     number: int | None
-    """Names the execution for `WithdrawExecutions`, and is higher than any number before. None: it cannot be withdrawn."""
+    """Increasing id by which `WithdrawExecutions` can abort this execution. None if it cannot be withdrawn."""
 
 
 class Finalize(BlockWork[tuple[FinalizedBlock, ...]], frozen=True):
-    """Makes a block and its ancestors canonical. See `ShardExecutor.finalize`."""
+    """Request to make a block and its ancestors canonical."""
 
     block_hash: bytes
 
 
 class Truncate(BlockWork[tuple[FinalizedBlock, ...]], frozen=True):
-    """Undoes the canonical blocks above a block. See `ShardExecutor.truncate`."""
+    """Request to undo the canonical blocks above a given block."""
 
     block_hash: bytes
 
 
 class SetFinalized(BlockWork[None], frozen=True):
-    """Moves the `finalized` tag up to a height."""
+    """Request to advance the `finalized` tag to a height."""
 
     height: int
 
 
 class PruneOutgoing(BlockWork[None], frozen=True):
-    """Deletes the bodies of outgoing receipts that their destination has delivered."""
+    """Request to delete the bodies of outgoing receipts that their destination has delivered."""
 
     destination: int
     below_nonce: int
 
 
 class Settle(BlockWork[None], frozen=True):
-    """Does nothing. Its answer means that all block work asked before is done."""
+    """A no-op request that acts as a barrier: its response shows that all earlier block work has finished."""
 
 
 class WithdrawExecutions(Control[None], frozen=True):
-    """Interrupts the execution with this number, and those with lower ones. A block that is already executed keeps its result."""
+    """Request to abort the block execution with this number and all lower ones. Finished executions keep their results."""
 
     number: int
 
 
 class Hold(Control[None], frozen=True):
-    """Closes the database. See `Executor.hold`."""
+    """Request to close the database so that its files can be copied or replaced."""
 
 
 class Resume(Control[HeadInfo], frozen=True):
-    """Reopens the database. See `Executor.resume`."""
+    """Request to reopen the database after `Hold`. The result is its head."""
 
 
 class Head(OwnRead[HeadInfo], frozen=True):
-    """The newest canonical block, and how far the chain is crosslinked."""
+    """Request for the latest canonical block and the crosslinked height."""
 
 
 class LearnSenders(OwnRead[None], frozen=True):
-    """Has the executor remember who sent transactions, so that it does not recover them when it executes a block."""
+    """Request to cache transaction senders, so that executing a block need not recover them again."""
 
     senders: tuple[tuple[bytes, bytes], ...]
-    """(transaction hash, address), from the node's own recovery."""
+    """(transaction hash, sender address) pairs that this node recovered itself."""
 
 
 class ResultOf(OwnRead[BlockResult | None], frozen=True):
-    """The result of a block executed here, canonical or not."""
+    """Request for the result of a locally executed block, canonical or not."""
 
     block_hash: bytes
 
 
 class Body(OwnRead[bytes | None], frozen=True):
-    """SSZ of a block executed here, canonical or not."""
+    """Request for the SSZ encoding of a locally executed block, canonical or not."""
 
     block_hash: bytes
 
 
 class Blocks(OwnRead[tuple[bytes, ...]], frozen=True):
-    """SSZ of canonical blocks in chain order, as many as fit one page. See `ShardExecutor.blocks`."""
+    """Request for a range of SSZ-encoded canonical blocks, as many as fit in one page."""
 
     first_height: int
     count: int
 
 
 class UserTransactions(OwnRead[tuple[tuple[bytes, bytes], ...]], frozen=True):
-    """(signed bytes, sender) of each user transaction in a block executed here."""
+    """Request for the (signed bytes, sender) of each user transaction in a locally executed block."""
 
     block_hash: bytes
 
 
 class OutgoingBundle(OwnRead[bytes | None], frozen=True):
-    """SSZ of `primitives.receipts.Bundle`: canonical receipts to one destination. None if the first is unknown."""
+    """Request for an SSZ-encoded bundle of canonical receipts to one destination. The result is None if the first is unknown."""
 
     destination: int
     first_nonce: int
@@ -151,14 +147,14 @@ class OutgoingBundle(OwnRead[bytes | None], frozen=True):
 
 
 class Ancestry(OwnRead[tuple[tuple[bytes, ...], bytes]], frozen=True):
-    """Headers of a final block and of those before it, the newest first, and the Summary after its parent. Empty if it is unknown."""
+    """Request for the headers of a final block and its ancestors, newest first, and its parent's Summary. Empty if unknown."""
 
     block_hash: bytes
     count: int
 
 
 class StateParts(OwnRead[bytes], frozen=True):
-    """Trie nodes and code, each followed by what is below it. See `shard.sync.serving.read_parts`."""
+    """Request for trie nodes and code by hash, each followed by its descendants, to serve state sync."""
 
     wanted: tuple[tuple[int, bytes], ...]
     bytes_max: int
@@ -168,14 +164,13 @@ class StorageUnderWay(OwnRead[MovingStorage], frozen=True):
     """Storage of contracts that move here or away. See `shard.sync.moving.StorageCopies`."""
 
     block_hash: bytes | None
-    """None: the newest final block."""
+    """The block to read at, or None for the latest final block."""
 
 
 class CopyStorage(BlockWork[CopyStep], frozen=True):
-    """Takes in a part of a contract's storage, and says what to ask for next. Calls go on beside it.
+    """Request to import part of a contract's storage and list the parts to fetch next. Does not pause client calls.
 
-    Raises:
-        InvalidEncoding: the answer has something that nobody asked for.
+    Fails with InvalidEncoding if `nodes` contains data that was not requested.
     """
 
     pauses_calls = False
@@ -185,7 +180,7 @@ class CopyStorage(BlockWork[CopyStep], frozen=True):
     nodes: bytes
     requests: int
     begins: bool
-    """Nothing is under way any more."""
+    """True to forget the outstanding requests of an earlier attempt."""
 
 
 class BeginJoining(BlockWork[None], frozen=True):
@@ -201,11 +196,7 @@ class BeginJoining(BlockWork[None], frozen=True):
 
 
 class Join(BlockWork[JoinStep], frozen=True):
-    """Takes in a part of the state, and says what to ask for next.
-
-    Raises:
-        InvalidEncoding: the answer has something that nobody asked for.
-    """
+    """Request to import state sync data and list the parts to fetch next. Fails with InvalidEncoding on unrequested data."""
 
     asked: tuple[tuple[int, bytes], ...]
     nodes: bytes
@@ -213,11 +204,11 @@ class Join(BlockWork[JoinStep], frozen=True):
 
 
 class EndJoining(BlockWork[HeadInfo | None], frozen=True):
-    """Begins the chain with the block whose state is here now. None: ask again."""
+    """Request to finish a state sync and start the chain at its target block. A result of None means: repeat the request."""
 
 
 class KeepOutgoing(BlockWork[None], frozen=True):
-    """Keeps receipts that were sent before the chain began here."""
+    """Request to store outgoing receipts that were sent before the state sync's target block."""
 
     page: bytes
     """SSZ of `primitives.receipts.Bundle`."""

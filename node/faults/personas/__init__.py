@@ -1,7 +1,5 @@
-"""Personas: validators that break the rules on purpose, on local networks and in simulated ones.
+"""Personas: validators that misbehave on purpose, on local and simulated networks.
 
-- `names`: what users type, and how many personas a network survives
-- `persona`: the interface between a persona and the loop that drives a core
-- `voters`, `proposers`, `substitutes`, `messengers`: the personas, by what they lie about
-- `registry`: the classes by name
+`persona` defines the base class, and `voters`, `proposers`, `substitutes` and `messengers` the behaviours. `names` validates user input,
+and `registry` maps names to classes. See docs/guide/fault-injection.md#misbehaving-validators.
 """

@@ -11,38 +11,35 @@ from p2p.messages import Blocks, BlocksByRange, BundleByNonce, Status, request_t
 from primitives.receipts import Bundle
 
 LAG_MS = (500, 6000)
-"""Delay of each message that a lagger sends or receives."""
+"""Range of the random delay on each message that a lagger sends or receives, in milliseconds."""
 HEIGHTS_LIED_MAX = 1000
-"""How far ahead a height liar claims to be, at most."""
+"""Maximum number of blocks by which a height liar overstates its height."""
 _AHEAD_SHARE = 0.8
-"""Share of a height liar's claims that are too high. The others say that it is at the start."""
+"""Fraction of a height liar's claims that are too high. The rest claim height 0."""
 _WEI_FORGED = 10**18
-"""Added to the amount of each forged receipt."""
+"""Wei added to the amount of each forged receipt."""
 
 
 class Lagger(Persona):
-    """Sends and receives all gossip late."""
+    """A persona that sends and receives all gossip late."""
 
     def alter(self, effect: Effect) -> Iterator[Action]:
-        """See `Persona`."""
         yield Send(effect, self.lag_ms()) if isinstance(effect, Publish) else effect
 
     def lag_ms(self) -> int:
-        """See `Persona`."""
         return self._chance.randint(*LAG_MS)
 
 
 class HeightLiar(Persona):
-    """Claims to be far ahead or at the start. Leaves out the last block that a peer asks for, or all of them."""
+    """A persona that claims to be far ahead or at genesis, and omits the last or all blocks from range responses."""
 
     def alter(self, effect: Effect) -> Iterator[Action]:
-        """See `Persona`: a request for a peer's heights carries the node's own."""
+        """Falsify outgoing status requests, which carry the node's own heights."""
         if isinstance(effect, SendRequest) and isinstance(effect.request, Status):
             effect = replace(effect, request=self._lie(effect.request))
         yield effect
 
     def answer(self, request: bytes, honest: bytes) -> bytes:
-        """See `Persona`."""
         kind = request_type(request)
         if honest and kind is Status:
             return self._lie(Status.decode(honest)).encode()
@@ -61,22 +58,20 @@ class HeightLiar(Persona):
 
 
 class BundleWithholder(Persona):
-    """Withholds half of its bundles of receipts, and forges the others."""
+    """A persona that withholds half of its receipt bundles and forges the rest."""
 
     def alter(self, effect: Effect) -> Iterator[Action]:
-        """See `Persona`."""
         if not (isinstance(effect, Publish) and isinstance(effect.message, Bundle)):
             yield effect
         elif self._chance.random() < 0.5:
             yield replace(effect, message=_forged(effect.message))
 
     def answer(self, request: bytes, honest: bytes) -> bytes:
-        """See `Persona`."""
         if not honest or request_type(request) is not BundleByNonce:
             return honest
         return self._chance.choice((b"", _forged(Bundle.decode(honest)).encode()))
 
 
 def _forged(bundle: Bundle) -> Bundle:
-    """Returns receipts for more value than was sent."""
+    """Return the bundle with every receipt's amount inflated."""
     return replace(bundle, receipts=tuple(replace(receipt, amount=receipt.amount + _WEI_FORGED) for receipt in bundle.receipts))

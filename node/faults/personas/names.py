@@ -1,4 +1,4 @@
-"""Names of personas, as users type them. Imports no core, so that commands start quickly."""
+"""Persona names and their validation. This module does not import the core, so that commands start quickly."""
 
 from __future__ import annotations
 
@@ -14,11 +14,7 @@ PERSONA_NAMES: Final = (
 
 
 def parse_personas(texts: Sequence[str], nodes: int) -> dict[int, str]:
-    """Returns the personas by node. Each is written as `NAME@NODE`.
-
-    Raises:
-        InvalidConfig: a text has another form, names a node twice, or `check_personas` refuses it.
-    """
+    """Parse `NAME@NODE` options into persona names by node. Raise InvalidConfig if one is malformed, repeated or not allowed."""
     found: dict[int, str] = {}
     for text in texts:
         name, _, node = text.partition("@")
@@ -32,10 +28,9 @@ def parse_personas(texts: Sequence[str], nodes: int) -> dict[int, str]:
 
 
 def check_personas(personas: Mapping[int, str], nodes: int, slashed: Collection[int] = ()) -> None:
-    """Checks that the other nodes can still agree. Every node has the same stake, except the `slashed` ones, which have no vote.
+    """Raise InvalidConfig if a persona or node is unknown, or if a third or more of the voting nodes would misbehave.
 
-    Raises:
-        InvalidConfig: a name or a node is unknown, or a third of the nodes or more have a persona.
+    All nodes have equal stake, except the `slashed` ones, which have no vote.
     """
     for node, name in personas.items():
         if name not in PERSONA_NAMES:

@@ -17,23 +17,22 @@ from primitives.types import ZERO_ROOT
 from primitives.votes import Proposal, VoteKind
 
 SLOW_BLOCK_MS = (300, 3500)
-"""Delay of a slow proposer's blocks: around the proposal timer of the other nodes, before and after it."""
+"""Range of a slow proposer's delay in milliseconds. It straddles the other nodes' proposal timeout."""
 BOTH_TO_ALL_SHARE = 0.3
-"""Share of its views in which an equivocating proposer sends both blocks to all nodes."""
+"""Fraction of its views in which an equivocating proposer sends both blocks to all nodes."""
 
 
 class EquivocatingProposer(Persona):
-    """Proposes two valid blocks in one view: each to half of the nodes, or both to all. On a real network, all nodes receive both."""
+    """A persona that proposes two valid blocks in one view, each to half of the nodes or both to all. Real gossip delivers both to all."""
 
     def alter(self, effect: Effect) -> Iterator[Action]:
-        """See `Persona`: the second block of a shard has no user transactions and its parent's time."""
+        """Build a second shard block beside each honest one, without user transactions and with its parent's timestamp."""
         if isinstance(effect, Build) and effect.is_sealed:
             yield self._seconds.build(replace(effect, context=structs.replace(effect.context, timestamp=0), candidates=()), effect)
         else:
             yield from super().alter(effect)
 
     def say(self, honest: Publish, batch: ConsensusBatch) -> Iterator[Action]:
-        """See `Persona`."""
         seconds = [second for one in batch.proposals if (second := self._second(one)) is not None]
         if not seconds:
             yield honest
@@ -44,7 +43,7 @@ class EquivocatingProposer(Persona):
         yield Send(replace(honest, message=ConsensusBatch((), tuple(seconds), votes, (), ())), withheld=others)
 
     def _second(self, proposal: Proposal) -> Proposal | None:
-        """Returns another proposal for the same view, if there is one."""
+        """Return a conflicting proposal for the same view, or None if there is none."""
         if not proposal.block or not self.is_own(proposal.vote):
             return None
         is_beacon = proposal.vote.instance.chain == self._genesis.parameters.beacon
@@ -54,7 +53,7 @@ class EquivocatingProposer(Persona):
         return Proposal(second.block, second.parent, self.vote(proposal.vote, VoteKind.NOTARIZE, second.root))
 
     def _bare(self, proposal: Proposal) -> Second | None:
-        """Returns a beacon block without crosslinks and evidence, with its parent's time."""
+        """Return a variant of the proposed beacon block without crosslinks or evidence, and with its parent's timestamp."""
         block = BeaconBlock.decode(proposal.block)
         parent = self._core.beacon.tree.get(block.parent_root)
         if parent is None or parent.outcome is None:
@@ -65,10 +64,9 @@ class EquivocatingProposer(Persona):
 
 
 class BlockWithholder(Persona):
-    """Proposes blocks without their body, and serves no blocks. In a simulated network, some bodies reach half of the nodes."""
+    """A persona that proposes blocks without bodies and serves no blocks. In the simulator, some bodies reach half of the nodes."""
 
     def say(self, honest: Publish, batch: ConsensusBatch) -> Iterator[Action]:
-        """See `Persona`."""
         bare = replace(batch, proposals=tuple(replace(one, block=b"") if self.is_own(one.vote) else one for one in batch.proposals))
         if bare != batch and self.leaks():
             some, others = self.halves()
@@ -78,14 +76,12 @@ class BlockWithholder(Persona):
             yield from publish(honest.topic, bare)
 
     def answer(self, request: bytes, honest: bytes) -> bytes:
-        """See `Persona`."""
         return b"" if request_type(request) in (BlocksByRange, BlocksByRoot) else honest
 
 
 class SlowProposer(Persona):
-    """Proposes around the moment at which the other nodes give its view up."""
+    """A persona whose proposals arrive around the time at which the other nodes time out."""
 
     def say(self, honest: Publish, batch: ConsensusBatch) -> Iterator[Action]:
-        """See `Persona`."""
         is_late = any(self.is_own(proposal.vote) for proposal in batch.proposals)
         yield Send(honest, self._chance.randint(*SLOW_BLOCK_MS)) if is_late else honest

@@ -1,4 +1,4 @@
-"""The personas by the names of `node.faults.personas.names`."""
+"""Maps each persona name to its class."""
 
 from __future__ import annotations
 

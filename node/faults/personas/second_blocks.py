@@ -1,4 +1,4 @@
-"""Shard blocks that are built for a persona, beside those that its core proposes."""
+"""Alternative shard blocks that a persona builds beside its core's honest ones."""
 
 from __future__ import annotations
 
@@ -13,16 +13,16 @@ from primitives.votes import Certificate, Proposal
 from shard.results import BuiltBlock
 
 SECOND_BLOCKS_MAX = 64
-"""Second blocks that a persona keeps. The oldest goes first."""
+"""Maximum number of alternative blocks that a persona keeps. The oldest is evicted first."""
 
 
 @dataclass(frozen=True, slots=True)
 class BuildBoth:
-    """The order to build the block that the core asked for and one for the persona. The core hears of its own when both are built."""
+    """An action that builds both the honest block and a persona's alternative. The core gets its block once both are built."""
 
     extra: Build
     keep: Callable[[BuiltBlock], None]
-    """Receives the extra block. It is not called if building fails."""
+    """Callback that receives the alternative block. It is not called if building fails."""
     honest: Build
 
 
@@ -33,23 +33,17 @@ class Second:
     block: bytes
     root: Root
     parent: Certificate
-    """Certificate of the block that it builds on."""
+    """Certificate of the block's parent."""
 
 
 class SecondBlocks:
-    """Second blocks by shard, parent and view of the honest block."""
+    """Cache of a persona's alternative blocks, keyed by the honest block's shard, parent and view."""
 
     def __init__(self) -> None:
         self._blocks: OrderedDict[tuple[int, bytes, int], tuple[BuiltBlock, Certificate | None]] = OrderedDict()
 
     def build(self, extra: Build, honest: Build, parent: Certificate | None = None) -> BuildBoth:
-        """Returns the order to build both blocks.
-
-        Args:
-            extra: the second block.
-            honest: the block that the core asked for.
-            parent: certificate of the second block's parent. None: both blocks have the same parent.
-        """
+        """Return the action that builds `honest` and the alternative `extra`. `parent` certifies the latter's parent, if that differs."""
         return BuildBoth(extra, functools.partial(self._keep, honest, parent), honest)
 
     def _keep(self, honest: Build, parent: Certificate | None, built: BuiltBlock) -> None:
@@ -58,7 +52,7 @@ class SecondBlocks:
             self._blocks.popitem(last=False)
 
     def find(self, honest: Proposal) -> Second | None:
-        """Returns the second block for an honest proposal, if there is one."""
+        """Return the alternative block for an honest proposal, or None."""
         found = self._blocks.get((honest.vote.instance.chain, honest.parent.root, honest.vote.view))
         if found is None:
             return None

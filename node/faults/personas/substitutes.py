@@ -1,4 +1,4 @@
-"""Personas that propose another block in place of their honest one, and vote for it consistently, so that nothing can be proven."""
+"""Personas that replace their honest block and vote consistently for the replacement, so they leave no slashable evidence."""
 
 from __future__ import annotations
 
@@ -21,32 +21,30 @@ from primitives.types import Root
 from primitives.votes import Certificate, Instance, Proposal, Vote, VoteKind
 
 SUBSTITUTES_MAX = 2048
-"""Own proposals whose substitute is remembered, so that later votes match it."""
+"""Maximum number of substituted proposals to remember, so that later votes match them."""
 INSTANCES_MAX = 128
-"""Instances for which the persona remembers where it began."""
+"""Maximum number of consensus instances for which a persona remembers its first view."""
 
 
 class Substitute(Persona):
-    """Replaces its own proposals and the votes for them.
+    """Base class for personas that replace their own proposals and their votes for them.
 
-    After a restart the persona does not know what it voted for before. So it withholds the first notarize vote of each instance, and
-    older ones: they may be for an honest block that it had replaced.
+    After a restart the persona has forgotten its earlier votes. So it withholds each instance's first notarize vote, and older ones: they
+    may be for an honest block that it had replaced.
     """
 
     def __init__(self, core: Core, chance: RandomSource, *, can_choose: bool = False) -> None:
-        """See `Persona`."""
         super().__init__(core, chance, can_choose=can_choose)
         self._roots: OrderedDict[tuple[Instance, int], Root | None] = OrderedDict()
-        """Proposed root by instance and view of an own proposal. None: the proposal was withheld."""
+        """Root of each substituted proposal by (instance, view). None if the proposal was withheld."""
         self._before: OrderedDict[Instance, int] = OrderedDict()
-        """View up to which notarize votes are withheld, unless `_roots` has their view."""
+        """The view up to which notarize votes are withheld, by instance. Views in `_roots` are exempt."""
 
     def substitute(self, proposal: Proposal) -> Proposal | None:
-        """Returns what is proposed in place of an own proposal. None: nothing."""
+        """Return the proposal to send instead of this node's honest one, or None to send nothing."""
         raise NotImplementedError
 
     def say(self, honest: Publish, batch: ConsensusBatch) -> Iterator[Action]:
-        """See `Persona`."""
         proposals = tuple(filter(None, map(self._propose, batch.proposals)))
         newest: dict[Instance, int] = {}
         for vote in filter(self.is_own, batch.votes):
@@ -71,7 +69,7 @@ class Substitute(Persona):
         return changed
 
     def _cast(self, vote: Vote) -> Vote | None:
-        """Returns what is sent in place of a vote. None: nothing."""
+        """Return the vote to send instead of `vote`, or None to withhold it."""
         if vote.kind != VoteKind.NOTARIZE or not self.is_own(vote):
             return vote
         if (place := (vote.instance, vote.view)) in self._roots:
@@ -81,10 +79,10 @@ class Substitute(Persona):
 
 
 class InvalidRootProposer(Substitute):
-    """Proposes blocks whose state root is wrong."""
+    """A persona that proposes blocks with a wrong state root."""
 
     def substitute(self, proposal: Proposal) -> Proposal | None:
-        """See `Substitute`. A block that is too large to gossip is withheld, because peers would fetch the honest one."""
+        """Return the proposal with a wrong state root. Withhold a block too large to gossip, since peers would fetch the honest one."""
         if not proposal.block:
             return None
         wrong = sha256(b"wrong")
@@ -99,10 +97,9 @@ class InvalidRootProposer(Substitute):
 
 
 class ForkBuilder(Substitute):
-    """Builds shard blocks on the parent of the block that it should build on, as if that one had been nullified."""
+    """A persona that builds shard blocks on their grandparent, as if the parent had been nullified."""
 
     def alter(self, effect: Effect) -> Iterator[Action]:
-        """See `Persona`."""
         if isinstance(effect, Build) and effect.is_sealed and (base := self._grandparent(effect)) is not None:
             context = structs.replace(effect.context, available={})
             yield self._seconds.build(replace(effect, parent=base.root, context=context, candidates=()), effect, base)
@@ -110,7 +107,7 @@ class ForkBuilder(Substitute):
             yield from super().alter(effect)
 
     def _grandparent(self, honest: Build) -> Certificate | None:
-        """Returns a certificate of the block below the one that is built on, if the instance has one."""
+        """Return a certificate for the grandparent of the block being built, or None if the current instance has none."""
         chain = self._core.shards[honest.shard]
         parent = chain.tree.get(honest.parent)
         if parent is None:
@@ -118,13 +115,13 @@ class ForkBuilder(Substitute):
         below = chain.tree.get(parent.info.parent)
         if below is not None:
             held = chain.engine.certificates(below.info.view, below.info.view) if below.status is Status.VALID else ()
-        else:  # the block built on is final, and the engine has forgotten what is below
+        else:  # The parent is final, and the engine has pruned the blocks below it.
             stored = self._core.context.read(certificate_key(honest.shard, parent.info.height - 1)) if parent.info.height else None
             held = () if stored is None else (Certificate.decode(stored),)
         return next((one for one in held if (one.instance, one.root) == (chain.instance, parent.info.parent)), None)
 
     def substitute(self, proposal: Proposal) -> Proposal | None:
-        """See `Substitute`. Without a fork it proposes the honest block."""
+        """Return a proposal for the fork block, or the honest proposal if no fork was built."""
         fork = self._seconds.find(proposal)
         if fork is None:
             return proposal

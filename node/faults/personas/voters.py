@@ -14,10 +14,9 @@ from primitives.votes import Certificate, Vote, VoteKind
 
 
 class DoubleVoter(Persona):
-    """Contradicts each of its votes: votes for a block that does not exist too, and votes to finalize the views that it nullifies."""
+    """A persona that contradicts each of its votes: it also votes for a nonexistent block, and finalizes views that it nullifies."""
 
     def say(self, honest: Publish, batch: ConsensusBatch) -> Iterator[Action]:
-        """See `Persona`."""
         yield honest
         seconds = []
         for vote in filter(self.is_own, batch.votes):
@@ -27,20 +26,18 @@ class DoubleVoter(Persona):
 
 
 class VoteWithholder(Persona):
-    """Proposes blocks and keeps its other votes to itself. In a simulated network, some of them reach half of the nodes."""
+    """A persona that proposes blocks but withholds its other votes. In the simulator, some of them reach half of the nodes."""
 
     def say(self, honest: Publish, batch: ConsensusBatch) -> Iterator[Action]:
-        """See `Persona`."""
         yield from publish(honest.topic, replace(batch, votes=()))
         if batch.votes and self.leaks():
             yield Send(replace(honest, message=ConsensusBatch((), (), batch.votes, (), ())), withheld=self.halves()[0])
 
 
 class CertificateForger(Persona):
-    """Sends certificates that only it has signed, and votes in the names of others."""
+    """A persona that sends certificates signed only by itself, and votes in other validators' names."""
 
     def say(self, honest: Publish, batch: ConsensusBatch) -> Iterator[Action]:
-        """See `Persona`."""
         yield honest
         for vote in list(filter(self.is_own, batch.votes))[:1]:
             kind = self._chance.choice((VoteKind.NOTARIZE, VoteKind.FINALIZE, VoteKind.NULLIFY))
@@ -57,7 +54,6 @@ class CertificateForger(Persona):
             yield from publish(honest.topic, ConsensusBatch((), (), (victim,), (), ()))
 
     def answer(self, request: bytes, honest: bytes) -> bytes:
-        """See `Persona`."""
         if not honest or request_type(request) is not CertificatesByView:
             return honest
         answer = Certificates.decode(honest)

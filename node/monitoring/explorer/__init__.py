@@ -1,1 +1,4 @@
-"""The page that each node serves of its network: blocks, transactions, messages, validators, supply, and a devnet's faucet."""
+"""The block explorer that each node serves: blocks, transactions, messages, validators, supply and a faucet.
+
+It is a static page that reads everything through JSON-RPC. `site` serves its files from memory.
+"""

@@ -1,4 +1,4 @@
-"""What the page's addresses answer: the files of `static`, as they are, and `/config.json`, which tells the page where JSON-RPC is."""
+"""Serves the explorer's static files, and `/config.json`, which gives the page its JSON-RPC endpoints."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ Headers = tuple[tuple[str, str], ...]
 
 @dataclass(frozen=True, slots=True)
 class HttpResponse:
-    """An HTTP answer; `headers` come besides the type and the length. The body of a 304 is told of and not sent."""
+    """An HTTP response. `headers` excludes content type and length. For a 304, `body` sets the length but is not sent."""
 
     status: int
     content_type: str
@@ -42,16 +42,12 @@ class _Page:
 
 
 class Site:
-    """Every address of the page, held in memory: what is not in it does not exist, whatever a path says."""
+    """The explorer's files, served from memory. A request path never reaches the file system."""
 
     def __init__(self, genesis: Genesis, rpc_ports: Mapping[int, int], version: str, allowed_hosts: Iterable[str]) -> None:
-        """Reads the files.
+        """Load the files. `rpc_ports` maps shards to JSON-RPC ports, each of which serves every shard's path.
 
-        Args:
-            genesis: of the network.
-            rpc_ports: the JSON-RPC port of each shard that has one here; every path answers on each of them.
-            version: of the node, as web3_clientVersion tells it.
-            allowed_hosts: names that a request's `Host` may carry besides `localhost` and addresses.
+        `allowed_hosts` lists the names accepted in the `Host` header, besides `localhost` and IP addresses.
         """
         self.hosts = HostGuard(allowed_hosts)
         self._rpc_port = rpc_ports[min(rpc_ports)]
@@ -62,19 +58,16 @@ class Site:
         self._pages["/"] = self._pages.pop("/index.html")
 
     def answer(self, path: str, host: str, if_none_match: str) -> HttpResponse | None:
-        """The answer to a GET; None when there is no such address.
+        """Return the response to a GET of `path` (without query), or None if the path is unknown.
 
-        Args:
-            path: of the request, without query.
-            host: its `Host` header; a page that rebinds its own name to this machine sends that name, and is refused.
-            if_none_match: its header of that name, or nothing.
+        `host` and `if_none_match` are the request's headers. An unknown host is refused, to prevent DNS rebinding.
         """
         page = self._pages.get(path)
         if page is None:
             return None
         if not self.hosts.accepts(host.encode("latin-1", "replace")):
             return REFUSED
-        # Asked again each time, answered by a few bytes: a node that was brought up to date is never shown through an old page.
+        # Browsers revalidate each time, which is cheap, so an upgraded node is never shown through a stale page.
         headers = (("etag", page.etag), ("cache-control", "no-cache"), *self._guards(host))
         if page.etag in [tag.strip().removeprefix("W/") for tag in if_none_match.split(",")]:
             return HttpResponse(304, page.content_type, page.body, headers)
@@ -82,7 +75,7 @@ class Site:
 
     def _guards(self, host: str) -> Headers:
         name = host.lower().rpartition(":")[0] if re.search(r":[0-9]*\Z", host) else host.lower()
-        # The source lists of CSP have no form for an IPv6 address.
+        # CSP source lists cannot express an IPv6 address.
         rpc = f"{name if _HOST_NAME.fullmatch(name) else '*'}:{self._rpc_port}"
         policy = (
             "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; "
