@@ -250,8 +250,8 @@ def _after_turn(*parts: NodeBackend | ShardRotation | StorageSync) -> None:
 
 
 def _make_rotation(
-    config: NodeConfig, identity: wiring.Identity, core: Core, links: Links, loop: CoreLoop, clock: Clock, listeners: tuple[ShardListener, ...],
-    state_sync: StateSync,
+    config: NodeConfig, identity: wiring.Identity, core: Core, links: Links, loop: CoreLoop, clock: Clock,
+    listeners: tuple[ShardListener, ...], state_sync: StateSync,
 ) -> ShardRotation:  # fmt: skip
     return ShardRotation(
         core, links, loop, clock, listeners, state_sync, kept=frozenset(identity.shards),

@@ -60,7 +60,7 @@ def load_identity(config: NodeConfig) -> Identity:
     keys = {} if config.validator_keys is None else _load_keys(config.validator_keys, genesis)
     if genesis.parameters.developer_controls and keys and len(keys) < len(genesis.validators):
         have, want = len(keys), len(genesis.validators)
-        raise InvalidConfig("validator_keys", f"developer_controls in genesis want all {want} validators at one node, not {have} of them")
+        raise InvalidConfig("validator_keys", f"developer_controls in genesis need all {want} validators on one node, not {have}")
     shards = hosted_shards(genesis, config.shards, has_validators=bool(keys))
     return Identity(genesis, BlsScheme(keys), tuple(ValidatorIndex(index) for index in sorted(keys)), shards)
 
@@ -124,12 +124,12 @@ def recover_snapshots(config: NodeConfig, identity: Identity) -> Snapshots:
     try:
         config.data_dir.mkdir(parents=True, exist_ok=True)
     except OSError as error:
-        raise StartupRefused(f"the data folder {config.data_dir} cannot be made: {error.strerror}") from error
+        raise StartupRefused(f"the data folder {config.data_dir} cannot be created: {error.strerror}") from error
     snapshots = Snapshots(config.data_dir, (STORE, *map(store_of, identity.shards)))
     try:
         snapshots.finish()
     except OSError as error:
-        raise StartupRefused(f"the data folder {config.data_dir} cannot be put in order ({error}): see that it can be written") from error
+        raise StartupRefused(f"the data folder {config.data_dir} cannot be cleaned up ({error}): check that it is writable") from error
     return snapshots
 
 
@@ -172,9 +172,9 @@ def persona_type(config: NodeConfig, identity: Identity) -> type[Persona] | None
         return None
     kind = PERSONAS.get(config.persona)
     if kind is None:
-        raise InvalidConfig("persona", f"there is no {config.persona!r}: name one of {', '.join(PERSONAS)}, or leave it out")
+        raise InvalidConfig("persona", f"there is no {config.persona!r}: use one of {', '.join(PERSONAS)}, or leave it out")
     if not identity.genesis.parameters.devnet or not identity.local:
-        raise InvalidConfig("persona", "is for validators of a network for development: leave it out")
+        raise InvalidConfig("persona", "is only for validators of a development network: leave it out")
     return kind
 
 

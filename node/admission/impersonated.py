@@ -39,14 +39,14 @@ class Impersonated:
         if address not in self:
             raise InvalidControl(
                 ControlReason.NOT_IMPERSONATED,
-                f"0x{address.hex()} is not impersonated, and this node holds no keys: ask for dev_impersonateAccount first, or sign "
+                f"0x{address.hex()} is not impersonated, and this node holds no keys: call dev_impersonateAccount first, or sign "
                 "the transaction and use eth_sendRawTransaction",
             )
 
     def add(self, address: bytes) -> None:
         """Start impersonating an account. Raise InvalidControl for a protocol account (IMPOSSIBLE) or at the limit (TOO_MANY_ACCOUNTS)."""
         if is_protected(address, self._rules):
-            raise InvalidControl(ControlReason.IMPOSSIBLE, f"0x{address.hex()} belongs to the protocol: nobody else acts as it does")
+            raise InvalidControl(ControlReason.IMPOSSIBLE, f"0x{address.hex()} belongs to the protocol: it cannot be impersonated")
         if address not in self._accounts and len(self._accounts) >= IMPERSONATED_MAX:
             raise InvalidControl(ControlReason.TOO_MANY_ACCOUNTS, f"{IMPERSONATED_MAX} accounts are impersonated already: stop one of them")
         self._accounts.add(address)

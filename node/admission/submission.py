@@ -269,4 +269,4 @@ class Admission:
 
 
 def _not_hosted(shard: int) -> ExecutorLost:
-    return ExecutorLost(f"this node has given shard {shard} up: send it again, and another node takes it")
+    return ExecutorLost(f"this node no longer hosts shard {shard}: send the transaction again, and it is forwarded")

@@ -33,7 +33,7 @@ class CallGate:
                 while self._closed:
                     await self._changed.wait()
         if self._closed:
-            raise Busy("door_seconds_max", "busy: the network's past is being copied or put back, try again")
+            raise Busy("door_seconds_max", "busy: a snapshot is being taken or restored, try again")
         self._within += 1
         try:
             yield
@@ -51,7 +51,7 @@ class CallGate:
                 while self._within:
                     await self._changed.wait()
             if self._within:
-                raise Busy("door_seconds_max", "busy: calls that came before are still being answered, try again")
+                raise Busy("door_seconds_max", "busy: earlier calls are still running, try again")
             yield
         finally:
             self._closed = False

@@ -189,7 +189,7 @@ class Controls:
             transaction = await self._submit(shard, wanted)
             status = await self._included(shard, backend, transaction)
             if not status:
-                raise InvalidControl(ControlReason.IMPOSSIBLE, f"0x{operation.address.hex()} had changed by then: try again")
+                raise InvalidControl(ControlReason.IMPOSSIBLE, f"0x{operation.address.hex()} changed before the edit was mined: try again")
             if is_awaited or (operation.kind is OperationKind.BLOCK and operation.slot in ONCE):
                 await self._tell(AwaitWork(shard))
 
@@ -239,7 +239,9 @@ class Controls:
                 return receipt.status
             if blocks < OPERATION_BLOCKS_MAX:
                 await self._mine(shard, self._begun(shard) + 1, is_operation=True)
-        raise Interrupted("operation_blocks_max", f"none of {OPERATION_BLOCKS_MAX} blocks has room for the change: others pay more")
+        raise Interrupted(
+            "operation_blocks_max", f"none of {OPERATION_BLOCKS_MAX} blocks has room for the change: other transactions pay higher fees"
+        )
 
     async def send(self, shard: int, wanted: UnsignedTransaction) -> bytes:
         self.impersonated.require(wanted.sender)

@@ -49,9 +49,9 @@ class ShardRotation:
     """Keeps the set of hosted shards in step with the committee seats of the node's validators."""
 
     def __init__(
-        self, core: Core, links: Links, loop: CoreLoop, now: Callable[[], Now], listeners: tuple[ShardListener, ...], state_sync: StateSync, *,
-        kept: frozenset[int], replay_blocks_max: int | None, make_link: Callable[[int], Executor], make_pool: Callable[[], Pool],
-        folder_of: Callable[[int], Path],
+        self, core: Core, links: Links, loop: CoreLoop, now: Callable[[], Now], listeners: tuple[ShardListener, ...],
+        state_sync: StateSync, *, kept: frozenset[int], replay_blocks_max: int | None, make_link: Callable[[int], Executor],
+        make_pool: Callable[[], Pool], folder_of: Callable[[int], Path],
     ) -> None:  # fmt: skip
         """`listeners` are notified of each change, before a dropped shard's executor stops. `links` is updated in place.
 

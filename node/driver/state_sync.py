@@ -59,8 +59,8 @@ class StateSync:
     """Downloads a shard's state, undelivered receipts and pooled transactions from peers."""
 
     def __init__(
-        self, core: Core, peers: PeerClient, observe: Callable[[str, Mapping[str, str], float], None], penalize: Callable[[str, Reason], None],
-        admit: Callable[[Admit], None],
+        self, core: Core, peers: PeerClient, observe: Callable[[str, Mapping[str, str], float], None],
+        penalize: Callable[[str, Reason], None], admit: Callable[[Admit], None],
     ) -> None:  # fmt: skip
         """`admit` receives the pooled transactions fetched from peers."""
         self._core, self._peers, self._observe, self._penalize, self._admit = core, peers, observe, penalize, admit
@@ -140,7 +140,7 @@ class StateSync:
             try:
                 return await link.request(work.Join(requested, nodes, requests))
             except InvalidBlock as error:
-                raise Unavailable(f"the block names a state that is none: {error.message}") from error
+                raise Unavailable(f"the block's state is invalid: {error.message}") from error
 
         last = await fetch_all(take, partial(self._peers.state_of, shard), self._penalize, partial(self._report_progress, shard))
         if last is None:

@@ -77,7 +77,7 @@ class NodeStore:
 
     def _check_held(self) -> None:
         if self._is_held:
-            raise Busy("store_held", "busy: the network's past is being copied or put back, try again")
+            raise Busy("store_held", "busy: a snapshot is being taken or restored, try again")
 
     async def hold(self) -> None:
         """Close the database so that its files can be copied or replaced. Writes block until the same task calls `resume`."""

@@ -127,7 +127,7 @@ class _Worker:
             if self._lane not in CLIENTS:
                 raise
             traceback.print_exception(error)
-            return wire.failure(frame.id, RequestCrashed(f"a bug was met in answering {frame.kind}"))
+            return wire.failure(frame.id, RequestCrashed(f"internal error while handling {frame.kind}"))
 
 
 def _frames(stream: BinaryIO) -> Iterator[bytes]:

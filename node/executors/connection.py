@@ -81,7 +81,7 @@ class Connection:
                 raise wire.error_of(response.failure)
             head: HeadInfo = msgspec.msgpack.decode(response.result, type=HeadInfo)
         except (InvalidEncoding, msgspec.MsgspecError) as error:
-            raise ExecutorLost(f"{self._name} says what is no answer: {error}") from error
+            raise ExecutorLost(f"{self._name} sent an invalid response: {error}") from error
         return head
 
     async def run(self) -> None:
@@ -132,7 +132,7 @@ class Connection:
                 return result
         except (InvalidEncoding, msgspec.MsgspecError) as error:
             self.process.kill()
-            raise ExecutorLost(f"{self._name} gave no answer to {type(request).__name__}: {error}") from error
+            raise ExecutorLost(f"{self._name} sent an invalid response to {type(request).__name__}: {error}") from error
         raise refusal
 
     def end_input(self) -> None:

@@ -35,7 +35,7 @@ class DatabaseGuard:
             if not self._changed.wait_for(lambda: not self.is_ended or self._is_over(generation), ACCESS_TIMEOUT_SECONDS):
                 raise Busy("use_seconds_max")
             if self._is_over(generation):
-                raise Interrupted("executor_stopping", "the database was closed for others' use before this was begun")
+                raise Interrupted("executor_stopping", "the database was closed for a snapshot before the call started")
             self._at_work += 1
         try:
             yield

@@ -57,7 +57,7 @@ class Gate:
             if self._ended:
                 raise Interrupted("executor_stopping", "the node is stopping")
             if self._withdrawn:
-                raise Interrupted("call_withdrawn", "nobody waits for the answer")
+                raise Interrupted("call_withdrawn", "the caller cancelled the request")
             if self._monotonic() >= deadline:
                 raise Interrupted("call_deadline_ms", f"execution aborted (timeout = {self._deadline:g}s)")
 
@@ -68,7 +68,7 @@ class Gate:
 
         def check() -> None:
             if number <= self._executions_withdrawn or self._ended:
-                raise Interrupted(EXECUTION_WITHDRAWN, "nobody needs the block")
+                raise Interrupted(EXECUTION_WITHDRAWN, "the block is no longer needed")
 
         return check
 

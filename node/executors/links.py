@@ -31,4 +31,4 @@ class _NotHosted(Executor):
         raise self._lost()
 
     def _lost(self) -> ExecutorLost:
-        return ExecutorLost(f"this node has given shard {self._shard} up: ask again, and another node answers")
+        return ExecutorLost(f"this node no longer hosts shard {self._shard}: try again, and the request is forwarded")

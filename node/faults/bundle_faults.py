@@ -76,11 +76,11 @@ class BundleFault(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 
     def __post_init__(self) -> None:
         if self.first_nonce > self.last_nonce:
-            raise ValueError(f"nonces {self.first_nonce} to {self.last_nonce} are none")
+            raise ValueError(f"the nonce range {self.first_nonce} to {self.last_nonce} is empty")
         if self.receipt and not _RECEIPT_ID.fullmatch(self.receipt):
-            raise ValueError(f"{self.receipt!r} is no receipt's id")
+            raise ValueError(f"{self.receipt!r} is not a receipt id: use 0x and 64 lower-case hex digits")
         if (self.kind is FaultKind.DELAY) != (self.delay_ms > 0) and self.seconds > 0:
-            raise ValueError("a delay has delay_ms, and nothing else has")
+            raise ValueError("delay_ms is required for a delay, and not allowed for other faults")
 
     @property
     def nonces(self) -> tuple[int, int] | None:

@@ -122,7 +122,7 @@ def apply_command(path: Path, network: Refuser, loop: Delayer, gate: Gate, activ
     except (OSError, msgspec.MsgspecError, ShardnetError) as error:
         _LOG.warning(LogEvent("chaos_refused", path=path, error=error))
         return
-    _LOG.warning(LogEvent("chaos", "chaos {order}", command=msgspec.json.encode(command).decode()))
+    _LOG.warning(LogEvent("chaos", "chaos {order}", order=msgspec.json.encode(command).decode()))
     for fault in command.bundles:
         if not gate.begin(fault, command.margin_seconds):
             _LOG.warning(LogEvent("chaos_refused", path=path, error=f"{FAULTS_MAX} faults are on already, at most"))

@@ -85,7 +85,7 @@ _REFUSAL = msgspec.json.Decoder(_Refusal)
 
 
 class Forwarder:
-    """Passes calls on; see `node.rpc.remote_shards.RemoteShards`."""
+    """Forwards JSON-RPC calls to a peer that hosts the shard, and fails over to other peers."""
 
     def __init__(self, network: PeerNetwork, core: Core, observe: Observe, penalize: Callable[[str, Reason], None]) -> None:
         self._network, self._core, self._observe, self._penalize = network, core, observe, penalize

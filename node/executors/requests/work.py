@@ -161,7 +161,7 @@ class StateParts(OwnRead[bytes], frozen=True):
 
 
 class StorageUnderWay(OwnRead[MovingStorage], frozen=True):
-    """Storage of contracts that move here or away. See `shard.sync.moving.StorageCopies`."""
+    """Request for the contracts whose storage is moving to or from this shard."""
 
     block_hash: bytes | None
     """The block to read at, or None for the latest final block."""
@@ -184,11 +184,7 @@ class CopyStorage(BlockWork[CopyStep], frozen=True):
 
 
 class BeginJoining(BlockWork[None], frozen=True):
-    """Chooses the block to begin a shard with. See `shard.sync.joining.ShardJoin`.
-
-    Raises:
-        InvalidBlock, InvalidEncoding: what was answered is not of that block.
-    """
+    """Request to set the target block of a state sync. Fails with InvalidBlock or InvalidEncoding if the data does not match it."""
 
     above: bytes
     headers: tuple[bytes, ...]

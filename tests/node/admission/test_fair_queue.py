@@ -76,4 +76,4 @@ def test_a_source_without_work_is_forgotten():
     while queue:
         queue.take(7)
     queue.take(1)
-    assert (queue._lines, queue._clocks, queue._held) == ({}, [], {})
+    assert (queue._queues, queue._clocks, queue._queued_cost) == ({}, [], {})

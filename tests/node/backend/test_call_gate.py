@@ -45,7 +45,7 @@ async def test_nobody_waits_for_ever(autojump_clock):
         nursery.start_soon(stay)
         await trio.testing.wait_all_tasks_blocked()
         began = trio.current_time()
-        with pytest.raises(Busy, match="still being answered"):
+        with pytest.raises(Busy, match="still running"):
             async with gate.closed():
                 raise AssertionError("somebody is within")
         assert trio.current_time() - began == GATE_TIMEOUT_SECONDS
@@ -62,6 +62,6 @@ async def test_calls_wait_at_the_door_and_orders_do_not(autojump_clock):
     async with gate.closed():
         assert await client.result("dev_mine", 2) == "0xc"
         refused = await client.error("eth_getBalance", "0x" + "00" * 20)
-        assert refused == (-32005, "busy: the network's past is being copied or put back, try again")
+        assert refused == (-32005, "busy: a snapshot is being taken or restored, try again")
     assert await client.result("eth_getBalance", "0x" + "00" * 20) == "0x0"
     assert client.observer.limits == ["door_seconds_max"]

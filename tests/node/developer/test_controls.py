@@ -92,7 +92,7 @@ def test_a_part_of_the_validators_does_not_start(tmp_path):
     config = NodeConfig(genesis=layout.genesis, data_dir=tmp_path, node_key=tmp_path / "node.key", validator_keys=keys)
     assert load_identity(config).local == (0, 1)
     keys.write_text(keys.read_text().rpartition(",\n  {")[0] + "]")
-    with pytest.raises(InvalidConfig, match="want all 2 validators at one node, not 1"):
+    with pytest.raises(InvalidConfig, match="need all 2 validators on one node, not 1"):
         load_identity(config)
     several = write_network(tmp_path / "four", Options())
     assert not several.parameters.developer_controls

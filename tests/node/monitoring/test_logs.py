@@ -4,6 +4,7 @@ import ast
 import json
 import logging
 import os
+import string
 import subprocess
 import sys
 import threading
@@ -151,18 +152,22 @@ def test_a_line_break_cannot_forge_a_line(line_break):
     assert text.splitlines() == ["crashed", "ValueError: x", "  2026-01-01T00:00:00.000Z info    stopped"]
 
 
-def test_every_log_call_passes_an_event():
+def test_every_log_call_passes_an_event_with_the_fields_of_its_template():
     root, levels = Path(logs.__file__).parents[2], {"debug", "info", "warning", "error", "exception", "critical", "log"}
     sources = {path: path.read_text() for package in ("node", "p2p") for path in (root / package).rglob("*.py")}
-    calls = [
-        (f"{path}:{call.lineno}", ast.unparse(call.args[call.func.attr == "log"]))
+    events = [
+        (f"{path}:{call.lineno}", call.args[call.func.attr == "log"])
         for path, source in sources.items()
         if "getLogger" in source
         for call in ast.walk(ast.parse(source))
         if isinstance(call, ast.Call) and isinstance(call.func, ast.Attribute) and call.func.attr in levels
     ]
-    assert len(calls) > 40
-    assert [place for place, first in calls if not first.startswith("LogEvent(")] == []
+    assert len(events) > 40
+    for place, event in events:
+        assert ast.unparse(event).startswith("LogEvent("), place
+        if len(event.args) > 1 and isinstance(event.args[1], ast.Constant):
+            named = {name for _, name, _, _ in string.Formatter().parse(event.args[1].value) if name}
+            assert named == {keyword.arg for keyword in event.keywords}, place
 
 
 def test_a_sentence_stays_whole_for_machines():

@@ -56,9 +56,9 @@ def test_every_observation_in_the_source_has_a_metric() -> None:
     pattern = re.compile(r"""(?:_?observe|Observe|count|self\._ports\.observe)\(\s*"([a-z0-9_]+)",\s*(?:\{|[a-z_]+=|\w|["0-9])""")
     used: set[str] = set()
     for folder in ("node/core", "p2p/adapter", "consensus/simplex"):
-        for path in (ROOT / folder).glob("*.py"):
+        for path in (ROOT / folder).rglob("*.py"):
             used |= set(pattern.findall(path.read_text()))
-    for name in ("driver/loop.py", "admission/submission.py", "admission/examining.py"):
+    for name in ("driver/loop.py", "admission/submission.py", "admission/stateless.py"):
         used |= set(pattern.findall((ROOT / "node" / name).read_text()))
     assert used, "the pattern finds observations"
     assert used <= known, sorted(used - known)

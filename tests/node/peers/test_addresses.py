@@ -98,7 +98,7 @@ def test_nothing_is_told_that_its_hearer_would_refuse() -> None:
     assert hosts(answer) == [f"10.0.0.1:4001:{ALICE}"]
     network.connected[ALICE] = "fe80::1%eth0"
     assert hosts(ours.known(PeerId("asker"))) == []
-    hearer = Network(source="10.0.0.7")
+    hearer = Network(teller="10.0.0.7")
     assert book(hearer).learn(PeerId("teller"), answer, 0.0)
 
 
@@ -132,7 +132,7 @@ def test_no_more_is_told_than_an_answer_holds_and_everybody_has_a_turn() -> None
     ids=str,
 )  # fmt: skip
 def test_what_is_no_address_is_passed_over_and_the_tellers_fault_where_it_is_all_there_is(row: KnownPeer) -> None:
-    network = Network(source="10.0.0.5")
+    network = Network(teller="10.0.0.5")
     with pytest.raises(InvalidEncoding) as refusal:
         book(network).learn(PeerId("teller"), KnownPeers((row, row)), 0.0)
     assert (refusal.value.reason, refusal.value.fault) == (EncodingReason.MALFORMED, Fault.PEER)
@@ -142,7 +142,7 @@ def test_what_is_no_address_is_passed_over_and_the_tellers_fault_where_it_is_all
 
 
 def test_one_who_knows_nobody_is_not_blamed() -> None:
-    assert not book(Network(source="10.0.0.5")).learn(PeerId("teller"), KnownPeers(()), 0.0)
+    assert not book(Network(teller="10.0.0.5")).learn(PeerId("teller"), KnownPeers(()), 0.0)
 
 
 def test_a_stored_address_that_is_none_is_passed_over_at_the_start() -> None:
@@ -158,7 +158,7 @@ def test_a_port_that_does_not_exist_is_the_announcers_fault() -> None:
 
 
 def test_what_is_learned_survives_a_restart_and_is_given_up_when_it_is_long_away() -> None:
-    network = Network(source="10.0.0.5")
+    network = Network(teller="10.0.0.5")
     ours = book(network)
     assert ours.learn(PeerId("teller"), KnownPeers((ROW,)), 0.0)
     assert not ours.learn(PeerId("teller"), KnownPeers((ROW,)), 1.0)
@@ -178,7 +178,7 @@ def test_what_is_learned_survives_a_restart_and_is_given_up_when_it_is_long_away
 
 
 def test_there_is_room_for_so_many_and_no_more() -> None:
-    network = Network(source="10.0.0.5")
+    network = Network(teller="10.0.0.5")
     ours = book(network, check=PeerId)
     rows = tuple(KnownPeer(b"10.0.0.1", 9000, f"peer{i}".encode()) for i in range(PEERS_PER_RESPONSE_MAX))
     assert ours.learn(PeerId("teller"), KnownPeers(rows), 0.0)
