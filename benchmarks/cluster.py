@@ -1,4 +1,4 @@
-"""The network that is measured: `shardnet up --detach` on ports and in a folder of its own."""
+"""The network that benchmarks measure: `shardnet up --detach` with its own ports and folder."""
 
 from __future__ import annotations
 
@@ -31,11 +31,11 @@ NODES, SHARDS = 4, 2
 CHAIN_ID_BASE = 735_700
 BLOCK_SECONDS = 1.0
 PORTS = 10_000, 32_000
-"""Below those that the system gives to connections."""
+"""Range of ports for benchmark networks. It lies below the system's ephemeral ports."""
 PORTS_PER_NODE = 100
-"""Of JSON-RPC, of which a node uses one for each shard."""
+"""JSON-RPC ports reserved per node. A node uses one per shard."""
 METRICS_OFFSET = 50
-"""From the first port of the peers."""
+"""Distance from the first P2P port to the first metrics port."""
 
 
 def _is_free(port: int) -> bool:
@@ -49,9 +49,9 @@ def _is_free(port: int) -> bool:
 
 
 def find_ports(count: int, offsets: Iterable[int] = (0,)) -> int:
-    """The first of `count` ports in a row that this network may have; those at `offsets` are free."""
+    """Return the first port of a range of `count` ports in which the ports at `offsets` are free."""
     wanted, bases = tuple(offsets), list(range(*PORTS, count))
-    first = os.getpid() % len(bases)  # benchmarks that start at the same time look at different ports
+    first = os.getpid() % len(bases)  # benchmarks that start at the same time try different ports
     for base in bases[first:] + bases[:first]:
         if all(_is_free(base + offset) for offset in wanted):
             return base
@@ -60,35 +60,35 @@ def find_ports(count: int, offsets: Iterable[int] = (0,)) -> int:
 
 @dataclass(slots=True)
 class Cluster:
-    """Four nodes and two shards if not told otherwise, and the default parameters."""
+    """A local network for benchmarks. Defaults to four nodes, two shards and the default parameters."""
 
     folder: Path
     base: int
-    """First port of JSON-RPC."""
+    """The first JSON-RPC port."""
     shards: int = SHARDS
     nodes: int = NODES
     options: tuple[str, ...] = ()
-    """More options of `shardnet up`."""
+    """Extra options for `shardnet up`."""
 
     @classmethod
     def make(cls, folder: Path, shards: int = SHARDS, nodes: int = NODES, options: tuple[str, ...] = ()) -> Cluster:
-        """A network in `folder`, not started."""
+        """Choose free ports for a network in `folder`, without starting it."""
         rpc = [PORTS_PER_NODE * node + shard for node in range(nodes) for shard in range(shards)]
         others = [PORTS_PER_NODE * nodes + offset + node for offset in (0, METRICS_OFFSET) for node in range(nodes)]
         return cls(folder / "network", find_ports(PORTS_PER_NODE * (nodes + 1), [*rpc, *others]), shards, nodes, options)
 
     @property
     def p2p_port(self) -> int:
-        """Of node 0."""
+        """The P2P port of node 0."""
         return self.base + PORTS_PER_NODE * self.nodes
 
     @property
     def metrics_port(self) -> int:
-        """Of node 0."""
+        """The metrics port of node 0."""
         return self.p2p_port + METRICS_OFFSET
 
     def url(self, node: int, shard: int) -> str:
-        """JSON-RPC address of a shard at a node."""
+        """Return the JSON-RPC URL of a shard on a node."""
         return f"http://127.0.0.1:{self.base + PORTS_PER_NODE * node + shard}"
 
     def _shardnet(self, *arguments: str) -> None:
@@ -99,7 +99,7 @@ class Cluster:
             raise UserError(lines[-1].removeprefix("error: "))
 
     def up(self) -> float:
-        """Starts it; seconds until it was ready."""
+        """Start the network and return the seconds it took to become ready."""
         began = time.monotonic()
         ports = {"--rpc-port": self.base, "--p2p-port": self.p2p_port, "--metrics-port": self.metrics_port}
         options = {"--nodes": self.nodes, "--shards": self.shards, **ports}
@@ -107,13 +107,13 @@ class Cluster:
         return time.monotonic() - began
 
     def down(self) -> None:
-        """Stops it, if it was made at all."""
+        """Stop the network, if it was ever created."""
         if Layout(self.folder).network.exists():
             self._shardnet("down")
 
     @contextmanager
     def running(self) -> Iterator[None]:
-        """Starts it, and stops it however what is measured ends: its processes are not this one's children."""
+        """Run the network for the duration of the block. It needs an explicit stop, because its processes are not our children."""
         try:
             self.up()
             yield
@@ -121,7 +121,7 @@ class Cluster:
             self.down()
 
     def process_ids(self) -> list[int]:
-        """Every process of the network: supervisor, nodes, executors."""
+        """Return the ids of the network's supervisor, node and executor processes."""
         roots = {int(path.name) for path in Path("/proc").iterdir() if path.name.isdecimal() and self._is_ours(path)}
         return sorted(roots | {child for root in roots for child in _descendants(root)})
 
@@ -132,7 +132,7 @@ class Cluster:
             return False
 
     def metrics(self, node: int) -> dict[tuple[str, str], float]:
-        """A scrape: values by name and shard, or outcome ("" where a metric has neither), summed over other labels."""
+        """Scrape a node. Return values keyed by metric name and its shard or outcome label ("" if neither), summed over other labels."""
         connection = http.client.HTTPConnection("127.0.0.1", self.metrics_port + node, timeout=30)
         connection.request("GET", "/metrics")
         found: dict[tuple[str, str], float] = {}
@@ -144,7 +144,7 @@ class Cluster:
         return found
 
     def rpc(self, shard: int, node: int = 0) -> ShardClient:
-        """A client of one shard at one node."""
+        """Return a JSON-RPC client for one shard on one node."""
         return ShardClient(Client(self.url(node, shard), 30))
 
 
@@ -163,7 +163,7 @@ def wait_until(condition: Callable[[], Any], timeout: float = WAIT_TIMEOUT_SECON
 
 
 class AccountSigner:
-    """A test account on one shard, whose nonce is counted here."""
+    """Signs transactions of a test account on one shard, and counts its nonce locally."""
 
     def __init__(self, rpc: ShardClient, shard: int, account: int) -> None:
         self.rpc, self.shard = rpc, shard
@@ -171,11 +171,11 @@ class AccountSigner:
         self._nonce = int(rpc.call("eth_getTransactionCount", TEST_ACCOUNTS[account].address, "pending"), 16)
 
     def sign(self, to: bytes, value: int, data: bytes = b"", gas: int = 21_000) -> str:
-        """The next transaction, signed."""
+        """Return the account's next transaction, signed and hex-encoded."""
         self._nonce += 1
         return self._sender.sign(self._account, self._nonce - 1, to, value, data, gas, Fees(10**11, TIP_WEI))
 
     def sign_cross_shard(self, to_shard: int, to: bytes, value: int) -> str:
-        """A transfer through Outbox, signed."""
+        """Return a signed transfer to another shard through the Outbox contract."""
         data = keccak256(b"transfer(uint32,address)")[:4] + to_shard.to_bytes(32, "big") + to.rjust(32, b"\0")
         return self.sign(OUTBOX, value, data, 200_000)

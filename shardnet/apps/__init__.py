@@ -1,1 +1,5 @@
-"""The `shardnet.apps` package."""
+"""Applications that run on top of a network: `bridge`, `payments`, `rollup` and `scenarios`.
+
+They reach nodes only over JSON-RPC, through `shardnet.client`. They never print or parse options: they yield steps or call a reporting
+function, and `shardnet.cli` shows the result. The daemon never imports them.
+"""

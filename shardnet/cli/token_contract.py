@@ -1,4 +1,4 @@
-"""The contracts of shard/contracts/token.vy and nft.vy as the commands see them: on every shard at one address."""
+"""Client of `shard/contracts/token.vy` and `shard/contracts/nft.vy`, each deployed at the same address on every shard."""
 
 from __future__ import annotations
 
@@ -9,28 +9,28 @@ from primitives.errors import UserError
 from shardnet.client.rpc import CallRefused, Client, ShardClient
 
 ERC721 = bytes.fromhex("80ac58cd")
-"""Its interface by ERC-165."""
+"""The ERC-165 interface id of ERC-721."""
 REVERTED = 3
-"""Code of the error that a call's revert is answered with (docs/reference/json-rpc.md, Errors)."""
+"""JSON-RPC error code of a reverted call (docs/reference/json-rpc.md#errors)."""
 
 
 @dataclass(frozen=True, slots=True)
 class Holding:
-    """One shard's part, in the token's least units."""
+    """A token's balances and transfer counters on one shard, in the token's smallest unit."""
 
     shard: int
     block: int
     balance: int
     supply: int
-    """All that is on this shard."""
+    """The token's total supply on this shard."""
     sent: tuple[int, ...]
-    """By shard, like the next two: ever sent there, arrived from there, and returned as it did not arrive there."""
+    """Total ever sent to each other shard. `arrived` counts transfers from each shard, and `returned` those to it that bounced."""
     arrived: tuple[int, ...]
     returned: tuple[int, ...]
 
 
 class Token:
-    """A token that is deployed, or a contract of things that exist once; what both can do is called alike."""
+    """A deployed ERC-20 or ERC-721 contract. The functions that both have share their names."""
 
     def __init__(self, client: Client, address: str, name: str = "token") -> None:
         from shard.contracts.artefacts import artefact
@@ -38,11 +38,7 @@ class Token:
         self._client, self.address, self.interface = client, address, artefact(name)
 
     def read(self, shard: int, calls: list[tuple[Any, ...]], block: str = "latest") -> list[int]:
-        """What views result, each with one number.
-
-        Raises:
-            UserError: there is no token at the address.
-        """
+        """Call view functions that each return one number, in one request. Raise UserError if there is no token at the address."""
         requests = [{"to": self.address, "data": "0x" + self.interface.call(each[0], each[1:]).hex()} for each in calls]
         try:
             results = ShardClient(self._client, shard).batch([("eth_call", (each, block)) for each in requests])
@@ -55,7 +51,7 @@ class Token:
         return [int(result, 16) for result in results]
 
     def require_same_code(self, shards: list[int], block: str = "latest") -> None:
-        """Raises UserError unless the same code is at the address on these shards, which is what its peers rely on."""
+        """Raise UserError unless the token has identical code on all `shards`, which its instances rely on to trust each other."""
         codes = [ShardClient(self._client, shard).call("eth_getCode", self.address, block) for shard in shards]
         for shard, code in zip(shards, codes, strict=True):
             if code == "0x":
@@ -64,7 +60,7 @@ class Token:
                 raise UserError(f"the code at {self.address} is not the same on shards {shards[0]} and {shard}: do not trust this token")
 
     def require_sendable(self, shard: int, number: int, holder: str) -> None:
-        """Raises UserError unless a thing is on a shard, and its holder's to send."""
+        """Raise UserError unless NFT `number` is on `shard` and `holder` owns it or is approved to send it."""
         query = {"to": self.address, "data": "0x" + self.interface.call("ownerOf", (number,)).hex()}
         try:
             owner = ShardClient(self._client, shard).call("eth_call", query, "latest")
@@ -84,11 +80,11 @@ class Token:
             raise UserError(f"{whose}: name its owner's key with --from")
 
     def is_nft(self) -> bool:
-        """Whether it says it is an ERC-721."""
+        """Return whether the contract declares the ERC-721 interface."""
         return self.read(0, [("supportsInterface", ERC721)]) == [1]
 
     def holding(self, shard: int, shards: int, block: int, account: str) -> Holding:
-        """What an account has on a shard, and the shard's books."""
+        """Return an account's balance on a shard at `block`, with that shard's supply and transfer counters."""
         calls: list[tuple[Any, ...]] = [("balanceOf", account), ("totalSupply",)]
         for name in ("sent", "arrived", "returned"):
             calls += [(name, other) for other in range(shards)]
@@ -98,7 +94,7 @@ class Token:
 
 
 def in_flight(holdings: list[Holding]) -> dict[tuple[int, int], int]:
-    """What is on its way, or on its way back, by source and destination."""
+    """Return the token amounts in transit or being refunded, by source and destination shard."""
     amounts = {}
     for a in holdings:
         for b in holdings:

@@ -1,7 +1,7 @@
-"""Deploying a contract at one address of every shard: a key made for it alone, whose first transaction on each creates it.
+"""Deploys a contract at the same address on every shard, as the first transaction of a single-purpose key.
 
-The key follows from the payer's and from what is created, so that a deployment that was stopped goes on where it was when it is
-ordered again, and what the key was paid is not lost.
+The key is derived from the payer's key and the creation code. So an interrupted deployment resumes when it is run again, and the coins
+already sent to that key are not lost.
 """
 
 from __future__ import annotations
@@ -17,19 +17,15 @@ from shardnet.client.sender import Fees, TransactionSender, load_account, poll
 from shardnet.client.tracker import NotCompleted, Step, TransactionRequest, TransactionTracker, run_steps
 
 FUNDS_MULTIPLE = 2
-"""Of what the creation may cost: the base fee may grow until the key is paid."""
+"""The deployer's funding as a multiple of the estimated cost, because the base fee may rise before the coins arrive."""
 DUPLICATES_MAX = 64
-"""Contracts of the same payer, code and arguments: each has a key of its own."""
+"""Maximum number of contracts with the same payer, code and arguments. Each has its own deployer key."""
 
 
 def deploy_everywhere(client: Client, payer: str, data: bytes, shards: int, timeout: float) -> Iterator[Step]:
-    """Each step when it has happened; the steps named `deployed` tell shard, address and block (none where it was there before).
+    """Deploy the creation code `data` on every shard, paid by the secret key `payer`. Each shard has `timeout` seconds.
 
-    `payer` is a secret key, `data` the creation's code and arguments; `seconds_max` is for each shard.
-
-    Raises:
-        NotDone: it failed, or took too long on one shard.
-        CallRefused, Unreachable: as the client does.
+    Yield a `deployed` step per shard, with the address and, if new, the block. Raise NotCompleted on failure or timeout.
     """
     deployer, address, done = _deployer(client, payer, data, shards)
     for shard in range(shards):
@@ -59,11 +55,7 @@ def deploy_everywhere(client: Client, payer: str, data: bytes, shards: int, time
 
 
 def _deployer(client: Client, payer: str, data: bytes, shards: int) -> tuple[Any, str, set[int]]:
-    """The first key whose contract is not on every shard yet, the contract's address, and the shards that have it.
-
-    Raises:
-        NotDone: there are `SAME_MAX` of them.
-    """
+    """Return the first deployer account whose contract is not yet on every shard, the contract's address, and the shards that have it."""
     import rlp
 
     seed = keccak256(b"shardnet.deployer" + bytes.fromhex(payer.removeprefix("0x")) + data)
@@ -73,7 +65,7 @@ def _deployer(client: Client, payer: str, data: bytes, shards: int) -> tuple[Any
         address = "0x" + keccak256(rlp.encode([bytes.fromhex(account.address[2:]), 0]))[12:].hex()
         used = [shard for shard in range(shards) if int(rpcs[shard].call("eth_getTransactionCount", account.address, "latest"), 16)]
         done = {shard for shard in used if _code(rpcs[shard], address) is not None}
-        # where its first transaction failed, nothing can come to this address any more
+        # If the key's first transaction failed on a shard, nothing can be deployed at this address there any more.
         if len(used) == len(done) < shards:
             return account, address, done
     raise NotCompleted(f"there are {DUPLICATES_MAX} contracts of this kind by this payer: name another supply, --name or --symbol")

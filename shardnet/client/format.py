@@ -1,4 +1,4 @@
-"""Formats amounts and counts for people."""
+"""Formats amounts and counts for display."""
 
 from __future__ import annotations
 
@@ -6,17 +6,17 @@ from primitives.dev_accounts import COIN
 
 
 def counted(count: int, things: str) -> str:
-    """So many things, such as "1 message" and "2 messages", from their plural."""
+    """Format a count with its noun, such as "1 message" or "2 messages". `things` is the plural."""
     return f"{count:,} {things if count != 1 else things.removesuffix('es' if things.endswith('ches') else 's')}"
 
 
 def show_coins(wei: int) -> str:
-    """Wei as coins, all digits that count."""
+    """Format wei as coins, with all significant digits."""
     whole, rest = divmod(abs(wei), COIN)
     tail = f".{rest:018d}".rstrip("0") if rest else ""
     return f"{'-' if wei < 0 else ''}{whole:,}{tail}"
 
 
 def show_gas_price(wei: int) -> str:
-    """What a gas costs, in the unit that a person can read."""
+    """Format a gas price in wei or gwei, whichever is easier to read."""
     return f"{wei:,} wei" if wei < 1_000_000 else f"{wei / 10**9:.4g} gwei"

@@ -1,4 +1,4 @@
-"""How a person calls `shardnet` where this process runs, for sentences that tell them to."""
+"""Builds the `shardnet` command lines that error messages suggest, so that they work in the user's shell."""
 
 from __future__ import annotations
 
@@ -15,45 +15,40 @@ DEFAULT_FOLDER = Path(".shardnet")
 
 
 def own_command(words: str, folder: Path | None = None) -> str:
-    """A command line that works where this process was started.
-
-    Args:
-        words: command and options, such as `up --detach`.
-        folder: of the network it acts on; named when it is not the default.
-    """
+    """Return a command line, such as `shardnet up --detach`, that works here. `folder` is added as --data-dir unless it is the default."""
     place = "" if folder is None or folder.absolute() == DEFAULT_FOLDER.absolute() else f" --data-dir {shlex.quote(str(folder))}"
     return f"{_program()} {words}{place}"
 
 
 def node_command(config: Path) -> str:
-    """The command line that runs one node."""
+    """Return the command line that runs one node with this configuration file."""
     return own_command(f"node --config {shlex.quote(str(config))}")
 
 
 @dataclass(frozen=True, slots=True)
 class CommandTarget:
-    """The network a command was told to act on: what it tells to do next is about the same one."""
+    """The network and node that a command acts on. Suggested commands use it to address the same ones."""
 
     folder: Path = DEFAULT_FOLDER
     node: int = 0
-    """Of the folder's network."""
+    """The index of the node within the network in `folder`."""
     url: str | None = None
-    """JSON-RPC address that is asked instead of the folder's."""
+    """A JSON-RPC URL to use instead of the network in `folder`."""
 
     def command(self, words: str) -> str:
-        """A command line that asks the same node; `words` as for `own_command`."""
+        """Return a command line that runs `words`, a command with its options, against this node."""
         if self.url is not None:
             return own_command(f"{words} --rpc {shlex.quote(self.url)}")
         return own_command(f"{words} --node {self.node}" if self.node else words, self.folder)
 
     @property
     def status(self) -> str:
-        """The command line that shows the chains. It shows every node of a folder, so it has no --node."""
+        """The `shardnet status` command line for this network. It shows all nodes, so it has no --node."""
         return own_command("status", self.folder) if self.url is None else self.command("status")
 
     @property
     def growth(self) -> str:
-        """What tells whether the chains grow."""
+        """A hint for error messages that says how to check whether the chains are making blocks."""
         if self.url is None:
             return f"{self.status} shows whether the chains grow"
         parts = urlsplit(self.url)
@@ -62,7 +57,7 @@ class CommandTarget:
 
 def _program() -> str:
     given = Path(sys.argv[0])
-    # another of our modules was started: the command lies beside the interpreter
+    # If another of our modules was started, the command is beside the interpreter.
     path = given if given.name == NAME else Path(sys.executable).with_name(NAME)
     found = shutil.which(NAME)
     if not path.exists() or (found is not None and os.path.samefile(found, path)):

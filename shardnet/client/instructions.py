@@ -1,4 +1,4 @@
-"""Instructions that a validator's key signs, made from what a node answers."""
+"""Signs staking and governance instructions with a validator's key, using values read from a node."""
 
 from __future__ import annotations
 
@@ -14,14 +14,9 @@ from primitives.votes import EMPTY_SIGNATURE
 
 
 def sign_instruction(secret_key: bytes, parameters: Mapping[str, Any], validator: Mapping[str, Any], kind: str, **values: Any) -> str:
-    """For `beacon_sendOperation`.
+    """Return a signed instruction as hex, for `beacon_sendOperation`. `kind` names an `InstructionKind`, and `values` are its fields.
 
-    Args:
-        secret_key: the validator's.
-        parameters: what `beacon_getParameters` answers.
-        validator: its entry in what `beacon_getStakes` answers.
-        kind: name of an `InstructionKind`.
-        values: fields that this kind has.
+    `parameters` is the result of `beacon_getParameters`, and `validator` is the signer's entry in the result of `beacon_getStakes`.
     """
     fields: dict[str, Any] = {"target": 0, "value": 0, "shard": 0, "to": bytes(20)} | values
     index, number = int(validator["index"], 16), int(validator["instructions"], 16)

@@ -1,4 +1,4 @@
-"""What a transaction to Outbox says: a transfer to another shard, or a call there with the fee that pays for it."""
+"""Builds transactions to the Outbox contract: a transfer to another shard, or a call there together with its fee."""
 
 from __future__ import annotations
 
@@ -9,53 +9,49 @@ from primitives.rules import NEWEST, VERSIONS
 from shardnet.client.rpc import ShardClient
 
 GAS_MIN = 21_000
-"""Of a call without data, and of a callback."""
+"""Minimum gas limit of a cross-shard call without data, and of a callback."""
 FEE_MULTIPLE = 2
-"""Of Outbox's quote: what a call offers, so that a base fee that grows does not stop it; what is not used comes back."""
+"""A call's fee as a multiple of the Outbox quote, so that a rising base fee does not stop it. The unused part is refunded."""
 CALLBACK_QUOTE_PERCENT = 125
-"""Of the quote with a callback: what is attached for it, as the base fee may grow until the block."""
+"""Fee of a call with a callback as a percentage of the Outbox quote, because the base fee may rise before inclusion."""
 CALLBACK_HEAD_BYTES = 8
-"""Of the data of a call with a callback."""
+"""Bytes of the data limit that the header of a call with a callback takes up."""
 _CLOSED = 1 << 255
 _RETURN_CLOSED = 1 << 254
 
 
 @dataclass(frozen=True, slots=True)
 class Call:
-    """What a call on another shard needs besides its receiver and value."""
+    """The parameters of a call to another shard, apart from its recipient and value."""
 
     gas: int
-    """Gas limit there."""
+    """The call's gas limit on the destination shard."""
     refund_to: str
-    """Who gets what is left: of the fee, or of everything where the call fails."""
+    """The address that receives the unused fee, and also the value if the call fails."""
     data: bytes
     callback_gas: int | None = None
-    """Gas to tell the sender of the outcome with; None: it is not told."""
+    """Gas limit of the callback that reports the outcome to the sender, or None for no callback."""
 
 
 @dataclass(frozen=True, slots=True)
 class SourceTransaction:
-    """The transaction on the source shard."""
+    """The recipient, value and data of a transaction on the source shard."""
 
     to: bytes
     value: int
-    """Wei."""
+    """The transaction's value in wei."""
     data: bytes
 
 
 def transfer(shard: int, to: str, value: int) -> SourceTransaction:
-    """Sends wei to an account of another shard."""
+    """Return the Outbox transaction that sends `value` wei to an account on another shard."""
     from shard.contracts import OUTBOX, OUTBOX_CONTRACT
 
     return SourceTransaction(OUTBOX, value, OUTBOX_CONTRACT.encode_call("transfer", shard, to))
 
 
 def call(rpc: ShardClient, shard: int, to: str, value: int, options: Call) -> SourceTransaction:
-    """Calls an account of another shard with `value` wei and a fee of `FEE_MULTIPLE` quotes, or what pays for it and a callback.
-
-    Raises:
-        UserError: Outbox would refuse it.
-    """
+    """Return the Outbox transaction that calls `to` on another shard with `value` wei plus the fee. Raise UserError if it would fail."""
     from shard.contracts import OUTBOX, OUTBOX_CONTRACT
     from shard.system import call_with_callback
 

@@ -1,4 +1,4 @@
-"""What a sender's transactions in the pool mean for the next one: why it waits, and what outbids them."""
+"""Inspects a sender's pooled transactions, to explain why one is stuck and to price its replacement."""
 
 from __future__ import annotations
 
@@ -11,12 +11,8 @@ from shardnet.client.sender import Fees
 
 
 def explain_wait(client: Client, shard: int, sender: str, nonce: int) -> str | None:
-    """Why a transaction can be in no block, and what to do about it; None when only time is missing, or the node does not say.
-
-    Raises:
-        Unreachable: the node does not answer.
-    """
-    # the pool first: what is gone from it is counted by then
+    """Return why a transaction cannot be included and how to fix that, or None if it only needs time or the node does not say."""
+    # Read the pool first, so that a transaction that has left it is already counted in the nonce.
     calls: list[tuple[str, tuple[object, ...]]] = [
         ("txpool_contentFrom", (sender,)),
         ("eth_getTransactionCount", (sender, "latest")),
@@ -47,7 +43,7 @@ def explain_wait(client: Client, shard: int, sender: str, nonce: int) -> str | N
 
 
 def outbid(rpc: ShardClient, sender: str, nonce: int, fees: Fees) -> Fees:
-    """Fee and tip, in wei a gas, with which a transaction takes the place of one that waits; those given where they are enough."""
+    """Return `fees`, raised if necessary so that a transaction replaces the sender's pooled one with this nonce."""
     from shard.pool import PoolLimits
 
     waiting = _by_nonce(rpc.call("txpool_contentFrom", sender)).get(nonce)
@@ -58,7 +54,7 @@ def outbid(rpc: ShardClient, sender: str, nonce: int, fees: Fees) -> Fees:
 
 
 def _offers(transaction: dict[str, str]) -> tuple[int, int]:
-    """Fee and tip; one price is both."""
+    """Return a transaction's fee cap and tip in wei per gas. A legacy gas price counts as both."""
     price = transaction["gasPrice"]
     return int(transaction.get("maxFeePerGas", price), 16), int(transaction.get("maxPriorityFeePerGas", price), 16)
 

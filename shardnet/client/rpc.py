@@ -1,4 +1,4 @@
-"""A small JSON-RPC client for the commands: one connection to one node, nothing to import that is slow."""
+"""A small, synchronous JSON-RPC client with one connection to one node. It imports nothing slow."""
 
 from __future__ import annotations
 
@@ -16,16 +16,16 @@ from shardnet.client.hints import CommandTarget
 
 RESPONSE_BYTES_MAX = 32 * 1024 * 1024
 RESPONSE_DEPTH_MAX = 4096
-"""Nesting of an answer. A trace has two levels for each of 1,024 calls."""
+"""Maximum JSON nesting depth of a response. A call trace has two levels for each of 1,024 calls."""
 CALL_TIMEOUT_SECONDS = 15.0
 ERROR_HINTS = {
     -32601: "the node is of another version, or its network not for development",
     -32002: "it takes longer than the node may spend on it",
     -32005: "the node is busy, try again in a moment",
 }
-"""What to do about an error, by its code (docs/reference/json-rpc.md, errors); most messages say it themselves."""
+"""Advice appended to JSON-RPC errors, by code (docs/reference/json-rpc.md#errors). Most other errors explain themselves."""
 BUSY_CODES = (-32002, -32005)
-"""Codes of a busy node: the same call may succeed a moment later."""
+"""Error codes of a busy node: the same call may succeed a moment later."""
 
 
 _ADDRESS_HINT = "the status command shows the addresses of a local network's nodes"
@@ -36,30 +36,29 @@ Calls = Sequence[tuple[str, Sequence[object]]]
 
 
 class Unreachable(UserError):
-    """The node does not answer, or not with JSON-RPC."""
+    """The node did not respond, or its response was not JSON-RPC."""
 
 
 class CallRefused(UserError):
-    """The node answered with an error."""
+    """The node responded to a call with a JSON-RPC error."""
 
     def __init__(self, method: str, code: int, message: str, data: object = None) -> None:
-        """`data` is what the error has besides, such as the output of a call that reverted."""
+        """Wrap a JSON-RPC error. `data` is its optional payload, such as the output of a reverted call."""
         self.method, self.code, self.message, self.data = method, code, message, data
         advice = f": {ERROR_HINTS[self.code]}" if self.code in ERROR_HINTS else ""
         super().__init__(f"{method} was refused: {self.message} ({self.code}){advice}")
 
 
 class Client:
-    """Calls one address; a connection that was lost is opened again by the next call."""
+    """A thread-safe JSON-RPC client for one URL. If the connection is lost, the next call reconnects."""
 
     def __init__(
         self, url: str, timeout: float = CALL_TIMEOUT_SECONDS, place: CommandTarget = _HERE, hint: Callable[[], str] | None = None,
         option: str = "--rpc",
     ) -> None:  # fmt: skip
-        """`place` is where the command acts that asks; `hint` tells what to do when nobody answers; `option` gave the address.
+        """Create a client without connecting. Raise InvalidConfig, naming the command-line `option`, if `url` is not an HTTP URL.
 
-        Raises:
-            InvalidConfig: it is no address.
+        `place` is the network that suggested commands address. `hint` returns advice for when the node does not respond.
         """
         parts = urlsplit(url)
         self.url, self.place, self._hint = url, place, hint
@@ -72,30 +71,23 @@ class Client:
             raise InvalidConfig(option, f"{url} is not an address of JSON-RPC: write http://HOST:PORT")
         self._connection = http.client.HTTPConnection(parts.hostname, port or 80, timeout=timeout)
         self._lock = threading.Lock()
-        """Several threads may ask: the one connection answers them in turn."""
+        """Serializes the requests of several threads on the one connection."""
 
     def call(self, method: str, *arguments: object) -> Any:
-        """The result of one call.
-
-        Raises:
-            CallRefused: the node answered with an error.
-            Unreachable: it did not answer.
-        """
+        """Return the result of one call. Raise CallRefused if the node returns an error, and Unreachable if it does not respond."""
         return self.batch([(method, arguments)])[0]
 
     def batch(self, calls: Calls, path: str | None = None) -> list[Any]:
-        """The results of several calls, asked and answered together, at the client's own address or another path of it.
+        """Send several calls in one request, to the client's URL or to `path` on the same host. Return their results in order.
 
-        Raises:
-            CallRefused: one of them was answered with an error.
-            Unreachable: there was no answer.
+        Raise CallRefused if any call returns an error, and Unreachable if the node does not respond.
         """
         body = [{"jsonrpc": "2.0", "id": i, "method": method, "params": list(arguments)} for i, (method, arguments) in enumerate(calls)]
         response = self._exchange(path or self._path, json.dumps(body).encode())
         try:
             decoded = _decode(response)
             if isinstance(decoded, dict) and decoded.get("id") is None and "error" in decoded:
-                error = decoded["error"]  # of the request as a whole
+                error = decoded["error"]  # the request as a whole was rejected
                 raise CallRefused(calls[0][0], int(error["code"]), str(error["message"]))
             by_id = {entry["id"]: entry for entry in (decoded if isinstance(decoded, list) else [decoded])}
             entries = [_parse_entry(by_id[i]) for i in range(len(calls))]
@@ -109,7 +101,6 @@ class Client:
         return [result for result, _ in entries]
 
     def close(self) -> None:
-        """Closes the connection."""
         self._connection.close()
 
     def _exchange(self, path: str, body: bytes) -> bytes:
@@ -117,7 +108,7 @@ class Client:
             return self._post_with_reconnect(path, body)
 
     def _post_with_reconnect(self, path: str, body: bytes) -> bytes:
-        # A kept connection may have been closed by a server that restarted: that says nothing of it now.
+        # A server that restarted has closed the old connection, so a failure on it is retried once on a new one.
         tries = 2 if self._connection.sock is not None else 1
         for left in reversed(range(tries)):
             try:
@@ -159,7 +150,7 @@ class ShardClient:
 
 
 def _decode(response: bytes) -> Any:
-    """Parses JSON. The recursion limit does not protect the stack, because importing eth_account raises it to 100,000."""
+    """Parse JSON with a depth limit. Python's recursion limit does not protect the stack, because eth_account raises it to 100,000."""
     if response.count(b"[") + response.count(b"{") > RESPONSE_DEPTH_MAX:
         if exceeds_depth(response, RESPONSE_DEPTH_MAX):
             raise ValueError("nested too deeply")
@@ -167,7 +158,7 @@ def _decode(response: bytes) -> Any:
 
 
 def _parse_entry(entry: dict[str, Any]) -> tuple[Any, tuple[int, str, object] | None]:
-    """Result, or code, message and data; raises what a wrong form makes Python raise."""
+    """Split one response entry into its result and its error (code, message, data). Malformed entries raise built-in exceptions."""
     if "error" not in entry:
         return entry["result"], None
     error = entry["error"]
@@ -175,6 +166,6 @@ def _parse_entry(entry: dict[str, Any]) -> tuple[Any, tuple[int, str, object] | 
 
 
 def _describe(error: Exception) -> str:
-    """In words, without the number of the system's error."""
+    """Describe a connection error in lower case, without its errno."""
     number = error.errno if isinstance(error, OSError) else None
     return (os.strerror(number) if number is not None and number > 0 else str(error)).lower() or type(error).__name__

@@ -1,4 +1,4 @@
-"""A transaction's way: built, signed, sent, and followed to where its sender wants to see it."""
+"""Builds and sends a transaction, then follows it, and any message that it sends, to the requested level of finality."""
 
 from __future__ import annotations
 
@@ -17,69 +17,65 @@ from shardnet.client.rpc import CallRefused, Client, ShardClient
 from shardnet.client.sender import TransactionSender, load_account, poll
 
 WITH_CALLBACK, RESULT = "0x3", "0x4"
-"""Kinds of messages."""
+"""Kinds of cross-shard receipt in JSON-RPC: a call that requests a callback, and the result that comes back."""
 ADVICE = "advice"
-"""Name of the steps that only a person reads: nothing happened to the transaction."""
+"""Name of the steps that only advise the user. They do not report progress of the transaction."""
 PRECOMPILED_MAX = 0x1FF
-"""Highest address of a precompiled contract. These run without code."""
+"""Highest address of a precompiled contract. Precompiles run although they have no code."""
 
 
 Value = TypeVar("Value")
 
 
 class NotCompleted(UserError):
-    """The transaction did not get where it should."""
+    """A transaction or a wait on the network did not complete: it was rejected, it reverted, or it timed out."""
 
 
 def wait_for_value(fetch: Callable[[], Value | None], problem: str, timeout: float) -> Value:
-    """The first answer that is not None.
-
-    Raises:
-        NotDone: it took too long.
-    """
+    """Poll `fetch` and return its first result that is not None. After `timeout` seconds, raise NotCompleted with the text `problem`."""
     return poll(fetch, time.monotonic() + timeout, lambda: NotCompleted(f"{problem} after {timeout:g} s"))
 
 
 def run_steps(steps: Iterable[object]) -> None:
-    """Does all steps without telling of them."""
+    """Run a generator of steps to its end, discarding the steps."""
     for _ in steps:
         pass
 
 
 @dataclass(frozen=True, slots=True)
 class TransactionRequest:
-    """What to send."""
+    """A transaction or cross-shard message to send, and how far to follow it."""
 
     key: str | None
-    """Of the sender; None: the node's faucet gives."""
+    """The sender's secret key, or None to have the node's faucet send the coins."""
     to: str
     value: int
-    """Wei."""
+    """The amount to send, in wei."""
     shard: int
     to_shard: int
     data: bytes
     wait: str
-    """`included`, `safe` or `finalized`."""
+    """The stage to wait for: `included`, `safe` or `finalized`."""
     call: outbox.Call | None = None
-    """On another shard, unless only coins are sent there."""
+    """The parameters of a call on another shard, or None for a plain transfer or a transaction within one shard."""
     nonce: int | None = None
-    """Of the transaction; None: the next one."""
+    """The transaction's nonce, or None to use the sender's next one."""
     through: outbox.SourceTransaction | None = None
-    """The transaction to a contract of the source that sends the message itself; None: it goes to Outbox, or to the receiver."""
+    """A prebuilt transaction to a contract that sends any message itself. If None, one to Outbox or to the recipient is built."""
     gas: int | None = None
-    """Gas limit of the transaction; None: the node estimates it."""
+    """The transaction's gas limit, or None to let the node estimate it."""
     chain: str = ""
-    """The name of a source that is no shard of the network, such as a rollup."""
+    """The display name of the source chain if it is not a shard of the network, such as a rollup."""
 
     @property
     def source(self) -> str:
-        """The source in a sentence."""
+        """The source chain's name for use in messages to the user."""
         return self.chain or f"shard {self.shard}"
 
 
 @dataclass(frozen=True, slots=True)
 class Step:
-    """Something that happened to the transaction."""
+    """One event in a transaction's progress, with a sentence for users and details for JSON output."""
 
     name: str
     sentence: str
@@ -87,7 +83,7 @@ class Step:
 
 
 class TransactionTracker:
-    """One transaction from its signature to its end."""
+    """Sends one transaction and follows it until it reaches the requested stage."""
 
     def __init__(self, client: Client, request: TransactionRequest, timeout: float) -> None:
         self._client, self._rpc = client, ShardClient(client, request.shard)
@@ -97,12 +93,9 @@ class TransactionTracker:
         self._sender: str | None = None
 
     def steps(self) -> Iterator[Step]:
-        """Each step when it has happened.
+        """Send the transaction and yield each step as it happens.
 
-        Raises:
-            NotDone: it failed, or not all of it happened in time.
-            CallRefused: the node refuses it.
-            Unreachable: the node does not answer.
+        Raise NotCompleted if it fails or times out, CallRefused if the node rejects it, and Unreachable if the node does not respond.
         """
         request = self._request
         self._check_shards()
@@ -153,7 +146,10 @@ class TransactionTracker:
                 )
 
     def _follow_delivery(self, name: str, shard: int) -> Generator[Step, None, dict[str, Any]]:
-        """From a final block of the source to the delivery of what `name`, a transaction or receipt, sent to `shard`; its life."""
+        """Follow a message from its crosslink to its delivery on `shard`, and return its status.
+
+        `name` is a transaction hash or receipt id.
+        """
         where = f"shard {shard}"
         link = self._wait("not in a final beacon block", lambda: self._message_at(name, "crosslink"))["crosslink"]
         beacon, final = link["block"], link.get("final")
@@ -193,11 +189,7 @@ class TransactionTracker:
         return message
 
     def _follow_refund(self, message: dict[str, Any]) -> Iterator[Step]:
-        """Follows what a failed call brings back, and says at the end that it failed.
-
-        Raises:
-            NotDone: always.
-        """
+        """Follow the refund of a failed cross-shard call, then always raise NotCompleted to report the failure."""
         source, there = self._request.shard, f"shard {self._request.to_shard}"
         refund = yield from self._follow_return(message)
         if refund is None:
@@ -206,7 +198,7 @@ class TransactionTracker:
         raise NotCompleted(f"the call failed on {there}: {coins} coins returned to {to_checksum_address(to)} on shard {source}")
 
     def _follow_return(self, message: dict[str, Any]) -> Generator[Step, None, dict[str, Any] | None]:
-        """Follows what a delivered call sent home; its life, or None where it sent nothing."""
+        """Follow the refund or result that a delivered call sent back. Return that message's status, or None if nothing was sent."""
         from shard.contracts import OUTBOX, OUTBOX_CONTRACT
 
         receipt = ShardClient(self._client, self._request.to_shard).call(
@@ -216,7 +208,7 @@ class TransactionTracker:
         ids = [log["topics"][1] for log in receipt["logs"] if log["address"] == "0x" + OUTBOX.hex() and log["topics"][0] == sent]
         if not ids:
             return None
-        # What the network itself sends is the last of all.
+        # The protocol's own message is always the last one sent.
         returned = yield from self._follow_delivery(ids[-1], self._request.shard)
         yield self._wait_for_finality(ids[-1], returned["delivery"]["transactionHash"], self._request.shard)
         return returned
@@ -231,19 +223,19 @@ class TransactionTracker:
         return Step("finalized", text, {"block": block, "hash": delivered})
 
     def _message_at(self, name: str, step: str) -> Any:
-        """The life of what `name` sent, once it has come to `step`."""
+        """Return the status of the message sent by `name` if it has reached the stage `step`, else None."""
         status = self._client.call("shard_getCrossShardTransaction", name)
         receipt = status["receipts"][0] if status is not None and status["receipts"] else None
         return receipt if receipt is not None and receipt.get(step) is not None else None
 
     def _calls_nothing(self) -> bool:
-        """Whether a call is wanted, and its receiver has no code."""
+        """Return whether the request is a contract call to an address that has no code."""
         request = self._request
         is_call = request.through is None and (request.call is not None or bool(request.data))
         return is_call and self._lacks_code(request.to, request.to_shard, "latest")
 
     def _lacks_code(self, address: str, shard: int, block: str) -> bool:
-        """Whether a call to an address runs nothing; False if the node cannot tell."""
+        """Return whether a call to `address` would run no code. Return False if the node cannot tell."""
         if int(address, 16) <= PRECOMPILED_MAX:
             return False
         try:
@@ -284,11 +276,7 @@ class TransactionTracker:
         return sender.send(sender.sign(account, nonce, transaction.to, transaction.value, transaction.data, int(gas, 16), fees)), nonce
 
     def _estimate(self, sender: str, call: dict[str, str]) -> list[Any]:
-        """Chain id, next nonce, gas and newest block.
-
-        Raises:
-            NotDone: the receiver would not take it.
-        """
+        """Return the chain id, next nonce, gas limit and latest block. Raise NotCompleted if gas estimation fails."""
         gas = self._request.gas
         calls: list[tuple[str, tuple[object, ...]]] = [
             ("eth_chainId", ()),
@@ -308,7 +296,7 @@ class TransactionTracker:
             raise NotCompleted(f"{refusal}: {self._advise()}") from error
 
     def _advise(self) -> str:
-        """What to do about a receiver that does not take what it is sent."""
+        """Return advice for the user about a recipient that rejects the transaction."""
         from shard.contracts import OUTBOX
 
         if self._request.shard != self._request.to_shard:

@@ -1,4 +1,4 @@
-"""One EVM chain, whatever node it has."""
+"""Reads contracts and sends transactions on one EVM chain, whichever node software serves it."""
 
 from __future__ import annotations
 
@@ -17,29 +17,29 @@ from shardnet.client.sender import TransactionSender, load_account
 from shardnet.client.tracker import NotCompleted, TransactionRequest, TransactionTracker
 
 TRANSACTION_TIMEOUT_SECONDS = 120.0
-"""For a transaction."""
+"""Time to wait for a transaction to be included in a block."""
 SHORT_TIMEOUT_SECONDS = 30.0
-"""The same where another shard can call instead. Only nodes that make the shard's blocks know that a transaction is too slow."""
+"""Time to wait for inclusion if another shard can make the call instead. Only block producers learn that a transaction is too slow."""
 GAS_PERCENT = 120
-"""Of the estimate: the state may change until the transaction is in a block."""
+"""Gas limit as a percentage of the estimate, because the state may change before the transaction is included."""
 SALT = bytes(32)
 TRANSACTION_GAS = 21_000
 TIMEOUT_CODE = -32002
 TOO_SLOW = "execution too slow"
-"""How a node of a shard refuses a transaction that ran for too long."""
+"""Error text with which a shard's node rejects a transaction that ran for too long."""
 PERMISSIONLESS = frozenset({"update", "change", "prove", "receive", "retry"})
-"""Functions that serve every caller alike. The sender of a call from another shard is an alias."""
+"""Contract functions that ignore their caller. Only these work from another shard, where the sender appears as an alias."""
 
 
 class Reverted(UserError):
-    """A contract refuses to answer, or has no such function."""
+    """A contract call reverted, or the contract has no such function."""
 
 
 class Chain:
-    """A chain as a bridge uses it."""
+    """One of the two chains that a bridge connects."""
 
     def __init__(self, client: Client, shard: int | None = None) -> None:
-        """`path` is that of the shard at the node, if the client's own address is not."""
+        """Connect to `shard` on the client's node, or to the client's own URL if `shard` is None."""
         self._client, self.rpc = client, ShardClient(client, shard)
         self.id = int(self.rpc.call("eth_chainId"), 16)
         self._sender = TransactionSender(self.rpc, self.id)
@@ -47,27 +47,23 @@ class Chain:
             self.parameters: dict[str, Any] | None = self.rpc.call("beacon_getParameters")
         except CallRefused as error:
             if error.code in BUSY_CODES:
-                raise  # a busy shard is still one
+                raise  # a busy shard must not be mistaken for a foreign chain
             self.parameters = None
-        """Of a shardnet network; None if it is another chain."""
+        """The result of `beacon_getParameters`, or None if the chain is not part of a shardnet network."""
 
     @property
     def shard(self) -> int:
-        """The shard's number."""
+        """The chain's shard number within its shardnet network."""
         assert self.parameters is not None, "it is a shard"
         return self.id - int(self.parameters["chainIdBase"], 16)
 
     @property
     def name(self) -> str:
-        """The chain in a sentence."""
+        """The chain's name for use in messages to the user."""
         return f"chain {self.id}" if self.parameters is None else f"shard {self.shard} (chain {self.id})"
 
     def read(self, contract: str, address: str, method: str, *arguments: object, block: str = "latest") -> Any:
-        """What a function of a contract returns; None if there is no contract.
-
-        Raises:
-            Reverted: the contract refuses.
-        """
+        """Call a contract's view function and return the decoded result, or None if there is no contract. Raise Reverted if it reverts."""
         code = artefact(contract)
         try:
             result = self.rpc.call("eth_call", {"to": address, "data": "0x" + code.call(method, arguments).hex()}, block)
@@ -78,15 +74,11 @@ class Chain:
         return None if result == "0x" else code.decode_result(method, len(arguments), bytes.fromhex(result[2:]))
 
     def transact(self, key: str, contract: str, address: str, method: str, *arguments: object, value: int = 0) -> dict[str, Any]:
-        """Calls a function in a transaction. Returns the receipt.
-
-        Raises:
-            NotDone: the contract refuses it, or it is in no block in time.
-        """
+        """Call a contract function in a transaction and return the receipt. Raise NotCompleted if it reverts or times out."""
         return self.send(key, address, artefact(contract).call(method, arguments), value, method)
 
     def create(self, key: str, contract: str, arguments: tuple[object, ...]) -> str:
-        """Creates a contract unless it is there. Returns its address, which follows from the arguments."""
+        """Deploy a contract unless it already exists. Return its address, which is determined by its code and arguments."""
         creation = artefact(contract).creation(arguments)
         address = created_address(SALT, creation)
         if not self.has_code(address):
@@ -96,11 +88,11 @@ class Chain:
         return address
 
     def has_code(self, address: str) -> bool:
-        """Whether a contract is there."""
+        """Return whether a contract is deployed at `address`."""
         return bool(self.rpc.call("eth_getCode", address, "latest") != "0x")
 
     def logs(self, address: str, topics: Sequence[bytes], first: int, last: int | None = None) -> list[dict[str, Any]]:
-        """Events of a contract."""
+        """Return a contract's logs with the given topics, from block `first` to `last` (default: the latest)."""
         query = {
             "address": address, "topics": ["0x" + topic.hex() for topic in topics], "fromBlock": hex(first),
             "toBlock": "latest" if last is None else hex(last),
@@ -109,11 +101,9 @@ class Chain:
         return found
 
     def send(self, key: str, to: str, data: bytes, value: int, action: str) -> dict[str, Any]:
-        """A transaction, followed into its block. If it runs too long for a shard, another shard may call instead.
+        """Send a transaction and return its receipt. If it runs too long for a shard, try the call from another shard.
 
-        Raises:
-            NotDone: the contract refuses it, or it is in no block in time.
-            UserError: the account has too few coins.
+        Raise NotCompleted if it reverts or times out, and UserError if the account has too few coins.
         """
         account = load_account(key)
         call = {"from": account.address, "to": to, "value": hex(value), "data": "0x" + data.hex()}
@@ -138,7 +128,7 @@ class Chain:
         except NotCompleted:
             if not has_fallback:
                 raise
-            # an empty transaction takes its place, or the next ones would wait behind it
+            # Replace it with an empty transaction, or later ones would wait behind it.
             fees = outbid(self.rpc, account.address, nonce, fees)
             with suppress(CallRefused):
                 sender.send(sender.sign(account, nonce, bytes.fromhex(account.address[2:]), 0, b"", TRANSACTION_GAS, fees))
@@ -151,7 +141,7 @@ class Chain:
 
     @property
     def _shards(self) -> int:
-        """Of the network; 1 where that is none."""
+        """The number of shards in the chain's network, or 1 for a foreign chain."""
         return 1 if self.parameters is None else int(self.parameters["shardCount"], 16)
 
     def _resend(self, name: str, raw: str) -> dict[str, Any] | None:
@@ -164,7 +154,7 @@ class Chain:
         return None
 
     def _send_from_another_shard(self, key: str, to: str, data: bytes, gas: int, action: str) -> dict[str, Any]:
-        """Calls from other shards have to be delivered, however long they run. `gas` is what it needs, as far as that is known."""
+        """Make a call from another shard, which must be delivered however long it runs. `gas` is the estimate, or 0 if unknown."""
         gas_max = 0 if self.parameters is None else int(self.parameters["receiptGasMax"], 16)
         if self._shards == 1 or gas > gas_max or action not in PERMISSIONLESS:
             raise NotCompleted(f"{action} takes too long for a transaction on {self.name}, and no other shard can call it")

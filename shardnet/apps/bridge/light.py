@@ -1,4 +1,4 @@
-"""What `beacon_getFinality` answers, as the light client `shard/contracts/kit/beacon_light.vy` takes it."""
+"""Converts results of `beacon_getFinality` to arguments for the light client contract, `shard/contracts/kit/beacon_light.vy`."""
 
 from __future__ import annotations
 
@@ -12,18 +12,18 @@ from primitives.merkle import field_roots
 from primitives.votes import VOTE_DOMAIN
 
 MEMBERS_MAX = 128
-"""Of a committee that the contract can check."""
+"""Largest committee whose signatures the light client contract can verify."""
 MEMBERS_ON_SHARDS_MAX = 60
-"""The same on a shard, where a transaction has 125 ms."""
+"""Largest committee that a light client can verify when it runs on a shard, where a transaction has 125 ms."""
 
 
 def _padded(coordinates: bytes) -> list[bytes]:
-    """Numbers of 48 bytes as EIP-2537 has them."""
+    """Split bytes into 48-byte field elements and pad each to 64 bytes, as EIP-2537 requires."""
     return [bytes(16) + coordinates[at : at + 48] for at in range(0, len(coordinates), 48)]
 
 
 def point(public_key: bytes) -> bytes:
-    """A public key with both coordinates."""
+    """Return a compressed BLS public key as an uncompressed EIP-2537 point."""
     from py_arkworks_bls12381 import G1Point
 
     return b"".join(_padded(bytes(G1Point.from_compressed_bytes(public_key).to_xy_bytes_be())))
@@ -39,20 +39,20 @@ class Finality:
     """A final beacon block with its proofs."""
 
     def __init__(self, result: dict[str, Any]) -> None:
-        """`answer` is that of `beacon_getFinality`."""
+        """Parse the result of `beacon_getFinality`."""
         self._result = result
         self.header = BeaconHeader.decode(bytes.fromhex(result["header"][2:]))
         self.height, self.instance = self.header.height, int(result["finalization"]["epoch"], 16)
         self.stakes = [int(member["stake"], 16) for member in result["members"]]
         self.committee = b"".join(point(bytes.fromhex(member["publicKey"][2:])) for member in result["members"]), self.stakes
-        """As the contract takes it."""
+        """The committee's public keys and stakes, in the light client contract's argument format."""
         successor = result["successor"]
         self.successor = None if successor is None else SetProof.decode(bytes.fromhex(successor[2:]))
         self.shard: dict[str, Any] | None = result["shard"]
 
     @property
     def final(self) -> tuple[object, ...]:
-        """The block and its signature."""
+        """The block's header fields, signers and signature, in the light client contract's argument format."""
         finalization = self._result["finalization"]
         signers = sum(1 << place for place, member in enumerate(self._result["members"]) if member["signed"])
         signature = _signature(bytes.fromhex(finalization["signature"][2:]))
@@ -60,13 +60,13 @@ class Finality:
 
     @property
     def branch(self) -> list[bytes]:
-        """From the hash of the shard's block to the state."""
+        """The Merkle branch from the shard block's hash to the beacon state root."""
         assert self.shard is not None
         return [bytes.fromhex(node[2:]) for node in self.shard["branch"]]
 
 
 def change_arguments(proof: SetProof) -> tuple[object, ...]:
-    """Of `change`: the committee that follows."""
+    """Return the arguments of the light client's `change` function, which installs the next committee."""
     members = proof.members.members
     committee = b"".join(point(member.public_key) for member in members), [member.stake for member in members]
     indices = [member.index for member in members]
@@ -74,7 +74,7 @@ def change_arguments(proof: SetProof) -> tuple[object, ...]:
 
 
 def creation_arguments(parameters: dict[str, Any], epoch: int, committee: tuple[bytes, list[int]]) -> tuple[object, ...]:
-    """Of a light client that begins with a committee; `parameters` as `beacon_getParameters` answers."""
+    """Return the constructor arguments of a light client that starts with `committee`. `parameters` comes from `beacon_getParameters`."""
     keys, stakes = committee
     version = int(parameters["forkVersion"], 16).to_bytes(4, "little").ljust(32, b"\0")
     named = keccak256(keccak256(keys) + keccak256(encode(["uint256[]"], [stakes])))

@@ -1,4 +1,4 @@
-"""Brings messages over. All that it needs to know is on the two chains, so it can stop at any time, and several can run."""
+"""Relays bridge messages. All state is on the two chains, so a relayer can stop at any time, and several can run at once."""
 
 from __future__ import annotations
 
@@ -14,16 +14,12 @@ from shardnet.client.tracker import NotCompleted
 
 
 def counts(source: Side, destination: Side) -> tuple[int, int]:
-    """Messages that were sent from one side, and that arrived on the other.
-
-    Raises:
-        UserError: the source does not have those that arrived.
-    """
+    """Return how many messages `source` has sent and `destination` has received. Raise UserError if their histories differ."""
     received, sent = destination.read("received") or 0, source.read("sent") or 0
     if received == 0:
         return sent, 0
     is_one_history = received <= sent and source.read("accumulators", received) == destination.read("receivedHash")
-    if not is_one_history and destination.read("received") == received:  # else another relayer was at work
+    if not is_one_history and destination.read("received") == received:  # else another relayer delivered meanwhile
         why = f"{source.chain.name} does not have the {counted(received, 'messages')} that arrived from it"
         again = "If it began anew or undid blocks, make another"
         raise UserError(f"{why}. {again} bridge with {own_command('bridge up --name NAME')}. If only its node is behind, wait")
@@ -31,33 +27,32 @@ def counts(source: Side, destination: Side) -> tuple[int, int]:
 
 
 def retry_command(number: int, is_back: bool) -> str:
-    """The command line that repeats the call of a message."""
+    """Return the command line that retries a bridge message's failed call."""
     return own_command(f"bridge retry {number}{' --back' if is_back else ''}")
 
 
 class Route:
-    """One direction of a bridge."""
+    """Relays the messages of one direction of a bridge."""
 
     def __init__(self, source: Side, destination: Side, *, is_back: bool = False) -> None:
-        """`is_back` if it leads to this network. Raises UserError where the bridge does not lead there."""
+        """Create a route; `is_back` means that it leads to this network. Raise UserError if the bridge is not connected there."""
         self.source, self.destination, self._is_back = source, destination, is_back
         self.witness: Witness = load_witness(source, destination.chain, self._witness_address())
         self._count_max = BATCH_MAX
 
     def _witness_address(self) -> str:
-        """Address of the witness."""
+        """Return the address of the destination's witness contract. Raise UserError if there is none."""
         witness = self.destination.witness
         if witness is None:
             raise UserError(f"the bridge is not connected on {self.destination.chain.name}: {own_command('bridge up --to URL')} does it")
         return witness
 
     def counts(self) -> tuple[int, int]:
-        """See `counts`."""
         return counts(self.source, self.destination)
 
     def step(self, key: str) -> Iterator[str]:
-        """Does what can be done now. Yields what was done."""
-        self._witness_address()  # anvil forgets everything when it ends
+        """Relay the next batch of messages if possible. Yield a line of text for each action taken."""
+        self._witness_address()  # anvil loses its state when it exits
         self.witness.check()
         sent, received = self.counts()
         yield from self.witness.refresh(key)
@@ -69,7 +64,7 @@ class Route:
             if last > received:
                 yield from self._deliver(key, received + 1, last)
         except NotCompleted:
-            # Receivers can make a transaction fail that delivers more than theirs, with the gas and the time that they use.
+            # One receiver's gas or time can make a whole batch fail, so deliver a single message next.
             self._count_max = 1
             if self.counts()[1] == received:  # else another relayer was faster
                 raise

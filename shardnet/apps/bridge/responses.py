@@ -1,4 +1,4 @@
-"""Answers that make no sense. Light to import, as every command needs it."""
+"""Turns malformed JSON-RPC responses into user errors. Every bridge command imports this module, so its imports stay light."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from primitives.errors import UserError
 
 @contextmanager
 def catch_malformed_responses() -> Iterator[None]:
-    """Raises UserError where a node's answer has another form than those of Ethereum nodes."""
+    """Raise UserError if the enclosed code fails on a response that does not have the shape of Ethereum's JSON-RPC."""
     try:
         yield
     except _parse_errors() as error:
@@ -19,7 +19,7 @@ def catch_malformed_responses() -> Iterator[None]:
 
 
 def _parse_errors() -> tuple[type[Exception], ...]:
-    """What comes of such answers. Python asks for it only after an error, so `eth_abi` is imported late."""
+    """Return the exception types that malformed responses cause. It is evaluated only after an error, so `eth_abi` loads lazily."""
     from eth_abi.exceptions import DecodingError
 
     return ArithmeticError, AttributeError, DecodingError, LookupError, TypeError, ValueError

@@ -1,4 +1,4 @@
-"""The contracts of a bridge on one chain. Their addresses follow from its settings, so no file has to name them."""
+"""The contracts of a bridge on one chain. Their addresses follow from the bridge's settings, so no file has to store them."""
 
 from __future__ import annotations
 
@@ -14,47 +14,43 @@ from shardnet.apps.bridge.chain import SALT, Chain
 
 GATEWAY, LOCKBOX, MODEL = "kit/gateway", "kit/lockbox", "kit/bridged"
 BATCH_MAX = 8
-"""Messages that the gateway takes at once."""
+"""Maximum number of messages that the gateway contract accepts in one call."""
 
 
 class Settings(msgspec.Struct, frozen=True):
-    """What tells a bridge from others."""
+    """The settings that identify a bridge."""
 
     url: str
-    """JSON-RPC address of the other chain."""
+    """The JSON-RPC URL of the other chain."""
     shard: int
     owner: str
-    """The account that connected it."""
+    """The account that connected the bridge."""
     name: str = ""
 
 
 class Message(msgspec.Struct, frozen=True):
-    """A message on its way."""
+    """A message sent over a bridge."""
 
     sender: bytes
     recipient: bytes
     payload: bytes
 
     def id(self, chain_id: int, gateway: str, number: int) -> bytes:
-        """As the gateways compute it."""
+        """Return the message's id, as the gateway contracts compute it."""
         kinds = ["uint256", "address", "uint256", "address", "address", "bytes32"]
         return keccak256(encode(kinds, [chain_id, gateway, number, self.sender, self.recipient, keccak256(self.payload)]))
 
 
 def accumulator_slot(number: int) -> bytes:
-    """Where a gateway stores the hash after a message."""
+    """Return the gateway's storage slot that holds the running hash of all messages up to `number`."""
     return keccak256(bytes(32) + number.to_bytes(32, "big"))
 
 
 class Side:
-    """A bridge on one of its chains."""
+    """A bridge's gateway and lockbox contracts on one of its two chains."""
 
     def __init__(self, chain: Chain, peer: int, settings: Settings) -> None:
-        """`peer` is the id of the other chain.
-
-        Raises:
-            UserError: both chains have one id.
-        """
+        """Compute the contract addresses. `peer` is the other chain's id. Raise UserError if both chains have the same id."""
         if chain.id == peer:
             raise UserError(f"both chains have the id {peer}, so transactions could be repeated: give one another with up --chain-id-base")
         self.chain, self.peer = chain, peer
@@ -65,28 +61,24 @@ class Side:
         self.lockbox = created_address(SALT, artefact(LOCKBOX).creation(self._lockbox))
 
     def create(self, key: str) -> None:
-        """Creates the contracts that are missing."""
+        """Deploy those of the bridge's contracts that are missing on this chain."""
         self.chain.create(key, GATEWAY, self._gateway)
         self.chain.create(key, MODEL, ())
         self.chain.create(key, LOCKBOX, self._lockbox)
 
     def read(self, method: str, *arguments: object, block: str = "latest") -> Any:
-        """A function of the gateway; None if it is not there."""
+        """Call a view function of the gateway. Return None if the gateway is not deployed."""
         return self.chain.read(GATEWAY, self.gateway, method, *arguments, block=block)
 
     @property
     def witness(self) -> str | None:
-        """Who vouches here for the other side; None while nobody does."""
+        """The address of the contract that vouches for the other chain's messages, or None if the bridge is not connected."""
         found: str | None = self.read("witness")
         return None if found is None or int(found, 16) == 0 else found
 
     def messages(self, first: int, last: int) -> list[Message]:
-        """What was sent, by number.
-
-        Raises:
-            UserError: the node has forgotten one.
-        """
-        # Each block is asked for by itself: years may lie between two messages, and nodes do not search that many blocks at once.
+        """Return the sent messages numbered `first` to `last`. Raise UserError if the node has pruned their logs."""
+        # Query each block separately: years may lie between two messages, and nodes limit the range of a log search.
         blocks = {number: int(self.read("sentAt", number)) for number in range(first, last + 1)}
         sent = {block: self._sent_in(block) for block in set(blocks.values())}
         found = list[Message]()

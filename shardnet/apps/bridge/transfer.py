@@ -1,4 +1,4 @@
-"""Coins or tokens of a user on their way over a bridge."""
+"""Sends a user's coins or tokens over a bridge and waits for their arrival."""
 
 from __future__ import annotations
 
@@ -22,27 +22,25 @@ from shardnet.client.tracker import NotCompleted, Step, wait_for_value
 
 @dataclass(frozen=True, slots=True)
 class Transfer:
-    """What to send."""
+    """Coins or tokens to send over a bridge."""
 
     token: str
-    """On the home chain; `COINS` for its coins."""
+    """The token's address on its home chain, or `COINS` for that chain's native coins."""
     to: str
     amount: int
-    """In parts of 1e-18."""
+    """The amount in units of 1e-18, whatever the token's decimals."""
     is_back: bool
-    """Whether it returns to the home chain."""
+    """True if the transfer returns funds to their home chain."""
 
 
 def send_transfer(source: Side, destination: Side, key: str, transfer: Transfer, timeout: float) -> Iterator[Step]:
-    """Each step when it has happened.
+    """Send funds over a bridge, yielding a step when they are sent and when they arrive.
 
-    Raises:
-        NotDone: it was refused, or took too long.
-        UserError: there is no such bridge or token.
+    Raise NotCompleted if the transfer is rejected or times out, and UserError if the bridge or the token does not exist.
     """
     if source.witness is None or destination.witness is None:
         raise UserError(f"the bridge is not complete: {own_command('bridge up --to URL')} makes it")
-    # Otherwise they could be locked for ever, or paid out to somebody else.
+    # Check both directions first. Otherwise the funds could be locked forever, or paid out to somebody else.
     load_witness(source, destination.chain, destination.witness).check()
     load_witness(destination, source.chain, source.witness)
     counts(source, destination)
@@ -67,7 +65,7 @@ def send_transfer(source: Side, destination: Side, key: str, transfer: Transfer,
 
 
 def _require_tokens(side: Side, token: str, key: str, transfer: Transfer, units: int) -> None:
-    """Raises UserError if the sender has fewer than `units`, the least parts of what it wants to send."""
+    """Raise UserError if the sender holds fewer than `units` of the token's smallest unit."""
     from eth_account import Account
 
     account = Account.from_key(key).address
@@ -78,7 +76,7 @@ def _require_tokens(side: Side, token: str, key: str, transfer: Transfer, units:
 
 
 def _to_units(side: Side, token: str, amount: int) -> int:
-    """An amount in the least parts of a token."""
+    """Convert an amount with 18 decimals to the token's smallest unit."""
     if not side.chain.has_code(token):
         raise InvalidConfig("--token", f"there is no contract at {token} on {side.chain.name}")
     try:

@@ -1,4 +1,4 @@
-"""Who vouches on one chain for what the other has stored: a light client of its network, or named accounts."""
+"""Witnesses: contracts that vouch on one chain for the other chain's storage. Each is a light client or a set of named accounts."""
 
 from __future__ import annotations
 
@@ -18,39 +18,37 @@ from shardnet.client.tracker import wait_for_value
 
 LIGHT, HOLDERS = "kit/beacon_light", "kit/holders"
 FINALITY_TIMEOUT_SECONDS = 20.0
-"""To wait for a block that a known committee has signed."""
+"""Time to wait for a beacon block signed by a committee that the light client knows."""
 
 
 class Witness(Protocol):
-    """A contract that vouches for `source` on the chain `there`."""
+    """A contract on the destination chain that vouches for the source chain's messages."""
 
     def check(self) -> None:
-        """Raises UserError if it will never vouch again."""
+        """Raise UserError if the witness has stopped permanently."""
         ...
 
     def refresh(self, key: str) -> Iterator[str]:
-        """Does what is due even without messages. Yields what was done."""
+        """Do the upkeep that is due even without messages. Yield a line of text for each action taken."""
         ...
 
     def vouch(self, key: str, first: int, count_max: int) -> int:
-        """Has messages from `first` on vouched for. Returns the last such one; `first - 1` if that has to wait."""
+        """Get up to `count_max` messages from number `first` vouched for. Return the last such number, or `first - 1` if none yet."""
         ...
 
     def trust(self) -> str:
-        """What its word rests on."""
+        """Describe whom users must trust when they rely on this witness."""
         ...
 
     def warning(self) -> str | None:
-        """What an owner should know."""
+        """Return a warning about the witness for the bridge's owner, or None."""
         ...
 
 
 def create_witness(key: str, source: Chain, there: Chain, holders: Sequence[str], needed: int) -> str:
-    """Creates the contract that vouches for a chain. Returns its address.
+    """Deploy on `there` the contract that vouches for `source`, and return its address.
 
-    Raises:
-        NotDone: a network that has just begun made no block final in time.
-        UserError: the committee is too large.
+    Raise NotCompleted if a new network finalizes no block in time, and UserError if its committee is too large.
     """
     if source.parameters is None:
         return there.create(key, HOLDERS, (list(holders), needed))
@@ -66,18 +64,14 @@ def create_witness(key: str, source: Chain, there: Chain, holders: Sequence[str]
 
 
 def load_witness(source: Side, there: Chain, address: str) -> Witness:
-    """The witness for one side of a bridge.
-
-    Raises:
-        UserError: the bridge's owner named a contract that could vouch for anything.
-    """
+    """Return the witness at `address` that vouches for `source`. Raise UserError unless it is the expected contract for that chain."""
     witness = AttesterWitness(source, there, address) if source.chain.parameters is None else LightClientWitness(source, there, address)
     try:
-        # both gateways have one address
+        # Both gateways have the same address.
         is_for_source = there.read(GATEWAY, source.gateway, "peerChain") == source.chain.id
         is_genuine = is_for_source and created_address(SALT, witness.creation()) == address.lower()
     except (Reverted, DecodingError, TypeError):
-        is_genuine = False  # it has not even the functions
+        is_genuine = False  # the contract lacks the expected functions
     if not is_genuine:
         why = f"the owner of this bridge can forge messages from {source.chain.name}: it named another chain or an unknown contract"
         raise UserError(f"{why}. Make a bridge of your own with {own_command('bridge up --to URL')}")
@@ -85,7 +79,7 @@ def load_witness(source: Side, there: Chain, address: str) -> Witness:
 
 
 def _last_vouched(source: Side, there: Chain, contract: str, address: str, first: int, last: int) -> int | None:
-    """The last one of some messages up to which a contract vouches already."""
+    """Return the highest message number from `first` to `last` that the witness contract already vouches for, or None."""
     for number in range(last, first - 1, -1):
         word = there.read(contract, address, "word", source.chain.id, source.gateway, accumulator_slot(number))
         if word == source.read("accumulators", number):
@@ -94,7 +88,7 @@ def _last_vouched(source: Side, there: Chain, contract: str, address: str, first
 
 
 class LightClientWitness:
-    """A light client: it believes the committee of the beacon chain."""
+    """A witness that verifies signatures of the source network's beacon committee."""
 
     def __init__(self, source: Side, there: Chain, address: str) -> None:
         self._source, self._there, self._address = source, there, address
@@ -104,7 +98,7 @@ class LightClientWitness:
         economy = self._parameters.get("economy")
         self._unbonding = None if economy is None else int(economy["unbonding"], 16)
         self._refresh_epochs = max(1, (self._unbonding or 0) // 2)
-        """Epochs after which the relayer brings news of the committee."""
+        """Number of epochs after which the relayer updates the light client even without messages."""
 
     def _read(self, method: str, *arguments: object) -> Any:
         return self._there.read(LIGHT, self._address, method, *arguments)
@@ -116,36 +110,35 @@ class LightClientWitness:
         epoch = self._read("epoch") if epoch is None else epoch
         chain = self._source.chain
         problem = f"{chain.name} does not know the committee of epoch {epoch}, and may be of another network than this bridge,"
-        # for a moment the newest block may be final without a signature of its own
+        # For a moment, the newest block may be final without having a signature of its own.
         return Finality(
             wait_for_value(lambda: chain.rpc.call("beacon_getFinality", hex(chain.shard), hex(epoch)), problem, FINALITY_TIMEOUT_SECONDS)
         )
 
     def _age(self) -> int:
-        """Epochs since the known committee last proved itself."""
+        """Return the number of epochs since the light client last verified its committee."""
         head = self._source.chain.rpc.call("beacon_getHead")
         known: int = max(self._read("epoch"), self._read("height") // self._length)
         return int(head["epoch"], 16) - known
 
     def creation(self) -> bytes:
-        """Code and arguments of its deployment, with the committee that the beacon chain had then."""
+        """Return the light client's deployment code and arguments, using the committee of its first epoch."""
         first = self._read("FIRST_EPOCH")
         return artefact(LIGHT).creation(creation_arguments(self._parameters, first, self._finality(first).committee))
 
     def check(self) -> None:
-        """See `Witness`."""
         if self._read("isFrozen"):
             why = f"the light client on {self._there.name} has seen two final blocks of one height and stopped for ever"
             raise UserError(f"{why}: make another bridge with {own_command('bridge up --name NAME')}")
 
     def refresh(self, key: str) -> Iterator[str]:
-        """Follows the committee long before its members can withdraw their stake."""
+        """Update the light client long before the members of its committee can withdraw their stake."""
         if self._unbonding is not None and self._age() >= self._refresh_epochs:
             height = self._follow(key).height
             yield f"the light client on {self._there.name} knows beacon block {height} and the committee of epoch {self._read('epoch')}"
 
     def _follow(self, key: str) -> Finality:
-        """Brings the light client up to the newest final block, over as many committees as it takes."""
+        """Advance the light client to the newest final block, through as many committee changes as needed."""
         while True:
             finality = self._finality()
             if self._read("heights", finality.header.state_root) == 0:
@@ -158,7 +151,7 @@ class LightClientWitness:
                 raise UserError(f"the node of {self._source.chain.name} proves neither its shard nor a new committee: ask another node")
 
     def vouch(self, key: str, first: int, count_max: int) -> int:
-        """Proves the gateway's storage at the newest block that the beacon chain has recorded."""
+        """Prove the gateway's storage at the newest crosslinked block. Return the number of the last message that this covers."""
         last = min(self._source.read("sent"), first + count_max - 1)
         known = _last_vouched(self._source, self._there, LIGHT, self._address, first, last)
         if known is not None:
@@ -184,11 +177,9 @@ class LightClientWitness:
         return self._source.read("sent", block=finality.shard["number"]) or 0
 
     def trust(self) -> str:
-        """See `Witness`."""
         return f"the validators of its beacon chain (committee of epoch {self._read('epoch')}) and the committee of its shard"
 
     def warning(self) -> str | None:
-        """See `Witness`."""
         try:
             self.check()
         except UserError as error:
@@ -203,24 +194,23 @@ class LightClientWitness:
 
 
 class AttesterWitness:
-    """Accounts that tell what they have read."""
+    """A witness made of named accounts, enough of which must attest to what they read on the source chain."""
 
     def __init__(self, source: Side, there: Chain, address: str) -> None:
         self._source, self._there, self._address = source, there, address
 
     def creation(self) -> bytes:
-        """Code and arguments of its deployment."""
+        """Return the witness contract's deployment code and arguments."""
         return artefact(HOLDERS).creation((self._holders(), self._there.read(HOLDERS, self._address, "needed")))
 
     def check(self) -> None:
-        """Named accounts can always vouch."""
+        """Do nothing, because named accounts never lose the ability to attest."""
 
     def refresh(self, key: str) -> Iterator[str]:
-        """Nothing is ever due."""
         return iter(())
 
     def vouch(self, key: str, first: int, count_max: int) -> int:
-        """Tells it in the name of the key's account, if that is one of the named. The others run relayers of their own."""
+        """Attest to messages with `key`, if its account is one of the named attesters. The other attesters run their own relayers."""
         from eth_account import Account
 
         last = min(self._source.read("sent"), first + count_max - 1)
@@ -255,7 +245,7 @@ class AttesterWitness:
 
     def _holders(self) -> list[str]:
         found = list[str]()
-        # the getter of the whole list is by place
+        # The contract exposes the list only by index.
         while len(found) < 16:
             try:
                 found.append(self._there.read(HOLDERS, self._address, "holders", len(found)).lower())
@@ -264,10 +254,8 @@ class AttesterWitness:
         return found
 
     def trust(self) -> str:
-        """See `Witness`."""
         named = [to_checksum_address(holder) for holder in self._holders()]
         return f"{self._there.read(HOLDERS, self._address, 'needed')} of {len(named)} named keys ({', '.join(named)})"
 
     def warning(self) -> str | None:
-        """See `Witness`."""
         return None

@@ -1,12 +1,10 @@
-"""Payment channels between accounts of any shards: two parties pay each other with signed vouchers, and the chain only settles.
+"""Payment channels between accounts on any shards (docs/apps/payments.md). Parties exchange signed vouchers, and the chain only settles.
 
-| file | job |
-|---|---|
-| `terms.py` | terms, vouchers, locks and their signatures, as the contract `shard/contracts/kit/payments.vy` checks them |
-| `rules.py` | what a party accepts and what it may pay; pure |
-| `store.py` | what a party must not forget, in SQLite |
-| `home.py` | the contract on the home shard |
-| `party.py` | opening, paying, forwarding and finishing |
-| `guard.py` | answers the chain in time, for a party or as a watchtower |
-| `wire.py` | messages over HTTP |
+Entry points are `party.Party`, which opens channels, pays, forwards and closes, and `watchtower.Watchtower`, which claims and settles on
+chain before deadlines pass. A payment is checked by `rules`, signed as `terms` defines, saved in `store` and sent over HTTP by `wire`.
+`home` talks to the contract, `shard/contracts/kit/payments.vy`, on the channel's home shard. A payment through a hub uses a hash lock on
+each hop, and the incoming lock outlasts the outgoing one.
+
+A voucher is on disk before it is sent or acknowledged. Its total never falls, and only deposits in final blocks count. Every request is
+idempotent. A closing channel gives and accepts no vouchers, so the claimed one stays the newest. `rules` is pure.
 """

@@ -1,4 +1,4 @@
-"""The contract on the home shard of a payment channel."""
+"""Client of the payment channel contract on a channel's home shard."""
 
 from __future__ import annotations
 
@@ -18,31 +18,31 @@ from shardnet.client.tracker import Step, TransactionRequest, TransactionTracker
 CONTRACT = "kit/payments"
 SALT = bytes(32)
 TRANSACTION_TIMEOUT_SECONDS = 120.0
-"""For a transaction, or a message to another shard."""
+"""Time to wait for a transaction, or for a message to another shard."""
 DEPOSIT_GAS = 200_000
-"""Of a deposit from another shard."""
+"""Gas limit of a deposit that is sent from another shard."""
 LOG_BLOCKS_MAX = 100_000
-"""That a node searches for events at once."""
+"""Largest block range that a node searches for logs in one request."""
 PERIOD_BLOCKS = 20
-"""The least of a period, as the contract has it."""
+"""Minimum length of a dispute period in blocks, as in the contract."""
 
 
 class State(msgspec.Struct, frozen=True):
-    """A payment channel in the contract."""
+    """The on-chain state of a payment channel."""
 
     deposits: tuple[int, int]
     versions: tuple[int, int]
-    """Of the newest claims, by payer."""
+    """The version of the newest claimed voucher, for each payer."""
     until: int
     until_block: int
     is_over: bool
 
 
 class Home:
-    """Payment channels of one shard, seen through a node."""
+    """The payment channel contract on one shard, accessed through a node."""
 
     def __init__(self, client: Client, shard: int) -> None:
-        """Raises UserError where the network has no such shard."""
+        """Locate the contract on `shard`. Raise UserError if the network has no such shard."""
         self.client, self.shard, self._rpc = client, shard, ShardClient(client, shard)
         shards = client.call("shard_getNetwork")["shards"]
         if not 0 <= shard < len(shards):
@@ -53,7 +53,7 @@ class Home:
         self.address = bytes.fromhex(created_address(SALT, self._creation)[2:])
 
     def deploy(self, key: str) -> Iterator[Step]:
-        """Creates the contract if the shard does not have it yet."""
+        """Deploy the contract if the shard does not have it yet."""
         if self._rpc.call("eth_getCode", self._to, "latest") == "0x":
             through = SourceTransaction(bytes.fromhex(DEPLOYER[2:]), 0, SALT + self._creation)
             for step in self._send(key, DEPLOYER, through):
@@ -61,7 +61,7 @@ class Home:
                     yield Step("deployed", f"the contract of payment channels is on shard {self.shard} now", {"contract": self._to})
 
     def state(self, id: bytes, tag: str = "latest") -> State:
-        """A payment channel at a block tag."""
+        """Return a payment channel's on-chain state at a block tag."""
         code = artefact(CONTRACT)
         result = self._rpc.call("eth_call", {"to": self._to, "data": "0x" + code.call("channel", (id,)).hex()}, tag)
         if result == "0x":  # no contract yet
@@ -70,7 +70,7 @@ class Home:
         return State((one[0], other[0]), (one[1], other[1]), until, until_block, is_over)
 
     def deposit(self, key: str, terms: Terms, party: int, value: int, from_shard: int) -> Iterator[Step]:
-        """Adds coins of an account, from whatever shard it has them on."""
+        """Deposit `value` wei for a party, from this shard or by a message from `from_shard`."""
         data = artefact(CONTRACT).call("deposit", (terms.as_arguments(), party))
         if from_shard == self.shard:
             yield from self._send(key, self._to, SourceTransaction(self.address, value, data))
@@ -81,26 +81,26 @@ class Home:
         yield from TransactionTracker(self.client, request, TRANSACTION_TIMEOUT_SECONDS).steps()
 
     def close(self, key: str, terms: Terms, party: int, signer: Any) -> Iterator[Step]:
-        """Begins the period."""
+        """Close a channel unilaterally, which starts its dispute period."""
         yield from self._call(key, "close", terms.as_arguments(), party, split(sign(signer, close_digest(terms))))
 
     def claim(self, key: str, terms: Terms, signed: Signed, taken: bytes) -> Iterator[Step]:
-        """Records what a payee was paid."""
+        """Record a voucher on chain for its payee. `taken` is the payee's signature."""
         voucher = signed.voucher
         locks = [(lock.amount, lock.hash, lock.expiry) for lock in voucher.locks]
         numbers = (voucher.payer, voucher.version, voucher.total, locks)
         yield from self._call(key, "claim", terms.as_arguments(), *numbers, split(signed.signature), split(taken))
 
     def reveal(self, key: str, secret: bytes) -> Iterator[Step]:
-        """Makes a secret known, so that its locks are paid."""
+        """Publish a secret on chain, so that the locks on its hash are paid."""
         yield from self._call(key, "reveal", secret)
 
     def finish(self, key: str, terms: Terms, amounts: tuple[int, int], signatures: tuple[bytes, bytes]) -> Iterator[Step]:
-        """Pays both parties at once."""
+        """Close a channel by agreement, paying both parties without a dispute period."""
         yield from self._call(key, "finish", terms.as_arguments(), *amounts, *map(split, signatures))
 
     def settle(self, key: str, terms: Terms) -> Iterator[Step]:
-        """Pays both parties after the period."""
+        """Pay out both parties after the dispute period."""
         locks: list[list[tuple[int, bytes, int]]] = [[], []]
         start, head = self.state(terms.id).until_block - PERIOD_BLOCKS, int(self._rpc.call("eth_blockNumber"), 16)
         for first in range(max(0, start), head + 1, LOG_BLOCKS_MAX):
@@ -110,32 +110,32 @@ class Home:
         yield from self._call(key, "settle", terms.as_arguments(), *locks)
 
     def owed(self, account: bytes, shard: int) -> int:
-        """Wei of payouts that failed."""
+        """Return the wei that the contract owes an account from failed payouts."""
         return self._number("owed", account, shard)
 
     def withdraw(self, key: str, account: bytes, shard: int) -> Iterator[Step]:
-        """Repeats payouts that failed."""
+        """Retry an account's failed payouts."""
         yield from self._call(key, "withdraw", account, shard)
 
     def fee(self, gas: int) -> int:
-        """Wei that so much gas costs now."""
+        """Return the cost of `gas` in wei at the current base fee."""
         return gas * int(self._rpc.call("eth_getBlockByNumber", "latest", False)["baseFeePerGas"], 16)
 
     def is_period_over(self, state: State) -> bool:
-        """Whether a payment channel that closes can be settled."""
+        """Return whether a closing channel's dispute period has ended, so that it can be settled."""
         return not any(self.period_left(state))
 
     def period_left(self, state: State) -> tuple[int, int]:
-        """Seconds and blocks from the newest block until a payment channel that closes can be settled."""
+        """Return the seconds and blocks left in a closing channel's dispute period, as of the latest block."""
         head = self._rpc.call("eth_getBlockByNumber", "latest", False)
         return max(0, state.until - int(head["timestamp"], 16)), max(0, state.until_block - int(head["number"], 16))
 
     def is_hidden(self, secret: bytes) -> bool:
-        """Whether nobody has revealed a secret here yet."""
+        """Return whether `secret` has not been revealed on this shard yet."""
         return self._number("revealed", hashlib.sha256(secret).digest()) == 0
 
     def secret(self, hash: bytes) -> bytes | None:
-        """The secret behind a hash, if somebody has revealed it here."""
+        """Return the preimage of `hash` if it was revealed on this shard, else None."""
         if not self._number("revealed", hash):
             return None
         head = int(self._rpc.call("eth_blockNumber"), 16)
@@ -168,10 +168,6 @@ class Home:
 
 
 def require_contract(home: Home, terms: Terms) -> None:
-    """Refuses terms that name another contract.
-
-    Raises:
-        UserError: what the other party means is not what this one knows.
-    """
+    """Raise UserError if `terms` name another chain or contract than `home`."""
     if (terms.home, terms.chain_id, terms.contract) != (home.shard, home.chain_id, home.address):
         raise UserError("the other party uses another network or another version of shardnet: give both the same")

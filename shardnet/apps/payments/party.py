@@ -1,4 +1,4 @@
-"""One party of payment channels: a payer that answers others, too."""
+"""A full party to payment channels: a payer that also serves requests from other parties."""
 
 from __future__ import annotations
 
@@ -17,31 +17,31 @@ from shardnet.apps.payments.wire import VOUCHERS_MAX, Ack, Agreed, Bill, Finish,
 from shardnet.client.format import show_coins
 
 LAST_LOCK_SECONDS = FIRST_LOCK_SECONDS - 60
-"""Of a payment through a hub, from it."""
+"""Longest lifetime of the lock that a hub offers to the payee when it forwards a payment."""
 HUB_SECONDS = 60
-"""Between the ends of the lock from a hub and the one towards it. The hub needs them to claim what it has paid."""
+"""Minimum time by which a hub's incoming lock outlasts its outgoing lock. The hub needs it to claim what it has paid."""
 RECHECK_SECONDS = 5
-"""A voucher is taken only if the contract was read this recently. It is well below the shortest period."""
+"""A voucher is accepted only if the contract was read this recently. The value is well below the shortest dispute period."""
 
 
 class Party(Payer):
-    """An account with its payment channels."""
+    """An account that pays, receives and optionally forwards payments over its channels."""
 
     def __init__(
         self, key: coincurve.PrivateKey, shard: int, store: Store, homes: Callable[[int], Home], *, forwards: bool = False, tower: str = "",
         rechecks: bool = True,
     ) -> None:  # fmt: skip
-        """`shard` is where the account is paid; `tower` the address of a watchtower. `rechecks` is off where there is no chain."""
+        """Create a party that is paid out on `shard`. `tower` is a watchtower's URL. Turn `rechecks` off when there is no chain."""
         super().__init__(key, shard, store, homes)
         self._forwards = forwards
         self._tower = Peer(tower) if tower else None
         self._rechecks = rechecks
         self._checked: dict[bytes, int] = {}
-        """By payment channel: when `_take` last read the contract."""
+        """The time at which `_accept` last read the contract, by channel id."""
 
     @property
     def handlers(self) -> Handlers:
-        """What other parties may ask."""
+        """The requests that other parties may send, with their handlers."""
         return {
             "hello": (Hello, lambda _: Hello(self.address, self.shard)),
             "offer": (Offer, self.agree),
@@ -52,13 +52,12 @@ class Party(Payer):
         }
 
     def close(self) -> None:
-        """Closes connections and the store."""
         if self._tower is not None:
             self._tower.close()
         super().close()
 
     def agree(self, offer: Offer) -> Agreed:
-        """Agrees to the terms of a payment channel. An offer that comes again changes nothing."""
+        """Accept the terms of a new payment channel. A repeated offer changes nothing."""
         terms = offer.terms
         check_terms(terms)
         if self.address not in terms.parties:
@@ -74,20 +73,20 @@ class Party(Payer):
         return Agreed()
 
     def receive_payment(self, message: Pay) -> Ack:
-        """Takes vouchers. Old ones change nothing."""
+        """Accept incoming vouchers and acknowledge the newest version. Old vouchers change nothing."""
         if not 0 < len(message.vouchers) <= VOUCHERS_MAX:
             raise Refused(f"a message has 1 to {VOUCHERS_MAX} vouchers")
         channel = self._accept(message.channel, message.vouchers)
         return Ack(channel.newest(1 - channel.me).version)
 
     def promise(self, bill: Bill) -> Promise:
-        """Makes a secret for a payment that comes through others."""
+        """Create a secret for a payment that will arrive through a hub, and return its hash."""
         if not 0 < bill.amount < 2**256:
             raise Refused("a bill needs an amount above 0")
         return Promise(self.store.add_secret(secrets.token_bytes(32), bill.amount))
 
     def open_lock(self, message: Locked) -> Secret:
-        """Tells the secret of a lock, or pays somebody else for it."""
+        """Accept a locked payment and return the lock's secret. A hub obtains the secret by paying the next party."""
         lock = next((lock for lock in message.signed.voucher.locks if lock.hash == message.hash), None)
         if lock is None:
             raise Refused("the voucher has no lock with this hash")
@@ -112,12 +111,12 @@ class Party(Payer):
         expiry = min(lock.expiry - HUB_SECONDS, self._now() + LAST_LOCK_SECONDS)
         secret = self.pay_locked(route, lock.amount, lock.hash, expiry)
         if self._tower is not None and (claim := self.claim_of(self.store.channel(message.channel))) is not None:
-            with suppress(Refused):  # it has the voucher, and this party claims in time if it runs
+            with suppress(Refused):  # the watchtower has the voucher, and this party claims in time if it is running
                 self._tower.request("keep", claim, Agreed)
         return Secret(secret)
 
     def agree_to_finish(self, message: Finish) -> Agreed:
-        """Signs what each party gets, if it is what this one knows too. Nothing is paid after that."""
+        """Sign a channel's final balances if they match this party's records. No payments are possible afterwards."""
         channel = self.store.channel(message.channel)
         if not has_signed(channel.terms.parties[1 - channel.me], close_digest(channel.terms), message.signature):
             raise Refused("only the other party can end this payment channel: use pay close with its account")
@@ -132,7 +131,7 @@ class Party(Payer):
         return Agreed(sign(self.key, finish_digest(channel.terms, *message.amounts)))
 
     def claim_of(self, channel: Channel) -> Claim | None:
-        """What this party can claim, signed. A secret is part of it only if its lock pays what was promised."""
+        """Return this party's signed claim on a channel, or None. It includes a secret only if its lock pays the promised amount."""
         if channel.taken is None or not channel.taken.voucher.total + channel.taken.voucher.locked:
             return None
         known = [(lock, self.store.secret(lock.hash)) for lock in channel.taken.voucher.locks]
@@ -140,11 +139,11 @@ class Party(Payer):
         return Claim(channel.terms, channel.taken, signature, tuple(each[0] for lock, each in known if each and each[1] == lock.amount))
 
     def _accept(self, id: bytes, vouchers: list[Signed]) -> Channel:
-        """Stores what the other party has paid. A watchtower has it first."""
+        """Validate and store the other party's vouchers. If there is a watchtower, it receives the claim first."""
         channel, newest = self.store.channel(id), vouchers[-1].voucher
         payer = 1 - channel.me
         is_short = newest.total + newest.locked > channel.deposits[payer] + channel.newest(channel.me).total
-        # The guard may not have seen the end of the payment channel: the command has just started, or a claim holds it up.
+        # The watchtower may not have seen the channel close: the command has just started, or a claim is delaying it.
         if self._rechecks and not channel.is_closing and not _is_recent(self._checked.get(id, 0), now := self._now()):
             channel = self.refresh(id)
             self._checked = {each: at for each, at in self._checked.items() if _is_recent(at, now)} | {id: now}

@@ -1,4 +1,4 @@
-"""What an account asks of the other parties of its payment channels."""
+"""The paying side of payment channels: opens channels, sends payments and closes by agreement."""
 
 from __future__ import annotations
 
@@ -40,15 +40,15 @@ from shardnet.apps.payments.wire import Ack, Agreed, Bill, Finish, Hello, Locked
 from shardnet.client.format import show_coins
 
 FIRST_LOCK_SECONDS = 90
-"""Of a payment through a hub, towards the hub."""
+"""Lifetime of the lock that a payer offers to a hub."""
 BATCH = 50
-"""Payments in one message."""
+"""Number of payments sent in one request."""
 SILENT_CLOSE_HINT = "pay close --silent ends it without the other party"
 
 
 @contextmanager
 def _with_progress(done: int, count: int) -> Iterator[None]:
-    """Adds to a refusal how many payments of a series were made before it."""
+    """Extend a Refused error with the number of payments in the series that were already made."""
     try:
         yield
     except Refused as error:
@@ -58,27 +58,24 @@ def _with_progress(done: int, count: int) -> Iterator[None]:
 
 
 class Payer:
-    """An account that opens payment channels, pays and ends them."""
+    """An account that opens payment channels, pays through them and closes them."""
 
     def __init__(self, key: coincurve.PrivateKey, shard: int, store: Store, homes: Callable[[int], Home]) -> None:
-        """`shard` is where the account is paid."""
+        """Create a payer whose payouts go to its account on `shard`."""
         self.key, self.shard, self.store, self.homes = key, shard, store, homes
         self.address = address_of(key.public_key)
         self._peers: dict[str, Peer] = {}
 
     def close(self) -> None:
-        """Closes connections and the store."""
+        """Close the connections to other parties, and the store."""
         for peer in self._peers.values():
             peer.close()
         self.store.close()
 
     def open(self, url: str, home: int, period: int | None) -> Channel:
-        """The payment channel with a party that listens somewhere, a new one if there is none.
+        """Return a payment channel with the party at `url`, creating one if needed. A `period` of None accepts any dispute period.
 
-        `period` is None if any will do. A payment channel with another period is passed over if it has no deposit.
-
-        Raises:
-            Refused: one with another period has a deposit, or the other party does not agree.
+        An unfunded channel with another period is skipped. Raise Refused if a funded one has another period, or the party declines.
         """
         other = self._peer(url).request("hello", Hello(), Hello)
         place = self.homes(home)
@@ -86,7 +83,7 @@ class Payer:
         funded = [each for each in known if any(place.state(each.terms.id).deposits)]
         for channel in funded or known:
             if period in (None, channel.terms.period):
-                self._peer(url).request("offer", Offer(channel.terms), Agreed)  # it may have forgotten an offer without a deposit
+                self._peer(url).request("offer", Offer(channel.terms), Agreed)  # it may have evicted an offer without a deposit
                 return self._change(channel.terms.id, url=url)
         if funded:
             has = f"payment channel 0x{funded[0].terms.id.hex()} with this party has a period of {funded[0].terms.period} s"
@@ -99,17 +96,14 @@ class Payer:
         return self.store.add(Channel(terms, 0, url))
 
     def pay(self, id: bytes, amount: int, count: int = 1) -> Iterator[int]:
-        """Pays an amount so many times, each with a voucher of its own. Yields how many have arrived.
-
-        Nothing is paid unless the deposit covers all of them.
-        """
+        """Pay `amount` wei `count` times, with one voucher each, if the deposit covers them all. Yield the number delivered so far."""
         self._resume(id)
         done = 0
         while done < count:
             size = min(BATCH, count - done)
             with self.store.transaction():
                 channel, vouchers, now = self.store.channel(id), [], self._now()
-                with _with_progress(done, count):  # another command may have paid or closed meanwhile
+                with _with_progress(done, count):  # another command may have paid or closed in the meantime
                     require_covered(channel, amount, count - done, now)
                 for _ in range(size):
                     vouchers.append(self._sign(channel, next_voucher(channel, amount, now)))
@@ -124,7 +118,7 @@ class Payer:
             yield done
 
     def send_through(self, id: bytes, amount: int, url: str, count: int = 1) -> None:
-        """Pays a party with whom the hub of this payment channel has one, so many times. The deposit has to cover all of them."""
+        """Pay the party at `url` `count` times, through the hub at the other end of channel `id`. The deposit must cover all payments."""
         payee = self._peer(url)
         for done in range(count):
             with _with_progress(done, count):
@@ -135,10 +129,9 @@ class Payer:
                 self.pay_locked(id, amount, promise.hash, self._now() + FIRST_LOCK_SECONDS, address)
 
     def pay_locked(self, id: bytes, amount: int, hash: bytes, expiry: int, onward: bytes | None = None) -> bytes:
-        """Pays for a secret, which the other party or `onward` knows. Returns it. Coins are locked once for each secret.
+        """Pay for the preimage of `hash`, which the other party or `onward` knows, and return it. Coins are locked only once per hash.
 
-        Raises:
-            Refused: the secret did not come. The lock holds the amount until it is over.
+        Raise Refused if the secret does not arrive. The amount then stays locked until the lock expires.
         """
         if len(hash) != 32:
             raise Refused("the payee names no hash of a secret: see that it uses the same version of shardnet")
@@ -155,7 +148,7 @@ class Payer:
         return self._unlock(id if before is None else before[0], hash, amount, onward)
 
     def finish(self, id: bytes) -> tuple[Channel, tuple[int, int], tuple[bytes, bytes]]:
-        """Both signatures under what each party gets."""
+        """Agree with the other party to close a channel. Return the channel, the final balances and both signatures."""
         try:
             self._resume(id)
             channel = self.refresh(id)
@@ -175,7 +168,7 @@ class Payer:
         return channel, amounts, (mine, theirs) if channel.me == 0 else (theirs, mine)
 
     def refresh(self, id: bytes) -> Channel:
-        """Learns the deposits in final blocks, and whether the payment channel closes."""
+        """Update a stored channel from the chain: its deposits in final blocks, and whether it is closing or settled."""
         terms = self.store.channel(id).terms
         home = self.homes(terms.home)
         final, latest = home.state(id, "finalized"), home.state(id)
@@ -183,18 +176,21 @@ class Payer:
             known = self.store.channel(id)
             if known.terms != terms:  # the id does not depend on the home shard
                 raise Refused("an offer with another home shard has replaced this payment channel: open another one")
-            deposits = max(known.deposits[0], final.deposits[0]), max(known.deposits[1], final.deposits[1])  # 0 once it is over
+            deposits = (
+                max(known.deposits[0], final.deposits[0]),
+                max(known.deposits[1], final.deposits[1]),
+            )  # the contract reports 0 after settlement
             is_closing = known.is_closing or latest.until > 0
             return self._change(id, deposits=deposits, is_closing=is_closing, is_over=known.is_over or final.is_over)
 
     def mark_closing(self, id: bytes) -> Channel:
-        """Takes and gives no more vouchers, so that what is claimed stays the newest."""
+        """Stop giving and accepting vouchers on a channel, so that the claimed voucher stays the newest."""
         return self._change(id, is_closing=True)
 
-    # Parts
+    # Helpers
 
     def _open_with(self, party: bytes, home: int) -> list[Channel]:
-        """The payment channels with a party on a home shard that are still open there."""
+        """Return the channels with `party` on shard `home` that are still open on chain."""
         known = [each for each in self.store.channels() if each.terms.parties[1 - each.me] == party and each.terms.home == home]
         fresh = [self.refresh(each.terms.id) for each in known if not (each.is_closing or each.is_over)]
         return [each for each in fresh if not each.is_closing]
@@ -206,7 +202,7 @@ class Payer:
         return channel
 
     def _unlock(self, id: bytes, hash: bytes, amount: int, onward: bytes | None) -> bytes:
-        """Asks for the secret of a lock that is signed, and pays for it."""
+        """Request the secret of an already signed lock, then replace the lock with a plain payment. Return the secret."""
         channel = self.store.channel(id)
         lock = next((lock for lock in channel.newest(channel.me).locks if lock.hash == hash and lock.amount == amount), None)
         if lock is None or channel.given is None:
@@ -216,7 +212,7 @@ class Payer:
             try:
                 secret = self._other(channel).request("lock", request, Secret).secret
             except NoResponse:
-                secret = self._other(channel).request("lock", request, Secret).secret  # its own partner may have been slow
+                secret = self._other(channel).request("lock", request, Secret).secret  # the next hop may have been slow
             if len(secret) != 32 or hashlib.sha256(secret).digest() != hash:
                 raise Refused("the other party told a wrong secret")
         except Refused as error:
@@ -224,7 +220,7 @@ class Payer:
             stays = f"{show_coins(amount)} coins stay locked for {left} s, and may still be paid: see pay list then"
             raise Refused(f"{error}; {stays}") from error
         self.store.add_secret(secret, amount)
-        with suppress(Refused):  # the payee claims on the chain what it does not get here
+        with suppress(Refused):  # if this fails, the payee claims the lock on chain
             with self.store.transaction():
                 channel = self.store.channel(id)
                 if lock not in channel.newest(channel.me).locks:
@@ -245,7 +241,7 @@ class Payer:
         return amounts
 
     def _resume(self, id: bytes) -> None:
-        """Ends what a command before this one began: vouchers without an answer, and locks without a secret."""
+        """Finish an earlier command's work on a channel: resend an unacknowledged voucher, and request the secrets of open locks."""
         self._resend(id)
         channel = self.store.channel(id)
         with suppress(Refused):
@@ -254,7 +250,7 @@ class Payer:
                     self._unlock(id, lock.hash, lock.amount, None)
 
     def _resend(self, id: bytes) -> None:
-        """Brings the newest voucher again if its answer was lost. Without an address nothing is signed."""
+        """Resend the newest voucher if it was not acknowledged. Raise Refused if the peer has no URL, before anything is signed."""
         channel = self.store.channel(id)
         self._other(channel)
         if channel.given is not None and channel.given.voucher.version > channel.acknowledged:

@@ -1,4 +1,4 @@
-"""What a party accepts, and what it may pay. Nothing here touches a clock, a disk or the network."""
+"""Rules for the vouchers that a party may sign and accept. Nothing here touches a clock, a disk or the network."""
 
 from __future__ import annotations
 
@@ -11,72 +11,64 @@ from shardnet.apps.payments.terms import LOCKS_MAX, Lock, Signed, Terms, Voucher
 from shardnet.client.format import show_coins
 
 PERIOD_SECONDS = 600
-"""Of new payment channels."""
+"""Default dispute period of new payment channels."""
 PERIOD_SECONDS_MIN, PERIOD_SECONDS_MAX = 20, 30 * 24 * 3600
-"""That are accepted. A shorter one leaves no time to answer, and a longer one binds coins for a month."""
+"""Range of accepted dispute periods. A shorter one leaves no time to claim, and a longer one ties up coins for over a month."""
 LOCK_SECONDS_MIN = 20
-"""A lock must last so long still when its secret is told, so that the payee can claim it."""
+"""Time that a lock must have left when the payee discloses its secret, so that the payee can still claim it."""
 CLAIM_SECONDS = 15
-"""Before a lock is over, its secret is revealed on the chain if the payer has not paid."""
+"""A payee reveals the secret of an unpaid lock on chain this long before the lock expires."""
 CLOCK_SECONDS = 10
-"""For which a payer keeps a lock that is over, because the payee's clock may be behind."""
+"""Time for which a payer keeps an expired lock in its vouchers, because the payee's clock may be behind."""
 
 
 class Refused(UserError):
-    """The other party would not agree, or this one does not."""
+    """A payment channel request was rejected, by this party or by the other one."""
 
 
 class Channel(msgspec.Struct, frozen=True):
-    """A payment channel as one party knows it."""
+    """One party's record of a payment channel."""
 
     terms: Terms
     me: int
-    """This party's place in the terms."""
+    """This party's index in `terms.parties`."""
     url: str = ""
-    """Where the other party listens, if it does."""
+    """The other party's URL, or empty if it is not known to listen."""
     deposits: tuple[int, int] = (0, 0)
-    """Wei by party, in final blocks."""
+    """Each party's deposit in wei, as of the last finalized block."""
     given: Signed | None = None
-    """The newest voucher of this party."""
+    """The newest voucher that this party signed."""
     acknowledged: int = 0
-    """Version of the newest one that the other party is known to have."""
+    """The version of this party's newest voucher that the other party has acknowledged."""
     taken: Signed | None = None
-    """The newest voucher of the other party."""
+    """The newest voucher received from the other party."""
     is_closing: bool = False
     is_over: bool = False
 
     def newest(self, payer: int) -> Voucher:
-        """All that a party has paid."""
+        """Return the newest voucher of party `payer`, or an empty one if it has paid nothing."""
         signed = self.given if payer == self.me else self.taken
         return Voucher(payer, 0, 0) if signed is None else signed.voucher
 
     def free(self, payer: int) -> int:
-        """Wei that a party can still pay."""
+        """Return the wei that party `payer` can still pay."""
         paid = self.newest(payer)
         return self.deposits[payer] + self.newest(1 - payer).total - paid.total - paid.locked
 
     def balances(self) -> tuple[int, int]:
-        """What each party gets if nothing more is paid. Locks do not count."""
+        """Return the wei that each party gets if nothing more is paid. Locks do not count."""
         first = self.deposits[0] + self.newest(1).total - self.newest(0).total
         return first, sum(self.deposits) - first
 
 
 def check_period(period: int) -> None:
-    """Refuses a period that nobody should agree to.
-
-    Raises:
-        Refused: gives the range.
-    """
+    """Raise Refused if a dispute period is outside the accepted range."""
     if not PERIOD_SECONDS_MIN <= period <= PERIOD_SECONDS_MAX:
         raise Refused(f"the period is {period} s: choose {PERIOD_SECONDS_MIN} to {PERIOD_SECONDS_MAX}")
 
 
 def check_terms(terms: Terms) -> None:
-    """Refuses terms that nobody should agree to.
-
-    Raises:
-        Refused: says why.
-    """
+    """Raise Refused if a channel's terms are malformed or its dispute period is out of range."""
     check_period(terms.period)
     if terms.parties[0] == terms.parties[1] or any(len(party) != 20 for party in terms.parties):
         raise Refused("a payment channel needs two different accounts: name another key with --from")
@@ -85,11 +77,7 @@ def check_terms(terms: Terms) -> None:
 
 
 def require_covered(channel: Channel, amount: int, count: int, now: int) -> None:
-    """Refuses a series of payments unless the deposit covers all of them.
-
-    Raises:
-        Refused: says how many it covers, or that the payment channel closes.
-    """
+    """Raise Refused unless the channel is open and its deposit covers `count` payments of `amount` wei."""
     unpaid = next_voucher(channel, 0, now)
     left = channel.deposits[channel.me] + channel.newest(1 - channel.me).total - unpaid.total - unpaid.locked
     if amount * count > left:
@@ -99,17 +87,9 @@ def require_covered(channel: Channel, amount: int, count: int, now: int) -> None
 
 
 def next_voucher(channel: Channel, amount: int, now: int, *, lock: Lock | None = None, paid: bytes | None = None) -> Voucher:
-    """The voucher that pays `amount` more. Locks that are over are left out.
+    """Return the voucher that pays `amount` more wei, adds `lock`, and drops the lock with hash `paid` and those expired at `now`.
 
-    Args:
-        channel: as this party knows it.
-        amount: wei.
-        now: seconds since 1970.
-        lock: an amount that is paid for a secret.
-        paid: hash of the lock that the amount replaces.
-
-    Raises:
-        Refused: the deposit is too small, or the payment channel closes.
+    `now` is Unix time. Raise Refused if the deposit is too small or the channel is closing.
     """
     if channel.is_over:
         raise Refused("the payment channel is over: open another one")
@@ -132,16 +112,9 @@ def next_voucher(channel: Channel, amount: int, now: int, *, lock: Lock | None =
 
 
 def accept_voucher(channel: Channel, signed: Signed, known: Mapping[bytes, int], now: int) -> Channel:
-    """The payment channel after a voucher of the other party.
+    """Return the channel updated with the other party's voucher. Raise Refused if this party could lose money by accepting it.
 
-    Args:
-        channel: as this party knows it.
-        signed: the voucher. The newest one may come again.
-        known: what each secret that this party knows was promised for, by hash.
-        now: seconds since 1970.
-
-    Raises:
-        Refused: this party could lose by it.
+    The newest voucher may arrive again. `known` maps the hash of each known secret to its promised amount. `now` is Unix time.
     """
     if signed == channel.taken:
         return channel
@@ -156,7 +129,7 @@ def accept_voucher(channel: Channel, signed: Signed, known: Mapping[bytes, int],
     _check_new_locks(added, old, channel.terms.period, now)
     for lock in added:
         require_promised(lock, known.get(lock.hash))
-    # what is over could only be claimed before, which `guard.py` does in time
+    # Expired locks may be dropped: they could only be claimed before expiry, which the watchtower does in time.
     paid = [lock for lock in old.locks if lock not in new.locks and lock.expiry > now]
     if any(lock.hash not in known for lock in paid):
         raise Refused("a lock is left out that can still be claimed: keep it until it is over, or pay it")
@@ -171,21 +144,13 @@ def accept_voucher(channel: Channel, signed: Signed, known: Mapping[bytes, int],
 
 
 def require_promised(lock: Lock, amount: int | None) -> None:
-    """Refuses a lock on a known secret for another amount: who claims it tells the secret to everybody.
-
-    Raises:
-        Refused: says the amount.
-    """
+    """Raise Refused if a lock's amount differs from the one promised for its secret, because claiming it would publish the secret."""
     if amount is not None and amount != lock.amount:
         raise Refused(f"the secret was promised for {show_coins(amount)} coins: pay exactly that")
 
 
 def balances_at_end(channel: Channel, now: int) -> tuple[int, int]:
-    """What each party gets if both agree to end it now.
-
-    Raises:
-        Refused: a lock may still be paid.
-    """
+    """Return the wei that each party gets if both agree to close now. Raise Refused while a lock may still be paid."""
     if any(lock.expiry + CLOCK_SECONDS > now for payer in (0, 1) for lock in channel.newest(payer).locks):
         raise Refused("a payment through this payment channel waits for its secret: try again in two minutes")
     return channel.balances()
@@ -196,6 +161,6 @@ def _check_new_locks(locks: list[Lock], old: Voucher, period: int, now: int) -> 
     for lock in locks:
         if len(lock.hash) != 32 or lock.hash in known or lock.amount <= 0:
             raise Refused("each lock has an amount and a hash of its own")
-        if not 0 <= lock.expiry <= now + period // 2:  # one that is over is worth nothing, and harms nobody
+        if not 0 <= lock.expiry <= now + period // 2:  # an expired lock is worthless and harmless
             raise Refused(f"a lock lasts {period // 2} s at most: see that the clocks of both machines are right")
         known.add(lock.hash)

@@ -1,4 +1,4 @@
-"""What a party must not forget. It is on disk before anything is sent or acknowledged."""
+"""A party's durable state in SQLite: channels, secrets and claims. Each change is on disk before it is sent or acknowledged."""
 
 from __future__ import annotations
 
@@ -17,15 +17,15 @@ from shardnet.apps.payments.rules import Channel, Refused
 from shardnet.apps.payments.terms import Signed, Terms
 
 BUSY_TIMEOUT_SECONDS = 10.0
-"""Wait for another process of the same party, such as `pay send` beside `pay serve`."""
+"""Time to wait for the database while another process of the same party uses it, such as `pay send` beside `pay serve`."""
 SECRETS_MAX = 100_000
-"""Secrets that are kept. The oldest are forgotten first, unless a lock that is open needs them."""
+"""Number of secrets to retain. The oldest are evicted first, unless an open lock needs them."""
 CHANNELS_MAX = 1000
-"""Payment channels that are not over, and as many that are."""
+"""Maximum number of active payment channels in the store. The same number of settled ones is retained."""
 OFFERS_MAX = 100
-"""Payment channels that others offered, and in which nobody deposited. The oldest is forgotten first."""
+"""Maximum number of unfunded channels offered by other parties. The oldest is evicted first."""
 CLAIMS_MAX = 1000
-"""Payment channels that a watchtower looks after."""
+"""Maximum number of payment channels for which a watchtower stores claims."""
 _TABLES = """
 create table if not exists channels (id blob primary key, body blob not null);
 create table if not exists secrets (hash blob primary key, secret blob, amount text not null);
@@ -35,12 +35,12 @@ create table if not exists kept (id blob, payer integer, body blob not null, pri
 
 
 class Claim(msgspec.Struct, frozen=True):
-    """A claim that a watchtower makes for a payee."""
+    """A voucher signed by both parties, with which a payee or its watchtower claims payment on chain."""
 
     terms: Terms
     signed: Signed
     taken: bytes
-    """The payee's signature."""
+    """The payee's signature of the voucher."""
     secrets: tuple[bytes, ...] = ()
 
 
@@ -48,7 +48,7 @@ _CHANNEL, _CLAIM = msgspec.json.Decoder(Channel), msgspec.json.Decoder(Claim)
 
 
 class Store:
-    """One file. Several threads and processes may use it at the same time."""
+    """A party's SQLite database. Several threads and processes may use it at the same time."""
 
     def __init__(self, path: Path) -> None:
         self._path, self._lock = path, threading.RLock()
@@ -60,13 +60,12 @@ class Store:
             self._db.executescript(_TABLES)
 
     def close(self) -> None:
-        """Closes the file."""
         with self._lock:
             self._db.close()
 
     @contextmanager
     def _storage_errors(self) -> Iterator[None]:
-        """Errors of the disk or the file in words."""
+        """Convert SQLite and disk errors to StorageFailed."""
         try:
             yield
         except (sqlite3.Error, OSError) as error:
@@ -75,7 +74,7 @@ class Store:
 
     @contextmanager
     def transaction(self) -> Iterator[None]:
-        """What is written inside is on disk at the end, all of it or nothing."""
+        """Run the enclosed writes as one atomic, durable transaction. Nested uses join the outer transaction."""
         with self._lock:
             if self._db.in_transaction:
                 yield
@@ -96,36 +95,27 @@ class Store:
             return self._db.execute(query, values).fetchall()
 
     def channel(self, id: bytes) -> Channel:
-        """A payment channel.
-
-        Raises:
-            Refused: this party has none with the id.
-        """
+        """Return the stored payment channel with this id. Raise Refused if there is none."""
         rows = self._rows("select body from channels where id = ?", id)
         if not rows:
             raise Refused(f"there is no payment channel 0x{id[:32].hex()} here: see pay list, or let its payer use pay open again")
         return _CHANNEL.decode(rows[0][0])
 
     def has_channel(self, id: bytes) -> bool:
-        """Whether a payment channel is stored."""
         return bool(self._rows("select 1 from channels where id = ?", id))
 
     def channels(self) -> list[Channel]:
-        """All of them."""
+        """Return all stored payment channels, oldest first."""
         return [_CHANNEL.decode(body) for (body,) in self._rows("select body from channels order by rowid")]
 
     def put(self, channel: Channel) -> None:
-        """Stores a payment channel."""
+        """Insert or update a payment channel."""
         body = msgspec.json.encode(channel)
         with self.transaction():
             self._rows("insert into channels values (?, ?) on conflict (id) do update set body = excluded.body", channel.terms.id, body)
 
     def add(self, channel: Channel) -> Channel:
-        """Stores a payment channel that may be new. Returns it as this party knows it.
-
-        Raises:
-            Refused: there are too many, or one with another home shard has its id.
-        """
+        """Store a payment channel unless it exists, and return the stored one. Raise Refused if the store is full or the terms differ."""
         with self.transaction():
             found = self.channels()
             if known := [each for each in found if each.terms.id == channel.terms.id]:
@@ -142,7 +132,7 @@ class Store:
         return channel
 
     def add_secret(self, secret: bytes, amount: int = 0) -> bytes:
-        """Remembers a secret, and what it was promised for. Returns its hash."""
+        """Store a secret with the amount in wei that it was promised for. Return its hash."""
         hash = hashlib.sha256(secret).digest()
         with self.transaction():
             self._rows("insert or ignore into secrets values (?, ?, ?)", hash, secret, str(amount))
@@ -152,7 +142,7 @@ class Store:
         return hash
 
     def _evict_secrets(self, last: int) -> None:
-        """Forgets old secrets, but keeps those of locks at the end of the table."""
+        """Delete secrets up to row `last`, but move those that open locks need to the end of the table."""
         needed = [lock.hash for each in self.channels() if not each.is_over for payer in (0, 1) for lock in each.newest(payer).locks]
         retained = [row for hash in needed for row in self._rows("select hash, secret, amount from secrets where hash = ?", hash)]
         self._rows("delete from secrets where rowid <= ?", last)
@@ -160,27 +150,23 @@ class Store:
             self._rows("insert or ignore into secrets values (?, ?, ?)", *row)
 
     def secret(self, hash: bytes) -> tuple[bytes, int] | None:
-        """A secret and the amount of its invoice."""
+        """Return the secret with this hash and the amount promised for it, or None if it is unknown."""
         rows = self._rows("select secret, amount from secrets where hash = ?", hash)
         return (rows[0][0], int(rows[0][1])) if rows else None
 
     def locked(self, hash: bytes) -> tuple[bytes, int] | None:
-        """The payment channel in which this party locked coins for a secret, and how many."""
+        """Return the channel id and the amount of this party's outgoing lock on `hash`, or None if there is none."""
         rows = self._rows("select id, amount from locked where hash = ?", hash)
         return (rows[0][0], int(rows[0][1])) if rows else None
 
     def add_locked(self, hash: bytes, id: bytes, amount: int) -> None:
-        """Notes that coins are locked for a secret, so that this happens once."""
+        """Record an outgoing lock, so that coins are never locked twice for one hash."""
         with self.transaction():
             self._rows("insert into locked values (?, ?, ?)", hash, id, str(amount))
             self._rows("delete from locked where rowid <= (select max(rowid) from locked) - ?", SECRETS_MAX)
 
     def add_claim(self, claim: Claim) -> None:
-        """Remembers a claim, unless it has nothing new.
-
-        Raises:
-            Refused: there are too many.
-        """
+        """Store a claim unless the stored one is at least as recent. Raise Refused if too many channels are watched."""
         id, payer = claim.terms.id, claim.signed.voucher.payer
         with self.transaction():
             if not self.has_claim(id) and self._rows("select count(distinct id) from kept")[0][0] >= CLAIMS_MAX:
@@ -190,15 +176,15 @@ class Store:
                 self._rows("insert or replace into kept values (?, ?, ?)", id, payer, msgspec.json.encode(claim))
 
     def has_claim(self, id: bytes) -> bool:
-        """Whether a claim in a payment channel is kept."""
+        """Return whether a claim is stored for the channel with this id."""
         return bool(self._rows("select 1 from kept where id = ?", id))
 
     def claims(self) -> list[Claim]:
-        """All claims that are kept for others."""
+        """Return all claims stored on behalf of payees."""
         return [_CLAIM.decode(body) for (body,) in self._rows("select body from kept")]
 
     def drop_claims(self, claim: Claim) -> None:
-        """Forgets a claim whose payment channel is over."""
+        """Delete all claims of the channel that `claim` belongs to, once it is settled."""
         with self.transaction():
             self._rows("delete from kept where id = ?", claim.terms.id)
 

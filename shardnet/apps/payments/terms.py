@@ -1,4 +1,4 @@
-"""Terms, vouchers and locks, and the signatures that the contract checks (EIP-712)."""
+"""Terms, vouchers and locks of payment channels, and the EIP-712 signatures that the contract checks."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from eth_abi import encode
 from primitives.hashing import keccak256
 
 LOCKS_MAX = 8
-"""Locks of one voucher."""
+"""Maximum number of locks in one voucher."""
 _DOMAIN_KIND = keccak256(b"EIP712Domain(string name,string version,uint256 chainId,address verifyingContract)")
 _NAME, _VERSION = keccak256(b"shardnet payments"), keccak256(b"1")
 _VOUCHER = keccak256(b"Voucher(bytes32 channel,uint8 payer,uint64 version,uint256 total,bytes32 locks)")
@@ -21,62 +21,58 @@ _FINISH = keccak256(b"Finish(bytes32 channel,uint256 first,uint256 second)")
 
 
 class Terms(msgspec.Struct, frozen=True, array_like=True):
-    """Who pays whom, and where. The hash of the first four is the id of the payment channel."""
+    """The fixed terms of a payment channel. The hash of the first four fields is the channel's id."""
 
     parties: tuple[bytes, bytes]
-    """Addresses."""
+    """The addresses of the two parties."""
     shards: tuple[int, int]
-    """Where each party is paid."""
+    """The shard on which each party is paid out."""
     period: int
-    """Seconds in which both sides claim."""
+    """The dispute period in seconds, during which both parties may submit claims."""
     salt: int
     home: int
-    """The shard with the contract."""
+    """The shard whose contract holds the deposits."""
     chain_id: int
-    """Of the home shard."""
+    """The chain id of the home shard."""
     contract: bytes
 
     def as_arguments(self) -> tuple[object, ...]:
-        """As the contract takes them."""
+        """Return the terms in the contract's argument format."""
         return self.parties, self.shards, self.period, self.salt
 
     @property
     def id(self) -> bytes:
-        """The name of the payment channel in the contract."""
+        """The payment channel's id in the contract."""
         return keccak256(encode(["(address[2],uint32[2],uint64,uint64)"], [self.as_arguments()]))
 
     def party(self, address: bytes) -> int:
-        """0 or 1.
-
-        Raises:
-            ValueError: it is neither.
-        """
+        """Return the index of `address` among the two parties. Raise ValueError if it is neither."""
         return self.parties.index(address)
 
 
 class Lock(msgspec.Struct, frozen=True, array_like=True):
-    """An amount that is owed once the secret behind a hash is known, until a time."""
+    """A hash time lock: an amount that is owed if the preimage of `hash` is revealed before `expiry`."""
 
     amount: int
     hash: bytes
-    """SHA-256 of the secret."""
+    """The SHA-256 hash of the secret."""
     expiry: int
-    """Seconds since 1970."""
+    """Unix time at which the lock expires."""
 
 
 class Voucher(msgspec.Struct, frozen=True, array_like=True):
-    """All that one party has paid the other so far. Only the payer signs it."""
+    """The cumulative amount that one party has paid the other, plus its open locks. Only the payer signs it."""
 
     payer: int
     version: int
-    """Higher ones replace lower ones."""
+    """Sequence number of the voucher. A higher version replaces a lower one."""
     total: int
-    """Wei."""
+    """The cumulative amount paid, in wei."""
     locks: tuple[Lock, ...] = ()
 
     @property
     def locked(self) -> int:
-        """Wei that the locks may cost."""
+        """The sum of the voucher's locks, in wei."""
         return sum(lock.amount for lock in self.locks)
 
 
@@ -97,41 +93,41 @@ def _digest(terms: Terms, content: bytes) -> bytes:
 
 
 def hash_locks(locks: Sequence[Lock]) -> bytes:
-    """As a voucher has them."""
+    """Return the hash of `locks` that a voucher's signature covers."""
     if not locks:
         return bytes(32)
     return keccak256(encode(["(uint256,bytes32,uint64)[]"], [[(lock.amount, lock.hash, lock.expiry) for lock in locks]]))
 
 
 def voucher_digest(terms: Terms, id: bytes, voucher: Voucher) -> bytes:
-    """What a payer signs, and a payee who claims; `id` is that of the terms."""
+    """Return the digest of a voucher, which the payer signs to pay and the payee to claim. `id` is `terms.id`."""
     numbers = b"".join(number.to_bytes(32, "big") for number in (voucher.payer, voucher.version, voucher.total))
     return _digest(terms, _VOUCHER + id + numbers + hash_locks(voucher.locks))
 
 
 def close_digest(terms: Terms) -> bytes:
-    """What a party signs to begin the period."""
+    """Return the digest that a party signs to close a channel and start its dispute period."""
     return _digest(terms, _CLOSE + terms.id)
 
 
 def finish_digest(terms: Terms, first: int, second: int) -> bytes:
-    """What both sign to be paid at once."""
+    """Return the digest that both parties sign to be paid `first` and `second` wei without a dispute period."""
     return _digest(terms, _FINISH + terms.id + first.to_bytes(32, "big") + second.to_bytes(32, "big"))
 
 
 def sign(key: coincurve.PrivateKey, digest: bytes) -> bytes:
-    """65 bytes: r, s and the recovery number."""
+    """Sign a digest. Return 65 bytes: r, s and the recovery id."""
     return key.sign_recoverable(digest, hasher=None)
 
 
 def address_of(key: coincurve.PublicKey) -> bytes:
-    """The account of a public key."""
+    """Return the Ethereum address of a public key."""
     return keccak256(key.format(compressed=False)[1:])[12:]
 
 
 def has_signed(address: bytes, digest: bytes, signature: bytes) -> bool:
-    """Whether an account signed; never raises, whatever the bytes."""
-    if len(signature) != 65 or signature[64] > 1:  # the contract takes no other recovery number
+    """Return whether `signature` is the signature of `digest` by `address`. Malformed signatures give False."""
+    if len(signature) != 65 or signature[64] > 1:  # the contract accepts no other recovery id
         return False
     try:
         return address_of(coincurve.PublicKey.from_signature_and_message(signature, digest, hasher=None)) == address
@@ -140,5 +136,5 @@ def has_signed(address: bytes, digest: bytes, signature: bytes) -> bool:
 
 
 def split(signature: bytes) -> tuple[int, int, int]:
-    """v, r and s, as the contract takes them."""
+    """Split a signature into the v, r and s that the contract expects."""
     return 27 + signature[64], int.from_bytes(signature[:32], "big"), int.from_bytes(signature[32:64], "big")

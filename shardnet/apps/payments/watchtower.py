@@ -1,4 +1,4 @@
-"""Answers the chain in time: claims what a payee was paid when a payment channel closes, and settles it after the period."""
+"""Watches payment channels on chain: claims a payee's vouchers when a channel closes, and settles it after the dispute period."""
 
 from __future__ import annotations
 
@@ -18,32 +18,32 @@ from shardnet.client.tracker import NotCompleted, Step, run_steps
 
 POLL_SECONDS = 1.0
 TOWER_SECONDS = 10
-"""A watchtower reveals a secret so long before the lock is over, when the payee has not done it."""
+"""A watchtower reveals a secret this long before its lock expires, if the payee has not done so."""
 LATE_SECONDS = 2
-"""A secret is not revealed so shortly before its lock is over: everybody would know it, and nobody would pay for it."""
+"""No secret is revealed this close to its lock's expiry, because it would become public without being paid for."""
 CLAIM_GAS = 300_000
-"""For a secret, a claim and the settlement."""
+"""Estimated gas for revealing a secret, claiming and settling."""
 REPORTED_MAX = 10_000
-"""Errors that are remembered, so that each is reported once."""
+"""Number of errors remembered, so that each is reported only once."""
 
 
 class Watchtower:
-    """Acts for payees with the coins of one key."""
+    """Claims and settles payment channels on behalf of payees, paying the gas from one account."""
 
     def __init__(self, key: str, homes: Callable[[int], Home], store: Store, party: Party | None) -> None:
-        """`party` is None for a watchtower, which only acts for others."""
+        """Watch the channels of `party` and the claims in `store`. `party` is None for a watchtower that only serves others."""
         self._key, self._homes, self._store, self._party = key, homes, store, party
         self._reported: dict[str, str] = {}
         self._closing: dict[tuple[bytes, int], int] = {}
-        """By closing payment channel and payer: the version that a watchtower claims. Each newer one would cost it gas again."""
+        """The voucher version being claimed, by closing channel and payer. Newer ones are rejected, because each would cost gas again."""
 
     @property
     def handlers(self) -> Handlers:
-        """What payees may ask of a watchtower."""
+        """The requests that payees may send to a watchtower, with their handlers."""
         return {"keep": (Claim, self.accept_claim)}
 
     def accept_claim(self, claim: Claim) -> Agreed:
-        """Keeps a claim for a payee. The contract has to accept it, or it would be of no use."""
+        """Store a payee's claim, after checking that the contract would accept it."""
         terms, voucher = claim.terms, claim.signed.voucher
         check_terms(terms)
         hashes = {lock.hash for lock in voucher.locks}
@@ -63,20 +63,20 @@ class Watchtower:
         return Agreed()
 
     def run(self, shard: int, report: Callable[[str], None], stopped: Callable[[float], bool]) -> None:
-        """Looks at one shard until it is stopped; `stopped` waits that long at most. A shard that stands still delays no other."""
+        """Poll one shard until `stopped(seconds)`, which waits up to that long, returns True. A stalled shard delays no other."""
         while not stopped(POLL_SECONDS):
             for text in self.poll(int(time.time()), shard):
                 report(text)
 
     def poll(self, now: int, shard: int = 0) -> Iterator[str]:
-        """Does all that is due on a shard. Yields what was done."""
+        """Take every action that is due for the channels on a shard. Yield a line of text for each."""
         yield from self._report_errors(f"shard {shard}", self._check_all(now, shard))
 
     def _check_all(self, now: int, shard: int) -> Iterator[str]:
         channels = [] if self._party is None else [each for each in self._store.channels() if not each.is_over]
         here = [each.terms.id for each in channels if each.terms.home == shard]
         for lock in (lock for each in channels if each.terms.home == shard for lock in each.newest(1 - each.me).locks):
-            # the hub is paid for it, if it was taken from the hub on another shard
+            # A hub needs the secret to be paid, and the payee may have revealed it on another shard.
             if lock.expiry > now and (paid := self._store.locked(lock.hash)) and self._store.secret(lock.hash) is None:
                 homes = {each.terms.home for each in channels}
                 yield from self._report_errors(f"secret {lock.hash.hex()}", self._learn_secret(lock.hash, paid[1], homes))
@@ -87,7 +87,7 @@ class Watchtower:
                 yield from self._report_errors(_name(claim.terms.id), self._check_claim(claim, now))
 
     def _check_if_known(self, id: bytes, now: int) -> Iterator[str]:
-        """Newer offers can push an offer out of the store at any time. That is no error."""
+        """Check a channel, ignoring it if newer offers have evicted it from the store in the meantime."""
         try:
             yield from self.check_channel(id, now)
         except Refused:
@@ -95,7 +95,7 @@ class Watchtower:
                 raise
 
     def _report_errors(self, name: str, steps: Iterator[str]) -> Iterator[str]:
-        """What is wrong with one payment channel must not keep the guard from the others. It is told once."""
+        """Run `steps`, turning an exception into a line that is reported once, so that one channel's failure cannot block the others."""
         try:
             yield from steps
             self._reported.pop(name, None)
@@ -115,7 +115,7 @@ class Watchtower:
                 return
 
     def check_channel(self, id: bytes, now: int) -> Iterator[str]:
-        """Does what is due in a payment channel of this party."""
+        """Claim or settle one of this party's own channels if that is due. Yield a line of text for each action."""
         party, channel = self._party, self._store.channel(id)
         assert party is not None, "a watchtower has none"
         home = self._homes(channel.terms.home)
@@ -127,18 +127,14 @@ class Watchtower:
         claim = party.claim_of(channel)
         if state.is_over or not (state.until or (claim is not None and self._is_due(home, claim, now, CLAIM_SECONDS))):
             return
-        claim = claim if channel.is_closing else party.claim_of(party.mark_closing(id))  # the payer cannot replace it any more
+        claim = claim if channel.is_closing else party.claim_of(party.mark_closing(id))  # the payer can no longer replace it
         if claim is not None and self._is_worth_it(home, claim, state):
             yield from self._defend(claim, state, now)
         elif state.until and home.is_period_over(state) and channel.balances()[channel.me] >= home.fee(CLAIM_GAS):
             yield from self._settle(home, channel.terms)
 
     def end(self, id: bytes, timeout: float) -> Iterator[str]:
-        """Does all that is left in a payment channel that closes, until both parties are paid.
-
-        Raises:
-            NotDone: it took too long.
-        """
+        """Claim and settle a closing channel, returning once both parties are paid. Raise NotCompleted after `timeout` seconds."""
         terms, deadline = self._store.channel(id).terms, time.monotonic() + timeout
         home = self._homes(terms.home)
         while True:
@@ -150,7 +146,7 @@ class Watchtower:
                     yield from self._settle(home, terms)
                 else:
                     yield from self.check_channel(id, int(time.time()))
-            except Unreachable:  # a node that answers again in time is no reason to leave claims undone
+            except Unreachable:  # a brief outage of the node is no reason to abandon claims
                 if time.monotonic() > deadline:
                     raise
             if time.monotonic() > deadline:
@@ -158,7 +154,7 @@ class Watchtower:
             time.sleep(POLL_SECONDS)
 
     def _check_claim(self, claim: Claim, now: int) -> Iterator[str]:
-        """Does what is due for somebody else."""
+        """Submit or settle a claim held for another party if that is due, and delete it once the settlement is final."""
         home, id = self._homes(claim.terms.home), claim.terms.id
         state, voucher = home.state(id), claim.signed.voucher
         if state.until:
@@ -171,18 +167,18 @@ class Watchtower:
             yield from self._defend(claim, state, now)
 
     def _is_due(self, home: Home, claim: Claim, now: int, seconds: int) -> bool:
-        """Whether a lock is over soon whose secret is known, and which the payer has not paid."""
+        """Return whether an unpaid lock with a known secret expires within `seconds` and is worth the gas to claim."""
         known = {_hash(secret) for secret in claim.secrets}
         due = [lock for lock in claim.signed.voucher.locks if lock.hash in known and now + LATE_SECONDS < lock.expiry <= now + seconds]
         return bool(due) and max(lock.amount for lock in due) >= home.fee(CLAIM_GAS)
 
     def _is_worth_it(self, home: Home, claim: Claim, state: State) -> bool:
-        """Whether there is more to get than the gas costs. Otherwise strangers could spend this account's coins."""
+        """Return whether a claim is worth at least its gas. Without this check, strangers could drain the watchtower's account."""
         voucher = claim.signed.voucher
         return min(voucher.total + voucher.locked, sum(state.deposits)) >= home.fee(CLAIM_GAS)
 
     def _defend(self, claim: Claim, state: State, now: int) -> Iterator[str]:
-        """Reveals secrets, claims once, and settles when the period is over."""
+        """Reveal a claim's secrets and submit it once, or settle the channel if its dispute period is over."""
         home, voucher, name = self._homes(claim.terms.home), claim.signed.voucher, _name(claim.terms.id)
         if state.until and home.is_period_over(state):
             yield from self._settle(home, claim.terms)
@@ -222,7 +218,7 @@ def _hash(secret: bytes) -> bytes:
 
 
 def _run_together(transactions: list[Iterator[Step]]) -> None:
-    """Sends all transactions before it waits for the first, because their time is short."""
+    """Send all transactions before waiting for any of them, because their deadlines are close."""
     for steps in transactions:
         for step in steps:
             if step.name == "sent":

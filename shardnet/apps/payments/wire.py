@@ -1,4 +1,4 @@
-"""Messages between parties: JSON in the body of an HTTP POST, whose path names the kind. Each can be repeated safely."""
+"""The protocol between parties: JSON in the body of an HTTP POST, whose path names the request. Every request is idempotent."""
 
 from __future__ import annotations
 
@@ -23,105 +23,105 @@ from shardnet.apps.payments.terms import Signed, Terms
 
 BODY_BYTES_MAX = 256 * 1024
 DEPTH_MAX = 64
-"""Nesting of a message or an answer."""
+"""Maximum JSON nesting depth of a request or response."""
 CONNECTIONS_MAX = 64
-"""One more is closed at once."""
+"""Maximum number of connections to the server. Further ones are closed immediately."""
 REQUEST_TIMEOUT_SECONDS = 60.0
-"""From one answer of a connection to the end of the next request."""
+"""Time that a client has from one response until its next request is complete."""
 RESPONSE_TIMEOUT_SECONDS = 30.0
-"""Until an answer has come, all of it."""
+"""Time to wait for a complete response from another party."""
 WAITING_MAX = 8
-"""Questions to one party that wait for their turn."""
+"""Maximum number of concurrent requests to one party. They share one connection."""
 REASON_CHARACTERS_MAX = 300
-"""Of what another party says when it refuses."""
+"""Length to which another party's error text is truncated."""
 VOUCHERS_MAX = 256
-"""In one message."""
+"""Maximum number of vouchers in one `Pay` request."""
 
 
 class Hello(msgspec.Struct, frozen=True):
-    """Who answers here."""
+    """A request for a party's address and payout shard, and also the response that carries them."""
 
     address: bytes = b""
     shard: int = 0
 
 
 class Offer(msgspec.Struct, frozen=True):
-    """Terms of a new payment channel."""
+    """A request to open a payment channel with the given terms."""
 
     terms: Terms
 
 
 class Pay(msgspec.Struct, frozen=True):
-    """Vouchers in the order of their versions."""
+    """A request that delivers vouchers, in ascending order of version."""
 
     channel: bytes
     vouchers: list[Signed]
 
 
 class Ack(msgspec.Struct, frozen=True):
-    """The newest version that the payee holds."""
+    """The response to `Pay`: the newest voucher version that the payee holds."""
 
     version: int
 
 
 class Bill(msgspec.Struct, frozen=True):
-    """An amount that is to come through others."""
+    """A request for the hash of a new secret, for a payment of `amount` wei through a hub."""
 
     amount: int
 
 
 class Promise(msgspec.Struct, frozen=True):
-    """The hash of a secret that is told for the amount."""
+    """The response to `Bill`: the hash of a secret that the payee will disclose in exchange for the amount."""
 
     hash: bytes
 
 
 class Locked(msgspec.Struct, frozen=True):
-    """A voucher with a lock that is paid for its secret."""
+    """A request that delivers a voucher with a lock, in exchange for the lock's secret."""
 
     channel: bytes
     signed: Signed
     hash: bytes
-    """Of the lock."""
+    """The hash of the lock whose secret is requested."""
     onward: bytes | None = None
-    """The account that knows the secret, if it is not the receiver."""
+    """The account that knows the secret, if the recipient of this request has to forward the payment."""
 
 
 class Secret(msgspec.Struct, frozen=True):
-    """What opens a lock."""
+    """The response to `Locked`: the preimage of the lock's hash."""
 
     secret: bytes
 
 
 class Finish(msgspec.Struct, frozen=True):
-    """What each party is to get."""
+    """A request to close a channel by agreement, with the amount that each party gets."""
 
     channel: bytes
     amounts: tuple[int, int]
     signature: bytes
-    """The one that would begin the period, so that no stranger can end a payment channel."""
+    """The requester's signature of the close digest, so that no stranger can end a payment channel."""
 
 
 class Agreed(msgspec.Struct, frozen=True):
-    """A signature under what was asked for; empty where none is needed."""
+    """A positive response. It carries a signature if the request asked for one."""
 
     signature: bytes = b""
 
 
 Response = TypeVar("Response", bound=msgspec.Struct)
 Handlers = Mapping[str, tuple[type[msgspec.Struct], Callable[[Any], msgspec.Struct]]]
-"""By name: the kind of question, and what answers it."""
+"""Maps each request name to its message type and its handler."""
 
 
 class NoResponse(Refused):
-    """The other party did not answer, so nobody knows what it did."""
+    """The other party did not respond, so it is unknown whether it processed the request."""
 
 
 class Peer:
-    """Another party, over one connection."""
+    """A client for another party's server, over one HTTP connection."""
 
     def __init__(self, url: str) -> None:
-        """Raises InvalidConfig where it is no address."""
+        """Create a client without connecting. Raise InvalidConfig if `url` is not an HTTP URL."""
         try:
             parts = urlsplit(url)
             host, port = parts.hostname, parts.port or 80
@@ -134,12 +134,7 @@ class Peer:
         self._connection = http.client.HTTPConnection(host, port, timeout=RESPONSE_TIMEOUT_SECONDS)
 
     def request(self, name: str, message: msgspec.Struct, kind: type[Response]) -> Response:
-        """The other party's answer.
-
-        Raises:
-            Refused: it does not agree.
-            Unanswered: it does not answer.
-        """
+        """Send a request and return the response as `kind`. Raise Refused if it is rejected, and NoResponse if no response arrives."""
         if not self._slots.acquire(blocking=False):
             raise Refused(f"{self.url} has {WAITING_MAX} questions to answer: try again in a minute")
         try:
@@ -168,11 +163,11 @@ class Peer:
                 if is_last or isinstance(error, TimeoutError):
                     why = getattr(error, "strerror", None) or error or type(error).__name__
                     raise NoResponse(f"{self.url} does not answer ({why}): see that its command runs") from error
-                is_last = True  # a connection that was kept may have been closed meanwhile
+                is_last = True  # the server may have closed an idle connection
 
     def _post(self, name: str, body: bytes) -> tuple[int, bytes]:
         self._connection.request("POST", f"/{name}", body, {"Content-Type": "application/json"})
-        # the timeout of a socket begins again with each byte
+        # A socket's timeout restarts with each byte, so a timer limits the whole response.
         timer = threading.Timer(RESPONSE_TIMEOUT_SECONDS, _abort, (self._connection.sock,))
         timer.start()
         try:
@@ -185,27 +180,26 @@ class Peer:
             timer.cancel()
 
     def close(self) -> None:
-        """Closes the connection."""
         self._connection.close()
 
 
 def _abort(connection: socket.socket) -> None:
-    """Ends whatever waits for the other side."""
+    """Shut down a socket, which wakes any thread that is blocked on it."""
     with suppress(OSError):
         connection.shutdown(socket.SHUT_RDWR)
 
 
 class Server(ThreadingHTTPServer):
-    """Answers other parties until it is shut down."""
+    """An HTTP server for other parties' requests, with one thread per connection."""
 
     daemon_threads = True
 
     def __init__(self, host: str, port: int, handlers: Handlers) -> None:
-        """Raises StartupRefused where the port cannot be opened."""
+        """Listen on `host` and `port`. Raise StartupRefused if the port cannot be opened."""
         self.handlers = handlers
         self._slots = threading.BoundedSemaphore(CONNECTIONS_MAX)
         self.deadlines: dict[socket.socket, float] = {}
-        """Connections whose next request has not come, and when that is too late."""
+        """The deadline for the next complete request, by connection."""
         try:
             super().__init__((host, port), _Connection)
         except OSError as error:
@@ -213,39 +207,39 @@ class Server(ThreadingHTTPServer):
         self.url = f"http://{host}:{self.server_address[1]}"
 
     def service_actions(self) -> None:
-        """Ends connections that take too long to ask."""
+        """Abort connections whose next request is overdue."""
         now = time.monotonic()
         for connection, deadline in list(self.deadlines.items()):
             if deadline < now:
                 _abort(connection)
 
     def process_request(self, request: Any, client_address: Any) -> None:
-        """Gives a connection its thread, if there is room."""
+        """Start a thread for a new connection, or close the connection if the limit is reached."""
         if self._slots.acquire(blocking=False):
             super().process_request(request, client_address)
         else:
             self.shutdown_request(request)
 
     def process_request_thread(self, request: Any, client_address: Any) -> None:
-        """Serves a connection to its end."""
+        """Serve a connection until it closes, then free its slot."""
         try:
             super().process_request_thread(request, client_address)
         finally:
             self._slots.release()
 
     def handle_error(self, request: Any, client_address: Any) -> None:
-        """A connection that broke off needs no answer."""
+        """Ignore errors of a connection, because a broken connection needs no response."""
 
 
 class _Connection(BaseHTTPRequestHandler):
     protocol_version = "HTTP/1.1"
     timeout = REQUEST_TIMEOUT_SECONDS
     disable_nagle_algorithm = True
-    wbufsize = -1  # head and body leave together
+    wbufsize = -1  # send headers and body together
     server: Server
 
     def handle_one_request(self) -> None:
-        """Answers one request, if it comes in time."""
+        """Serve one request, which must arrive before the connection's deadline."""
         self.server.deadlines[self.connection] = time.monotonic() + REQUEST_TIMEOUT_SECONDS
         try:
             super().handle_one_request()
@@ -281,7 +275,7 @@ class _Connection(BaseHTTPRequestHandler):
             return HTTPStatus.CONFLICT, f"{error}\n".encode()
 
     def log_message(self, format: str, *args: Any) -> None:
-        """Says nothing: parties tell what they do."""
+        """Suppress the access log, because parties report their own actions."""
 
 
 def _decode(body: bytes, kind: type[Response]) -> Response:

@@ -1,11 +1,10 @@
-"""Optimistic rollups that settle on a shard.
+"""Optimistic rollups that settle on a shard (docs/apps/rollup.md).
 
-| file | job |
-|---|---|
-| `ledger.py` | the rollup's blocks, each judged here |
-| `contract.py` | the contract `shard/contracts/kit/rollup.vy`: deposits, posted batches, and transactions to it |
-| `follower.py` | compares what is posted with the ledger, challenges what is false, and settles |
-| `chain.py` | executor and pool of a sequencer |
-| `backend.py` | what JSON-RPC asks of a sequencer |
-| `sequencer.py` | makes blocks and posts them |
+Entry points are `sequencer.run`, which builds blocks and serves wallets, and `follower.follow`, which verifies a rollup. The sequencer
+takes transactions through `backend`, builds blocks in `chain` and posts them in batches, with a bond, to `shard/contracts/kit/rollup.vy`
+(`contract`). A follower decodes each batch (`posted`), executes it again (`ledger`) and challenges a false output. Once a batch's challenge
+window has passed, the follower pays its withdrawals.
+
+Every block is executed as the shard's Replay contract would, and is stored in the ledger before any client sees it. So an honest
+sequencer never promises a block that a challenge could overturn. `latest` is promised, `safe` is posted, `finalized` is past its window.
 """

@@ -1,4 +1,4 @@
-"""What JSON-RPC asks of a sequencer (node/backend/interface.py). There is no core: the rollup is one shard of a network without others."""
+"""Implements `node/backend/interface.py` for a sequencer, so that the node's JSON-RPC server can serve a rollup as a single shard."""
 
 from __future__ import annotations
 
@@ -23,23 +23,22 @@ _NO_BEACON = "a rollup has no beacon chain: ask a node of the network that it se
 
 
 class RollupFeed:
-    """Tells of new blocks and of transactions that wait."""
+    """Notifies listeners of new rollup blocks and pending transactions."""
 
     def __init__(self) -> None:
         self._listeners: list[FeedListener] = []
 
     def listen(self, listener: FeedListener) -> None:
-        """See `node.backend.interface.Feed`."""
         self._listeners.append(listener)
 
     def publish(self, event: FeedEvent) -> None:
-        """Passes an event on."""
+        """Deliver an event to all listeners."""
         for listener in self._listeners:
             listener(event)
 
 
 class RollupReads(ShardReads):
-    """The rollup's blocks and pool. Its tags are those of `Chain.heads`."""
+    """Read access to a rollup's blocks and transaction pool. Block tags follow `Chain.heads`."""
 
     def __init__(self, chain: Chain, executor: Executor) -> None:
         self._rollup = chain
@@ -53,11 +52,10 @@ class RollupReads(ShardReads):
                     outcomes.append(error)
             return outcomes
 
-        # Of the chain, it uses nothing else than the pool.
+        # ShardReads uses only the chain's pool.
         super().__init__(cast(Any, _Pooled(chain)), executor, submit)
 
     def heads(self) -> Heads:
-        """See `ShardBackend`."""
         return self._rollup.heads
 
     def _resolve(self, selector: BlockSelector) -> BlockSelector:
@@ -67,7 +65,6 @@ class RollupReads(ShardReads):
         return number <= self.heads().latest.number
 
     async def pending_nonce(self, address: bytes) -> int:
-        """See `ShardBackend`."""
         while True:
             head = self.heads().latest
             account = await self._link.request(Account(head.hash, address))
@@ -85,107 +82,87 @@ class _Pooled:
 
 
 class RollupBackend:
-    """One sequencer, as `node.backend.interface.NetworkBackend` describes a node."""
+    """Presents a sequencer as a `node.backend.interface.NetworkBackend` that has no beacon chain, validators or peers."""
 
     def __init__(self, genesis: Genesis, chain: Chain, executor: Executor, feed: RollupFeed) -> None:
         self.genesis, self.feed = genesis, feed
         self._reads = RollupReads(chain, executor)
 
     def shard(self, shard: int) -> RollupReads | None:
-        """See `NetworkBackend`."""
         return self._reads if shard == ROLLUP else None
 
     def beacon_head(self) -> BeaconHead:
-        """The place of the beacon chain is taken by the newest block whose window is over."""
+        """Return a stand-in for the beacon head: the newest rollup block whose challenge window has passed."""
         heads = self._reads.heads()
         crosslinks = (CrosslinkView(BlockRef(0, ZERO_ROOT), 0), CrosslinkView(heads.finalized, heads.base_fee))
         return BeaconHead(heads.finalized, 0, 0, 0, 0, ZERO_ROOT, ZERO_ROOT, crosslinks)
 
     @property
     def beacon(self) -> NoReturn:
-        """There is none."""
         raise InvalidQuery(QueryReason.NOT_TRACEABLE, _NO_BEACON)
 
     channels = beacon
 
     @property
     def controls(self) -> ControlsBackend:
-        """There are none."""
         raise InvalidControl(ControlReason.NOT_GRANTED, "a rollup follows its rules: use a development chain to change time or balances")
 
     def instruct(self, instruction: Instruction) -> None:
-        """There are no validators."""
         raise InvalidQuery(QueryReason.NOT_TRACEABLE, _NO_BEACON)
 
     def accuse(self, evidence: Evidence) -> None:
-        """There are no validators."""
         raise InvalidQuery(QueryReason.NOT_TRACEABLE, _NO_BEACON)
 
     def serves(self, shard: int) -> bool:
-        """See `NetworkBackend`."""
         return shard == ROLLUP
 
     def always_hosts(self, shard: int) -> bool:
-        """See `NetworkBackend`."""
         return shard == ROLLUP
 
     def committee(self, chain: int) -> tuple[int, ...]:
-        """Nobody votes."""
         return ()
 
     def joining(self, shard: int) -> None:
-        """See `NetworkBackend`."""
         return
 
     def peers(self) -> int:
-        """See `NetworkBackend`."""
         return 0
 
     def supply(self) -> SupplyTerms:
-        """The contract holds the coins: `shardnet rollup status` tells of them."""
+        """Raise InvalidQuery: the rollup's contract holds the coins, and `shardnet rollup status` reports them."""
         raise InvalidQuery(QueryReason.NOT_TRACEABLE, _NO_BEACON)
 
     def final_at(self, chain: int, height: int) -> None:
-        """See `NetworkBackend`."""
         return
 
     def arrived_at(self, source: int, destination: int, nonce: int) -> None:
-        """See `NetworkBackend`."""
         return
 
     def queued_at(self, transaction: bytes) -> None:
-        """See `NetworkBackend`."""
         return
 
     async def finality(self, shard: int, epoch: int | None) -> None:
-        """There are no committees."""
         return
 
     async def receipt_proof(self, receipt: OutgoingReceipt) -> None:
-        """There is none: the contract pays withdrawals by itself."""
+        """Return no proof, because the rollup's contract pays withdrawals itself."""
         return
 
     async def receipt_progress(self, receipt: OutgoingReceipt) -> ReceiptProgress:
-        """See `NetworkBackend`."""
         return ReceiptProgress(None, None, None)
 
     def is_ready(self) -> bool:
-        """See `NetworkBackend`."""
         return True
 
     def health(self) -> list[str]:
-        """See `NetworkBackend`."""
         return []
 
 
 class NullObserver:
-    """Takes what the server reports, for a command without metrics."""
+    """Discards the JSON-RPC server's measurements, because a sequencer exports no metrics."""
 
-    def request(self, method: str, outcome: str) -> None:
-        """See `RpcObserver`."""
+    def request(self, method: str, outcome: str) -> None: ...
 
-    def limit_hit(self, limit: str) -> None:
-        """See `RpcObserver`."""
+    def limit_hit(self, limit: str) -> None: ...
 
-    def connections(self, open_now: int) -> None:
-        """See `RpcObserver`."""
+    def connections(self, open_now: int) -> None: ...

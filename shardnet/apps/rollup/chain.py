@@ -1,4 +1,4 @@
-"""The chain of a sequencer: an executor as shards have it, a pool, and the ledger, in which every block stands before anybody sees it."""
+"""A sequencer's chain: a shard executor, a transaction pool and the ledger, which stores each block before any client sees it."""
 
 from __future__ import annotations
 
@@ -25,22 +25,22 @@ from shard.views import small
 from shardnet.apps.rollup.ledger import Entry, Ledger
 
 UNPOSTED_MAX = 256
-"""Blocks that were promised and not posted, with which the sequencer takes no more transactions, not even from its pool."""
+"""Number of unposted blocks at which the sequencer stops accepting transactions and stops including those in its pool."""
 CANDIDATES_MAX = 64
-"""Transactions that are tried for one block, which has room for 19 transfers."""
+"""Maximum number of transactions tried for one block, which has room for 19 transfers."""
 DEPOSITS_MAX = 8
-"""Taken in by one block."""
+"""Maximum number of deposits included in one block."""
 CROWDED_BLOCK_BYTES_MAX = 6_000
-"""Of a block while more deposits wait."""
+"""Size limit of a block while more deposits are waiting than it includes."""
 BUILD_MS = 1000.0
 HEAD_READS_MAX = 16
 
 
 class Chain:
-    """Makes blocks of what waits in the pool, and of deposits."""
+    """Builds rollup blocks from pooled transactions and deposits."""
 
     def __init__(self, ledger: Ledger, executor: Executor, coinbase: bytes, publish: Callable[[FeedEvent], None]) -> None:
-        """`coinbase` gets the tips."""
+        """Create a chain whose priority fees go to `coinbase`, and whose events go to `publish`."""
         self._ledger, self._executor, self._coinbase, self._publish = ledger, executor, coinbase, publish
         self.pool = Pool(PoolLimits())
         parameters = ledger.genesis.parameters
@@ -52,14 +52,14 @@ class Chain:
         self._latest: BlockResult
         self.safe = self.finalized = BlockRef(0, b"")
         self.deposits: Sequence[CrossShardReceipt] = ()
-        """Of the contract, from one that is not taken in yet, or an earlier one."""
+        """The contract's deposits in order, starting no later than the first one that no block includes yet."""
         self.posted = 0
-        """Newest block that is posted."""
+        """The number of the newest posted block."""
         self.is_due = False
-        """Whether the next block may be empty."""
+        """True if the next block must be built even when it is empty."""
 
     async def open(self, latest: BlockResult) -> None:
-        """Brings the executor, whose newest block is `latest`, to where the ledger is."""
+        """Bring the executor, whose newest block is `latest`, to the ledger's head."""
         while latest.number > self._ledger.head or latest.header != self._ledger.entry(latest.number).header:
             parent = await self._executor.request(ResultOf(latest.parent))
             assert parent is not None, "both begin with the same genesis"
@@ -72,22 +72,22 @@ class Chain:
 
     @property
     def taken(self) -> int:
-        """Deposits taken in so far."""
+        """The number of deposits included in blocks so far."""
         return Summary.decode(self._latest.summary).incoming[CONTRACT].count
 
     @property
     def is_full(self) -> bool:
-        """Whether too many blocks wait to be posted."""
+        """True if too many blocks are waiting to be posted."""
         return self._latest.number - self.posted >= UNPOSTED_MAX
 
     @property
     def heads(self) -> Heads:
-        """`latest` is promised, `safe` is posted, and the window of `finalized` is over."""
+        """The rollup's block tags: `latest` is promised, `safe` is posted, and `finalized` is past its challenge window."""
         latest = self._latest
         return Heads(BlockRef(latest.number, latest.hash), self.safe, self.finalized, small(latest.base_fee), small(latest.next_base_fee))
 
     async def settle(self, safe: int, finalized: int) -> None:
-        """Moves the tags."""
+        """Move the `safe` and `finalized` tags to the given block numbers."""
         before = self.safe, self.finalized
         self.safe, self.finalized = await self._ref(safe), await self._ref(finalized)
         if (self.safe, self.finalized) != before:
@@ -98,12 +98,7 @@ class Chain:
         return BlockRef(number, ShardHeader.decode(self._ledger.entry(number).header).hash())
 
     async def submit(self, raw: bytes) -> bytes:
-        """Takes a signed transaction into the pool; its hash.
-
-        Raises:
-            InvalidTransaction: refused.
-            Busy: too many blocks wait to be posted.
-        """
+        """Add a signed transaction to the pool and return its hash. Raise InvalidTransaction, or Busy if too many blocks are unposted."""
         if self.is_full:
             raise Busy("unposted_max", "busy: the sequencer cannot post its blocks to the shard, try again later")
         transaction, sender = await trio.to_thread.run_sync(self._validate, raw)
@@ -129,11 +124,11 @@ class Chain:
         return transaction, recover_sender(transaction)
 
     async def make_block(self) -> bool:
-        """Makes the next block if there is anything for it. Returns whether it did."""
+        """Build the next block if there is anything to include. Return whether a block was built."""
         taken = Summary.decode(self._latest.summary).incoming[CONTRACT]
         waiting = [deposit for deposit in self.deposits if deposit.nonce >= taken.count]
         deposits = tuple(waiting[:DEPOSITS_MAX])
-        # A batch takes in at least 16 of those that have waited for long, and must have room for as many blocks.
+        # A batch must include at least 16 overdue deposits, so it needs room for that many blocks.
         size_max = BLOCK_BYTES_MAX if deposits == tuple(waiting) else CROWDED_BLOCK_BYTES_MAX
         base_fee = small(self._latest.next_base_fee)
         # The pool may hold thousands of blocks. A deposit behind them could not be posted in time.
@@ -152,7 +147,7 @@ class Chain:
                 self.is_due = False
                 await self._adopt(entry)
                 return True
-            # A shard could not judge it, because it is or reads too much.
+            # The block is too large, or reads too much state, for a shard to replay it.
             if deposits and candidates:
                 candidates = []
             elif deposits:
@@ -166,7 +161,7 @@ class Chain:
     async def _build(
         self, taken: ChannelTotals, deposits: tuple[CrossShardReceipt, ...], candidates: Sequence[tuple[bytes, bytes]]
     ) -> bytes | None:
-        """Puts a block together, as it is posted; None if nothing can be in it now."""
+        """Build a block and return it in its posted encoding, or None if there is nothing to include."""
         queue = taken.add(deposits, self._ledger.genesis.parameters.receipt_form)
         reference = reference_of(self._latest.hash, queue)
         context = BuildContext.of(reference, self._coinbase, 0, 0, 0, int(time.time()), {CONTRACT: deposits})
@@ -181,7 +176,7 @@ class Chain:
         return PostedBlock(built.result.timestamp, self._coinbase, block.inbound, block.transactions).encode()
 
     async def _adopt(self, entry: Entry) -> None:
-        """Makes a block of the ledger the newest one."""
+        """Execute a ledger block in the executor and make it the chain's head."""
         posted, parent = PostedBlock.decode(entry.data), self._latest.hash
         block = ShardBlock(entry.header, posted.receipts, posted.transactions).encode()
         result = await self._executor.request(Execute(block, reference_of(parent).encode(), posted.coinbase, None, None))

@@ -1,4 +1,4 @@
-"""The contract of a rollup, seen through a node of its shard."""
+"""Client of a rollup's contract on the shard where it settles."""
 
 from __future__ import annotations
 
@@ -23,30 +23,30 @@ from shardnet.client.tracker import Step, TransactionRequest, TransactionTracker
 NAME = "kit/rollup"
 SALT = bytes(32)
 TRANSACTION_TIMEOUT_SECONDS = 120.0
-"""For a transaction."""
+"""Time to wait for a transaction to be included in a block."""
 RETRY_SECONDS, RETRY_POLL_SECONDS = 6.0, 0.25
 """Time after which an urgent transaction doubles its tip, and the interval at which its receipt is polled."""
 LOG_BLOCKS = 5_000
-"""Blocks of the shard that one question about logs covers."""
+"""Largest range of shard blocks covered by one `eth_getLogs` request."""
 
 
 class Terms(NamedTuple):
-    """What a rollup is made with; arguments of the contract's constructor."""
+    """The fixed parameters of a rollup, which are its contract's constructor arguments."""
 
     chain_id: int
     sequencer: bytes
     genesis: bytes
-    """Output of block 0."""
+    """The output hash of the rollup's block 0."""
     window_seconds: int
     window_blocks: int
     bond: int
 
 
 class State(NamedTuple):
-    """Of the contract, at one block."""
+    """The state of a rollup's contract at one shard block."""
 
     batches: int
-    """That stand."""
+    """The number of posted batches, not counting those that a challenge removed."""
     settled: int
     head: bytes
     deposits: int
@@ -54,22 +54,21 @@ class State(NamedTuple):
 
 
 class Settlement:
-    """One rollup's contract."""
+    """Reads and calls one rollup's contract through a node."""
 
     def __init__(self, client: Client, shard: int, address: str) -> None:
-        """`address` is that of the contract."""
         self.client, self.shard, self.address = client, shard, address
         self.rpc = ShardClient(client, shard)
         self._deposits: list[CrossShardReceipt] = []
         self._deposits_from = self._batches_from = 0
         self._posted: dict[int, str] = {}
         self._count = 0
-        """Batches that stood after the newest `Posted` event."""
+        """The number of batches after the newest `Posted` event."""
         self._read_last: tuple[str, Batch] | None = None
 
     @classmethod
     def deploy(cls, client: Client, shard: int, key: str, terms: Terms) -> Iterator[Step]:
-        """Creates the contract if it is not there."""
+        """Deploy a rollup's contract unless it already exists."""
         settlement = cls(client, shard, address_of(terms))
         if settlement.rpc.call("eth_getCode", settlement.address, "latest") == "0x":
             creation = artefact(NAME).creation(tuple(terms))
@@ -83,36 +82,32 @@ class Settlement:
         return [artefact(NAME).decode_result(name, 0, bytes.fromhex(result[2:])) for name, result in zip(names, results, strict=True)]
 
     def read(self, name: str, *arguments: object) -> str:
-        """What a view of the contract returns, as hexadecimal text."""
+        """Call a view function of the contract and return the raw result as hex."""
         data = artefact(NAME).call(name, arguments)
         return str(self.rpc.call("eth_call", {"to": self.address, "data": "0x" + data.hex()}, "latest"))
 
     @cached_property
     def terms(self) -> Terms:
-        """What it was made with, but for the output of block 0, which is left out."""
+        """The rollup's parameters as read from its contract. `genesis` is left empty."""
         chain_id, sequencer, seconds, blocks, bond = self._read("CHAIN_ID", "SEQUENCER", "WINDOW_SECONDS", "WINDOW_BLOCKS", "BOND")
         return Terms(chain_id, bytes.fromhex(sequencer[2:]), b"", seconds, blocks, bond)
 
     @cached_property
     def gas_limit(self) -> int:
-        """Of the rollup's blocks."""
+        """The gas limit of the rollup's blocks."""
         return gas_limit_on(self.client, self.shard)
 
     def require(self, genesis: bytes) -> None:
-        """Refuses a contract that is not ours, or begins with another state than the rollup's.
-
-        Raises:
-            UserError: its address does not follow from the terms.
-        """
+        """Raise UserError unless the contract's address proves that it runs our code and starts from the output `genesis`."""
         if address_of(self.terms._replace(genesis=genesis)) != self.address.lower():
             raise UserError(f"{self.address} is not a rollup of this version of shardnet: copy the address from rollup start")
 
     def state(self) -> State:
-        """How far it is."""
+        """Return the contract's current counters and head."""
         return State(*self._read("count", "settled", "head", "deposits", "paid"))
 
     def is_over(self, batch: int) -> bool:
-        """Whether the window of a batch is over."""
+        """Return whether a batch's challenge window has passed."""
         (_, until, until_block) = artefact(NAME).decode_result("window", 1, bytes.fromhex(self.read("window", batch)[2:]))
         head = self.rpc.call("eth_getBlockByNumber", "latest", False)
         return bool(int(head["timestamp"], 16) >= until and int(head["number"], 16) >= until_block)
@@ -126,7 +121,7 @@ class Settlement:
             try:
                 found = self.rpc.call("eth_getLogs", query)
             except CallRefused:
-                # There are too many for one answer, unless all are in one block.
+                # There are too many logs for one response. Halve the range, unless it is a single block.
                 if end == first:
                     raise
                 size = (end - first + 1) // 2
@@ -135,7 +130,7 @@ class Settlement:
             first, size = end + 1, min(2 * size, LOG_BLOCKS)
 
     def deposits(self, first: int = 0) -> Sequence[CrossShardReceipt]:
-        """Deposits and calls from a place on, in order. Earlier ones are forgotten."""
+        """Return the deposits and calls to the rollup from nonce `first` on, in order. Earlier ones are evicted from the cache."""
         last = int(self.rpc.call("eth_blockNumber"), 16)
         for log in self._logs("Deposited", self._deposits_from, last):
             nonce = int(log["topics"][1], 16)
@@ -150,39 +145,39 @@ class Settlement:
         return self._deposits
 
     def waits_since(self, deposit: int) -> float | None:
-        """For how many seconds a deposit has waited; None if there is none in this place."""
+        """Return the seconds since the deposit with this nonce was made, or None if there is no such deposit."""
         posted = int(self.read("times", deposit), 16)
         return self._now() - posted if posted else None
 
     def silence(self) -> float:
-        """Seconds since the newest batch."""
+        """Return the seconds since the newest batch was posted."""
         return self._now() - int(self.read("postedAt"), 16)
 
     def _now(self) -> float:
-        """An idle shard has an old block, and one for development may be ahead."""
+        """Return the later of local time and block time: an idle shard's block is old, and a development chain may be ahead."""
         return max(time.time(), int(self.rpc.call("eth_getBlockByNumber", "latest", False)["timestamp"], 16))
 
     def posted(self) -> tuple[dict[int, str], State]:
-        """By index, the transactions that posted the batches which stand. A batch that has fallen gives its index to the next one."""
-        # In this order, so that no batch of the state is missing.
+        """Return the posting transaction of each current batch by index, and the contract's state. A removed batch's index is reused."""
+        # Read in this order, so that the logs cover every batch of the state.
         state, last = self.state(), int(self.rpc.call("eth_blockNumber"), 16)
         for log in self._logs("Posted", self._batches_from, last):
             index = int(log["topics"][1], 16)
             self._posted[index], self._count = log["transactionHash"], index + 1
         self._batches_from = last + 1
-        # A batch may have been replaced since the state was read. Those after it are void then.
+        # A batch may have been replaced since the state was read, which voids the batches after it.
         state = state._replace(batches=min(state.batches, self._count))
         return {index: transaction for index, transaction in self._posted.items() if index < state.batches}, state
 
     def batch(self, index: int) -> Batch:
-        """One of the batches that `posted` has found."""
+        """Return the batch with this index, which an earlier call of `posted` must have found."""
         transaction = self._posted[index]
         if self._read_last is None or self._read_last[0] != transaction:
             self._read_last = transaction, self._batch(index, transaction)
         return self._read_last[1]
 
     def newest(self) -> Batch | None:
-        """The newest batch, without a look at all others."""
+        """Return the newest batch, or None, by searching the logs backwards instead of reading them all."""
         index, last = self.state().batches - 1, int(self.rpc.call("eth_blockNumber"), 16)
         while index >= 0 and last >= 0:
             for log in reversed(list(self._logs("Posted", max(0, last - LOG_BLOCKS + 1), last))):
@@ -199,13 +194,13 @@ class Settlement:
         return read_post(index, call["from"], data)
 
     def forget(self, end: int) -> None:
-        """Drops the batches before a place."""
+        """Evict the batches with an index below `end` from the cache."""
         self._posted = {index: transaction for index, transaction in self._posted.items() if index >= end}
 
     def send(
         self, key: str, to: str, value: int, data: bytes, gas: int | None = None, timeout: float = TRANSACTION_TIMEOUT_SECONDS
     ) -> Iterator[Step]:
-        """A transaction to the shard, followed into a block."""
+        """Send a transaction to the shard and yield its steps until it is included in a block."""
         through = SourceTransaction(bytes.fromhex(to[2:]), value, data)
         request = TransactionRequest(key, to, value, self.shard, self.shard, b"", "included", through=through, gas=gas)
         yield from TransactionTracker(self.client, request, timeout).steps()
@@ -219,11 +214,14 @@ class Settlement:
         gas: int | None = None,
         timeout: float = TRANSACTION_TIMEOUT_SECONDS,
     ) -> Iterator[Step]:
-        """A call of the contract."""
+        """Call a function of the rollup's contract in a transaction, yielding its steps."""
         yield from self.send(key, self.address, value, artefact(NAME).call(method, arguments), gas, timeout)
 
     def call_urgently(self, key: str, method: str, *arguments: object, gas: int, cost_max: int, is_due: Callable[[], bool]) -> bool:
-        """A call for which a higher and higher tip is paid. Whether it succeeded. See `send_urgently`."""
+        """Call the contract, raising the tip up to `cost_max` wei in total while `is_due()` holds. Return whether the call succeeded.
+
+        A shard replays one rollup block per block of its own. So a dishonest poster can crowd out a challenge, unless it pays a higher tip.
+        """
         receipt = TransactionSender(self.rpc).send_with_rising_tip(
             load_account(key), bytes.fromhex(self.address[2:]), artefact(NAME).call(method, arguments), gas,
             cost_max=cost_max, retry_seconds=RETRY_SECONDS, poll_seconds=RETRY_POLL_SECONDS, is_needed=is_due,
@@ -232,16 +230,12 @@ class Settlement:
 
 
 def address_of(terms: Terms) -> str:
-    """Where the contract with these terms is, on every shard."""
+    """Return the address of the rollup contract with these terms. It is the same on every shard."""
     return created_address(SALT, artefact(NAME).creation(tuple(terms)))
 
 
 def gas_limit_on(client: Client, shard: int) -> int:
-    """Gas limit of the blocks that a shard can judge.
-
-    Raises:
-        UserError: it judges none.
-    """
+    """Return the gas limit of the rollup blocks that a shard can replay. Raise UserError if the network does not support rollups."""
     word = ShardClient(client, shard).call("eth_getStorageAt", "0x" + REPLAY.hex(), hex(REPLAY_GAS_SLOT), "latest")
     if not int(word, 16):
         raise UserError("this network follows version 1 of the rules, which has no rollups: make a new network")

@@ -1,4 +1,4 @@
-"""Holds what is posted of a rollup against the ledger: challenges what is false, and settles what is true."""
+"""Verifies a rollup's posted batches against the local ledger: challenges false ones and settles correct ones."""
 
 from __future__ import annotations
 
@@ -12,58 +12,57 @@ from shardnet.client.format import counted, show_coins
 from shardnet.client.tracker import NotCompleted, run_steps
 
 CHALLENGE_GAS = 9_000_000
-"""Of the largest witness: data, memory and Replay."""
+"""Gas limit of a challenge. It covers the calldata, memory and replay of the largest witness."""
 COST_PART = 4
-"""A challenge may cost this part of the bond, of which the challenger gets half."""
+"""A challenge's tip may cost at most the bond divided by this number. The challenger wins half of the bond."""
 PAYMENTS_MAX = 32
-"""Withdrawals in one transaction, as in rollup.vy."""
+"""Maximum number of withdrawals paid in one transaction, as in rollup.vy."""
 SETTLE_TIMEOUT_SECONDS = 20.0
-"""For one payment. Meanwhile nobody looks for lies."""
+"""Time to wait for one settlement transaction. It is short because no batches are verified in the meantime."""
 BATCHES_MAX = 64
-"""Executed in one look."""
+"""Maximum number of batches executed in one poll."""
 
 
 class BlockReplaced(Exception):
-    """Somebody else has posted another block than the one that is here."""
+    """The block posted at `number` differs from the one in the local ledger."""
 
     def __init__(self, number: int) -> None:
         self.number = number
 
 
 class Checked(NamedTuple):
-    """What is kept of a batch that is true."""
+    """The record of a batch that was verified as correct."""
 
     transaction: str
     last: int
-    """Number of its last block."""
+    """The number of the batch's last block."""
     argument: tuple[Any, ...]
-    """As the contract takes it."""
+    """The batch in the contract's argument format."""
 
 
 class Follower:
-    """Acts for one account on one rollup."""
+    """Verifies, challenges and settles the batches of one rollup, using one account."""
 
     def __init__(self, settlement: Settlement, ledger: Ledger, key: str) -> None:
-        """`key` pays for transactions, and gets the reward of challenges."""
+        """Create a follower. The account of `key` pays for transactions and receives the rewards of challenges."""
         self._settlement, self._ledger, self._key = settlement, ledger, key
         self._next: int | None = None
-        """The first batch that is not both checked and settled."""
+        """The index of the first batch that is not yet both verified and settled."""
         self._checked: dict[int, Checked] = {}
-        """Batches from there on that are true, by index."""
+        """Batches that are verified as correct but not yet settled, by index."""
         self._false = ""
-        """Transaction of one whose window was open when it was found, or that nobody challenged in time."""
+        """The transaction of the false batch that was reported last, so that it is reported only once."""
         self.safe = self.finalized = 0
-        """Newest block that is posted with a true output, and newest one whose window is over."""
+        """The newest block posted with a correct output, and the newest block whose challenge window has passed."""
         self.is_behind = True
-        """Whether more is posted than the last look has checked."""
+        """True if the last poll left posted batches unverified."""
         self.is_paying = False
-        """Whether the last look paid something, so that more may be due."""
+        """True if the last poll paid withdrawals, so that more may be due."""
 
     def poll(self, *, challenges: bool = True) -> Iterator[str]:
-        """Checks up to `BATCHES_MAX` batches, pays some withdrawals that are due, and yields what was done.
+        """Verify up to `BATCHES_MAX` batches and pay some due withdrawals. Yield a line of text for each action.
 
-        Raises:
-            Displaced: the ledger has another block of this number.
+        Raise BlockReplaced if a posted block differs from the ledger's block of that number.
         """
         self.is_paying = False
         posted, state = self._settlement.posted()
@@ -90,7 +89,7 @@ class Follower:
         yield from self._settle(state)
 
     def _first_unknown(self, settled: int) -> int:
-        """The first settled batch that the ledger lacks. What a restarted verifier has checked, it need not read again."""
+        """Return the index of the first settled batch that the ledger lacks, so that a restarted verifier skips those it has checked."""
         low, high = 0, settled if self._ledger.head else 0
         while low < high:
             middle = (low + high) // 2
@@ -102,17 +101,17 @@ class Follower:
         return low
 
     def _advance(self, state: State) -> None:
-        """Moves on behind the batches that are checked and settled."""
+        """Move past the batches that are verified and settled, and update `safe` and `finalized`."""
         assert self._next is not None, "a look has begun"
         while self._next < state.settled and self._next in self._checked:
             self.finalized = self._checked.pop(self._next).last
             self._next += 1
         self.safe = max((batch.last for batch in self._checked.values()), default=self.finalized)
-        # The newest settled one may be what the next one follows.
+        # Keep the newest settled batch, because the next one may build on it.
         self._settlement.forget(min(self._next, state.batches - 1))
 
     def _first_false(self, batch: Batch) -> int | None:
-        """Place of the first block with a false output."""
+        """Return the position in `batch` of the first block with a false output, or None if all are correct."""
         for place, (data, output) in enumerate(zip(batch.blocks, batch.outputs, strict=True)):
             number = batch.first + place
             if number <= self._ledger.head:
@@ -148,7 +147,7 @@ class Follower:
             raise NotCompleted(f"the challenge of batch {index} failed: it is sent again")
 
     def _settle(self, state: State) -> Iterator[str]:
-        """Pays withdrawals of the oldest batch if its window is over."""
+        """Pay withdrawals of the oldest unsettled batch, if its challenge window has passed."""
         batch = self._checked.get(state.settled)
         if batch is None or not self._settlement.is_over(state.settled):
             return
@@ -170,7 +169,7 @@ class Follower:
 
 
 def follow(follower: Follower, ledger: Ledger, report: Callable[[str], None], *, challenges: bool = True) -> None:
-    """Looks once. Blocks here that others have replaced are forgotten."""
+    """Poll the rollup once, discarding local blocks that another poster has replaced."""
     while True:
         try:
             for text in follower.poll(challenges=challenges):

@@ -1,4 +1,4 @@
-"""The blocks of a rollup, each executed here as Replay would."""
+"""Stores a rollup's blocks, after executing each one as the shard's Replay contract would."""
 
 from __future__ import annotations
 
@@ -23,30 +23,30 @@ from shard.system import receipt_of_log
 
 _LOG = logging.getLogger(__name__)
 BLOCK_TABLE, SENT_TABLE = b"Y", b"y"
-"""Tables of the rollup's database, beside those of its executor (shard/executor/schema.py)."""
+"""Key prefixes of the ledger's tables. They share a database with the executor's tables (shard/executor/schema.py)."""
 
 
 class Entry(msgspec.Struct, frozen=True, array_like=True):
-    """A block of the rollup."""
+    """A rollup block as the ledger stores it."""
 
     header: bytes
     data: bytes
-    """As it is posted."""
+    """The block in its posted encoding."""
     output: Output
     sent: int
-    """Withdrawals since genesis."""
+    """The number of withdrawals from genesis through this block."""
 
     @property
     def id(self) -> bytes:
-        """Its true output."""
+        """The hash of the block's correct output."""
         return self.output.id
 
 
 class Ledger:
-    """Keeps blocks, and the state that they left."""
+    """Stores a rollup's blocks and the state after each of them."""
 
     def __init__(self, database: Database, chain_id: int, gas_limit: int) -> None:
-        """The database may be that of the rollup's executor: equal states have equal keys."""
+        """Open or create a ledger. It may share `database` with the rollup's executor, because equal states have equal keys."""
         self._database, self._reader = database, StateReader(database)
         self._chain_id, self._gas_limit = chain_id, gas_limit
         self.genesis: Genesis = genesis_of(parameters_of(chain_id, gas_limit), PREDEPLOYED)
@@ -69,13 +69,13 @@ class Ledger:
         self.head = number
 
     def entry(self, number: int) -> Entry:
-        """A block up to the head."""
+        """Return the stored block with this number, which must not exceed `head`."""
         found = self._database.get(_key(BLOCK_TABLE, number))
         assert found is not None, "the ledger has no gaps"
         return msgspec.msgpack.decode(found, type=Entry)
 
     def judge(self, number: int, data: bytes, note: Callable[[WitnessRecorder], None] = lambda _: None) -> ReplayedBlock | None:
-        """Executes a child of the block before `number`; None if it is invalid. `note` gets what it read."""
+        """Execute `data` as block `number`. Return None if it is invalid. `note` receives the record of the state that it read."""
         parent = self.entry(number - 1)
         reader = WitnessRecorder(self._reader, len(data))
         try:
@@ -87,11 +87,11 @@ class Ledger:
             note(reader)
 
     def add(self, block: PostedBlock) -> Entry | None:
-        """Executes and keeps the next block. None: it is invalid, and not kept."""
+        """Execute and store the next block. Return None, storing nothing, if it is invalid."""
         return self.add_posted(block.encode())
 
     def add_posted(self, data: bytes) -> Entry | None:
-        """As `add`, for a block as it was posted."""
+        """Execute and store the next block, given in its posted encoding. Return None, storing nothing, if it is invalid."""
         judged = self.judge(self.head + 1, data)
         if judged is None:
             return None
@@ -103,18 +103,18 @@ class Ledger:
         return entry
 
     def witness(self, number: int, data: bytes) -> bytes:
-        """What proves to Replay what comes of a block above the one before `number`, be it valid or not."""
+        """Return the witness with which the Replay contract can execute `data` as block `number`, whether or not the block is valid."""
         read: list[WitnessRecorder] = []
         self.judge(number, data, read.append)
         return encode_witness(self.entry(number - 1).header, read[0].found)
 
     def withdrawals(self, first: int, end: int) -> list[CrossShardReceipt]:
-        """Withdrawals by their place in the order."""
+        """Return the withdrawals with nonces from `first` up to, but excluding, `end`."""
         found = self._database.iterate(_key(SENT_TABLE, first), _key(SENT_TABLE, end))
         return [CrossShardReceipt.decode(receipt) for _, receipt in found]
 
     def truncate(self, head: int) -> None:
-        """Forgets the blocks above `head`."""
+        """Delete the blocks above `head`."""
         self._database.write_batch([(_key(BLOCK_TABLE, number), None) for number in range(head + 1, self.head + 1)], sync=True)
         self.head = head
 
@@ -124,12 +124,12 @@ def _key(table: bytes, number: int) -> bytes:
 
 
 def chain_id_of(shard_chain_id: int, sequencer: bytes, window_seconds: int, window_blocks: int, bond: int) -> int:
-    """A chain id that no other rollup has, so that no transaction can be repeated there. It fits into 32 bits, with the next one."""
+    """Derive a rollup's own chain id from its terms, so that no other rollup accepts its transactions. The id plus one fits in 32 bits."""
     values = (shard_chain_id, sequencer, window_seconds, window_blocks, bond)
     digest = keccak256(abi_encode(("uint256", "address", "uint256", "uint256", "uint256"), values))
     return 2**31 + int.from_bytes(digest, "big") % 2**30
 
 
 def genesis_output(chain_id: int, gas_limit: int) -> bytes:
-    """Output of a rollup's block 0."""
+    """Return the output hash of a rollup's block 0."""
     return Ledger(MemoryDatabase(), chain_id, gas_limit).entry(0).id

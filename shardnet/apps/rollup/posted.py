@@ -1,4 +1,4 @@
-"""Batches as they are posted."""
+"""Decodes rollup batches from the calldata that posted them."""
 
 from __future__ import annotations
 
@@ -12,14 +12,14 @@ from shard.rollup.rules import Output
 WORD = 32
 SELECTOR_BYTES = 4
 HASHES = (2, 4, 5)
-"""Fields of an output that are no numbers."""
+"""Indices of the fields of `Output` that are hashes and not numbers."""
 
 
 class Batch(NamedTuple):
-    """Blocks that were posted together."""
+    """Rollup blocks that were posted in one transaction."""
 
     place: int
-    """Among the batches that stand."""
+    """The batch's index in the contract."""
     poster: str
     previous: Output
     blocks: tuple[bytes, ...]
@@ -28,25 +28,25 @@ class Batch(NamedTuple):
 
     @property
     def hashes(self) -> list[bytes]:
-        """Of the blocks."""
+        """The Keccak hashes of the batch's encoded blocks."""
         return [keccak256(block) for block in self.blocks]
 
     @property
     def first(self) -> int:
-        """Number of its first block."""
+        """The number of the batch's first block."""
         return self.previous.number + 1
 
     def as_argument(self) -> tuple[bytes, bytes, tuple[Any, ...]]:
-        """As the contract takes it."""
+        """Return the batch in the contract's argument format."""
         content = keccak256(abi_encode(("bytes32[]", "bytes32[]"), (self.hashes, self.outputs)))
         return content, self.previous.id, tuple(self.last)
 
 
 def read_post(place: int, poster: str, data: bytes) -> Batch:
-    """The batch in the data of a transaction that called `post` with success.
+    """Decode the batch in the calldata of a successful call to the contract's `post` function.
 
-    It reads whatever the contract accepts, exactly as the contract does: places are added modulo 2^256, bytes after the data are zero, and
-    what fills up a word may be anything. A stricter reader could be kept from seeing a lie.
+    Decoding is exactly as lenient as the contract's: offsets wrap modulo 2^256, bytes past the end are zero, and padding may be anything.
+    A stricter decoder would let a poster hide a false output from verifiers.
     """
 
     def take(at: int, size: int = WORD) -> bytes:
@@ -61,7 +61,7 @@ def read_post(place: int, poster: str, data: bytes) -> Batch:
         return Output(*(word if i in HASHES else int.from_bytes(word, "big") for i, word in enumerate(words)))  # type: ignore[arg-type]
 
     def items(at: int) -> list[int]:
-        """Places of the words in an array."""
+        """Return the offsets of the words of the ABI array at offset `at`."""
         return [at + WORD * (1 + i) for i in range(number(at))]
 
     arguments = SELECTOR_BYTES

@@ -1,4 +1,4 @@
-"""`shardnet rollup start`: makes a rollup's blocks, answers wallets, and posts what it promised."""
+"""The sequencer behind `shardnet rollup start`: builds a rollup's blocks, serves JSON-RPC, and posts the blocks to the shard."""
 
 from __future__ import annotations
 
@@ -24,44 +24,44 @@ from shardnet.apps.rollup.follower import BlockReplaced, Follower, follow
 from shardnet.apps.rollup.ledger import Ledger
 
 BLOCK_SECONDS = 0.5
-"""Between blocks, if there is anything for them."""
+"""Time to wait before trying again when there was nothing to build a block from."""
 POST_SECONDS = 2.0
-"""Between looks at the shard, at each of which promised blocks are posted."""
+"""Interval at which the sequencer polls the shard and posts its new blocks."""
 BLOCKS_MAX = 16
-"""In one batch, as in rollup.vy."""
+"""Maximum number of blocks in one batch, as in rollup.vy."""
 BATCH_BYTES_MAX = 100_000
 POST_GAS = 8_000_000
 PAYMENTS_MAX = 4
-"""Transactions that pay withdrawals, before the next batch is posted."""
+"""Maximum number of transactions that pay withdrawals before the next batch is posted."""
 DEPOSITS_MIN = 16
-"""Of old deposits, a batch takes in all or so many, as in rollup.vy."""
+"""A batch must include all overdue deposits, or at least this many, as in rollup.vy."""
 DEPOSIT_SECONDS = 600
-"""After which a deposit is old, as in rollup.vy."""
+"""Age at which a deposit becomes overdue, as in rollup.vy."""
 HEARTBEAT_SECONDS = 3000.0
-"""After which an empty block is posted. After an hour anybody else could post."""
+"""Time without a batch after which an empty block is posted. After an hour of silence, anybody else could post."""
 
 
 class PostingAborted(UserError):
-    """The promised blocks cannot be posted any more."""
+    """The sequencer's unposted blocks can no longer be posted, so it has to restart."""
 
 
 class UnverifiedBatch(UserError):
-    """The newest batch is somebody else's, and its last output is not that of the ledger."""
+    """Another account posted the newest batch, and its last output does not match the local ledger."""
 
 
 class Poster:
-    """Deals with the shard, in a thread of its own."""
+    """Posts a sequencer's blocks to the shard. Its methods block, so they run in a worker thread."""
 
     def __init__(self, settlement: Settlement, ledger: Ledger, key: str, lie_at: int | None, report: Callable[[str], None]) -> None:
-        """`lie_at` is the number of a block whose first output is false."""
+        """Create a poster. To demonstrate a challenge, `lie_at` names a block that is posted once with a false output."""
         self._settlement, self._ledger, self._key, self._lie_at, self._report = settlement, ledger, key, lie_at, report
         self.follower = Follower(settlement, ledger, key)
         self.posted = 0
         self.is_silent = False
-        """Whether a block has to be posted, be it empty."""
+        """True if the last batch is so old that a block must be posted, even an empty one."""
 
     def catch_up(self) -> list[bytes]:
-        """Takes in what was posted while this did not run. Returns transactions of promised blocks that have to be made again."""
+        """Import the batches posted while the sequencer was down. Return the transactions of unposted blocks that must be rebuilt."""
         while self.follower.is_behind:
             follow(self.follower, self._ledger, self._report, challenges=False)
         try:
@@ -71,7 +71,7 @@ class Poster:
             return []  # `step` reports it
         self.posted = previous.number
         first = self._ledger.entry(min(self._ledger.head, previous.number + BLOCKS_MAX))
-        # The other half of the time is left to post them.
+        # The other half of the deposit's deadline is left for posting the blocks.
         if self._ledger.head == previous.number or not self._leaves_out(previous, first.output, DEPOSIT_SECONDS / 2):
             return []
         promised = range(previous.number + 1, self._ledger.head + 1)
@@ -81,10 +81,9 @@ class Poster:
         return transactions
 
     def _previous(self) -> Output:
-        """Returns the output of the newest posted block.
+        """Return the output of the newest posted block.
 
-        Raises:
-            Unchecked: its poster could prove a batch on top of it false, and take half of the bond.
+        Raise UnverifiedBatch if its poster could prove a batch on top of it false, and so take half of our bond.
         """
         _, state = self._settlement.posted()
         if not state.batches:
@@ -97,16 +96,14 @@ class Poster:
         return batch.last
 
     def _leaves_out(self, previous: Output, last: Output, seconds: float) -> bool:
-        """Whether a batch with this last output leaves out a deposit that is so old."""
+        """Return whether a batch that ends with output `last` would wrongly omit a deposit that has waited `seconds` or longer."""
         waits = self._settlement.waits_since(last.taken)
         return waits is not None and waits >= seconds and last.taken < previous.taken + DEPOSITS_MIN
 
     def step(self) -> None:
-        """Looks at the shard, and posts what was promised.
+        """Poll the shard, pay due withdrawals and post the next batch.
 
-        Raises:
-            Replaced: somebody else posts, or a deposit is left out.
-            UserError: the shard cannot be asked now, or takes no batch.
+        Raise PostingAborted if another account posts or a deposit is omitted, and UserError if the shard is unreachable or rejects it.
         """
         try:
             for _ in range(PAYMENTS_MAX):
@@ -151,10 +148,10 @@ class Poster:
 
 
 async def run(
-    settlement: Settlement, folder: Path, key: str, coinbase: bytes, host: str, port: int, lie_at: int | None, report: Callable[[str], None],
-    started: Callable[[int, int], None],
+    settlement: Settlement, folder: Path, key: str, coinbase: bytes, host: str, port: int, lie_at: int | None,
+    report: Callable[[str], None], started: Callable[[int, int], None],
 ) -> None:  # fmt: skip
-    """Runs a sequencer until it is cancelled. `started` gets its port and chain id when wallets can connect."""
+    """Run a sequencer until it is cancelled. Call `started` with the port and the chain id once wallets can connect."""
     database = LevelDatabase(folder, "remove it, and the sequencer reads the posted blocks again")
     terms = settlement.terms
     ledger = await trio.to_thread.run_sync(Ledger, database, terms.chain_id, settlement.gas_limit)
@@ -172,13 +169,13 @@ async def run(
             listeners = [(host, port, f"/shard/{ROLLUP}")]
             name = f"shardnet/v{version('shardnet')}"
             serving = partial(serve, backend, listeners, nonce_base=DEPOSIT_NONCE_BASE, port_option="--port")
-            # All of these end before the executor closes the database.
+            # All these tasks finish before the executor closes the database.
             async with trio.open_nursery() as tasks:
                 ports = await tasks.start(partial(serving, version=name, allowed_hosts=(), observe=NullObserver()))
                 started(ports[0], terms.chain_id)
                 tasks.start_soon(_post_forever, settlement, poster, chain, report)
                 while True:
-                    # Some need coins of a deposit that the next block takes in.
+                    # Some transactions need the coins of a deposit that the next block includes.
                     resubmit = [raw for raw in resubmit if not await _try_submit(chain, raw)]
                     if not await chain.make_block():
                         resubmit = resubmit if chain.is_full else []

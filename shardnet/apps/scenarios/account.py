@@ -1,4 +1,4 @@
-"""What somebody earned and spent in a scenario, and whether the balances agree."""
+"""A party's earnings and spending in a scenario, for comparison with its change in balance."""
 
 from __future__ import annotations
 
@@ -8,27 +8,27 @@ from dataclasses import dataclass
 
 @dataclass(slots=True)
 class Account:
-    """One party's money of one kind, in its least units."""
+    """One party's totals in one currency, in that currency's smallest unit."""
 
     earned: int = 0
     spent: int = 0
     moved: int = 0
-    """Deposits, trades and gifts, in less out."""
+    """Net inflow from deposits, trades and gifts, which are neither income nor spending."""
     costs: int = 0
-    """Gas and messages."""
+    """Fees paid for gas and cross-shard messages."""
     change: int = 0
-    """Of the balances on all shards."""
+    """The change in the party's balance, summed over all shards."""
 
     @property
     def error(self) -> int:
-        """What it has more than the events say; 0 unless money was lost or came from nowhere."""
+        """The change in balance that no event explains. It is 0 unless money was lost or came from nowhere."""
         return self.change - (self.earned - self.spent + self.moved - self.costs)
 
     def __add__(self, other: Account) -> Account:
-        """Both together."""
+        """Return the field-by-field sum of two accounts."""
         sums = (getattr(self, name) + getattr(other, name) for name in self.__slots__)
         return Account(*sums)
 
 
 Accounts = Mapping[str, Account]
-"""By the names of the parties."""
+"""Accounts keyed by party name."""

@@ -1,4 +1,4 @@
-"""The accounts of a play: what the contracts' events say was paid, against what everybody has."""
+"""Bookkeeping for a scenario run: compares the payments in the contracts' events with every party's balances."""
 
 from __future__ import annotations
 
@@ -15,30 +15,30 @@ from shardnet.apps.scenarios.stage import Contract, Party, Stage
 
 TRANSFER = keccak256(b"Transfer(address,address,uint256)")
 NOBODY = "0x" + "00" * 20
-"""Where tokens come from when they are created."""
+"""The zero address, which is the sender of newly minted tokens."""
 
 
 @dataclass(slots=True)
 class Books:
-    """Opened when all actors have their coins, and no contract is there."""
+    """The accounts of one scenario run. Create it after the actors are funded and before any contract is deployed."""
 
     stage: Stage
     opening: dict[str, int] = field(init=False)
     heights: dict[int, int] = field(init=False)
-    """The block from which on events count, by chain number."""
+    """The first block whose events count, by shard number."""
 
     def __post_init__(self) -> None:
         self.heights = {chain.shard: int(chain.ask("eth_blockNumber"), 16) for chain in self.stage.chains}
         self.opening = self._balances(self.stage.actors)
 
     def _balances(self, parties: Iterable[Party]) -> dict[str, int]:
-        """In wei, on all shards together."""
+        """Return each party's balance in wei, summed over the scenario's shards."""
         addresses = [party.address for party in parties]
         by_chain = [chain.balances(addresses) for chain in self.stage.chains]
         return {address: sum(balances) for address, *balances in zip(addresses, *by_chain, strict=True)}
 
     def close(self) -> dict[str, Accounts]:
-        """All accounts by kind of money: `coins`, and the symbol of each token."""
+        """Return all parties' accounts for each currency, keyed by `coins` or by the token's symbol."""
         found: dict[str, Accounts] = {"coins": self._close(COINS, self._balances(self.stage.parties))}
         for token in (contract for contract in self.stage.contracts if contract.name == "token"):
             balances = {party.address: self._token_balance(token, party) for party in self.stage.parties}
@@ -46,7 +46,7 @@ class Books:
         return found
 
     def _token_balance(self, token: Contract, party: Party) -> int:
-        """Tokens on all shards together."""
+        """Return a party's token balance, summed over the scenario's shards."""
         shards = {self.stage.number(shard): shard for shard in range(len(self.stage.chains))}
         return sum(token.ask("balanceOf", party, shard=shard) for shard in shards.values())
 
@@ -68,12 +68,12 @@ class Books:
                 payee.moved += payment.amount
         found: dict[str, Account] = {}
         for party in parties:
-            # parties of the same name are one
+            # Parties with the same name share one account.
             found[party.name] = found.get(party.name, Account()) + accounts[party.address]
         return found
 
     def _payments(self, money: str) -> Iterator[Payment]:
-        """Of one kind of money: all that contracts of the kit log, and tokens that actors gave to one another without them."""
+        """Yield all payments in one currency: those that kit contracts log, and direct token transfers between actors."""
         for chain in self.stage.chains if self.stage.contracts else ():
             addresses = [contract.address for contract in self.stage.contracts]
             logs = self._logs(chain, addresses, [PAID, MOVED])
@@ -90,19 +90,19 @@ class Books:
 
 
 def with_network(actors: Accounts, others: Accounts) -> Accounts:
-    """The accounts of a scenario about the network itself: what actors pay for gas is spent, because others earn it."""
+    """Merge the actors' accounts with those of the rest of the network. Gas then counts as spending, because others earn it."""
     paid = {name: replace(account, spent=account.spent + account.costs, costs=0) for name, account in actors.items()}
     return paid | dict(others)
 
 
 def is_sound(accounts: Accounts) -> bool:
-    """Whether everybody has what the events say, and all money that was spent was earned."""
+    """Return whether every balance matches the events, and total earnings equal total spending."""
     whole = sum(accounts.values(), Account())
     return not any(account.error for account in accounts.values()) and whole.earned == whole.spent
 
 
 def summary(accounts: Accounts, money: str) -> Table:
-    """The last table of every scenario."""
+    """Return the table of all accounts in one currency, with which every scenario's report ends."""
     rows: list[tuple[Cell, ...]] = [
         (name, account.earned, account.spent, account.moved, account.costs, account.change)
         for name, account in accounts.items() if account != Account()
@@ -110,6 +110,6 @@ def summary(accounts: Accounts, money: str) -> Table:
     whole = sum(accounts.values(), Account())
     rows.append(("all", whole.earned, whole.spent, whole.moved, whole.costs, whole.change))
     columns = (money, "earned", "spent", "moved", "gas", "change")
-    # columns without a figure are left out
+    # Optional columns are omitted if they are all zero.
     kept = [i for i in range(len(columns)) if i in (0, 1, 2, 5) or any(row[i] for row in rows)]
     return Table(tuple(columns[i] for i in kept), [tuple(row[i] for i in kept) for row in rows])

@@ -1,4 +1,4 @@
-"""One shard as a scenario uses it: transactions of many accounts at once, and what became of them."""
+"""A scenario's access to one shard: sends the transactions of many accounts at once and collects their receipts."""
 
 from __future__ import annotations
 
@@ -15,33 +15,33 @@ from shardnet.client.rpc import BatchClient, CallRefused, Calls
 from shardnet.client.sender import POLL_SECONDS, Fees, RetryingClient, TransactionSender
 
 GAS = 3_500_000
-"""Limit of a transaction, which is enough to create the largest contract of the kit."""
+"""Default gas limit of a contract call. It is enough to deploy the kit's largest contract."""
 TRANSFER_GAS = 100_000
-"""The same where coins are sent, perhaps to a contract."""
+"""Gas limit of a coin transfer, whose recipient may be a contract."""
 BASE_FEE_MULTIPLE = 4
-"""Of the newest base fee: what a transaction offers at most."""
+"""A scenario transaction's fee cap, as a multiple of the latest base fee."""
 
 
 class HasAddress(Protocol):
-    """An actor or a contract."""
+    """An actor or a contract: anything that has an address."""
 
     @property
     def address(self) -> str:
-        """In lower case."""
+        """The address as lower-case hex."""
         ...
 
 
 class NotPlayed(UserError):
-    """A scenario did not come to its end."""
+    """A scenario could not be run to its end."""
 
 
 class WrongNetwork(NotPlayed):
-    """The scenario does not suit the network, or the way it is to be played; the sentence says what does."""
+    """The scenario does not suit this network or these options. The message says what it needs."""
 
 
 @dataclass(frozen=True, slots=True)
 class Transaction:
-    """One that is to be sent."""
+    """An unsigned transaction of a scenario."""
 
     account: LocalAccount
     nonce: int
@@ -49,75 +49,71 @@ class Transaction:
     value: int
     data: bytes
     words: str
-    """What it does, for the sentence about its failure."""
+    """A description of the transaction, for the error message if it fails."""
     gas: int = GAS
-    """Limit."""
+    """The transaction's gas limit."""
 
 
 @dataclass(frozen=True, slots=True)
 class Receipt:
-    """What became of a transaction."""
+    """The outcome of a scenario's successful transaction."""
 
     hash: str
     block: int
     cost: int
-    """Wei paid for gas."""
+    """The gas fee paid, in wei."""
     payments: tuple[Payment, ...]
-    """What its contracts say was paid."""
+    """The payments that contracts logged during the transaction."""
 
     @property
     def paid(self) -> int:
-        """All income in it, in whatever money."""
+        """The sum of all income payments in the transaction, regardless of currency."""
         return sum(payment.amount for payment in self.payments if payment.is_income)
 
     def paid_to(self, payee: HasAddress) -> int:
-        """What an actor or a contract earned by it."""
+        """Return the income that `payee` earned in this transaction."""
         return sum(payment.amount for payment in self.payments if payment.is_income and payment.payee == payee.address)
 
     def moved_to(self, payee: HasAddress, money: str) -> int:
-        """Money of a kind that an actor or a contract got by it, and that is no income."""
+        """Return the amount of currency `money` that `payee` received in this transaction other than as income."""
         mine = (payment for payment in self.payments if payment.payee == payee.address and payment.token == money)
         return sum(payment.amount for payment in mine if not payment.is_income)
 
 
 class Chain:
-    """A shard."""
+    """A scenario's client for one shard. It retries while the node is busy or unreachable."""
 
     def __init__(self, client: BatchClient, shard: int, seconds_max: float) -> None:
-        """`seconds_max` is how long a transaction or a message may take."""
+        """Connect to `shard`. `seconds_max` is the timeout for one request, transaction or message."""
         self.shard, self._timeout = shard, seconds_max
         self._rpc = RetryingClient(client, shard, seconds_max, self.pause)
         self.chain_id = int(self.ask("eth_chainId"), 16)
         self._sender = TransactionSender(self._rpc, self.chain_id, BASE_FEE_MULTIPLE)
 
     def ask(self, method: str, *arguments: object) -> Any:
-        """The result of one JSON-RPC call."""
+        """Return the result of one JSON-RPC call to the shard."""
         return self._rpc.call(method, *arguments)
 
     def ask_many(self, calls: Calls) -> list[Any]:
-        """The results of many calls."""
+        """Return the results of any number of JSON-RPC calls to the shard, sent in batches."""
         return self._rpc.batch(calls)
 
     def balances(self, addresses: Sequence[str]) -> list[int]:
-        """In wei."""
+        """Return the latest balance of each address, in wei."""
         return [int(balance, 16) for balance in self.ask_many([("eth_getBalance", (each, "latest")) for each in addresses])]
 
     def max_fee(self) -> int:
-        """Wei a gas that a transaction offers at most."""
+        """Return the fee cap that a transaction offers by default, in wei per gas."""
         return self._sender.fees().max_fee
 
     def send(self, transactions: Sequence[Transaction], fee: tuple[int, int] | None = None) -> list[str]:
-        """Signs and sends. Returns the hashes. `fee` has wei a gas: at most, and for the proposer."""
+        """Sign and send transactions, and return their hashes. `fee` overrides the fee cap and the tip, in wei per gas."""
         fees, sign = Fees(*fee) if fee else self._sender.fees(), self._sender.sign
         raws = [sign(each.account, each.nonce, bytes.fromhex(each.to[2:]), each.value, each.data, each.gas, fees) for each in transactions]
         return self._sender.send_all(raws)
 
     def receipts(self, transactions: Sequence[Transaction], hashes: Sequence[str]) -> list[Receipt]:
-        """Waits until all are in blocks.
-
-        Raises:
-            NotPlayed: one failed, or the shard took too long.
-        """
+        """Wait until all transactions are in blocks and return their receipts. Raise NotPlayed if one fails or the wait times out."""
         deadline = time.monotonic() + self._timeout
         found = self._sender.wait_for_receipts(hashes, deadline, lambda: self._timeout_error("takes no transactions"))
         for each, receipt in zip(transactions, found, strict=True):
@@ -126,11 +122,7 @@ class Chain:
         return [_receipt(receipt) for receipt in found]
 
     def pause(self, deadline: float, problem: str) -> None:
-        """Waits a moment for the network.
-
-        Raises:
-            NotPlayed: the deadline is over.
-        """
+        """Sleep for one polling interval. If `deadline` has passed, raise NotPlayed with `problem` as the cause."""
         if time.monotonic() > deadline:
             raise self._timeout_error(problem)
         time.sleep(POLL_SECONDS)
@@ -140,12 +132,12 @@ class Chain:
         return NotPlayed(f"shard {self.shard} {problem} for {self._timeout:g} s: {advice}")
 
     def _reason(self, failed: Transaction, receipt: dict[str, Any]) -> str:
-        """Why a transaction failed, as its repetition in the same block says; nothing where it says nothing."""
+        """Return a failed transaction's revert reason in parentheses, found by repeating the call at its block, or "" if unknown."""
         refusal = self.refusal(failed.account.address, failed.to, failed.value, failed.data, receipt["blockNumber"])
         return f" ({refusal})" if refusal else ""
 
     def refusal(self, sender: str, to: str, value: int, data: bytes, block: str = "latest") -> str | None:
-        """Why a contract would refuse a call; None if it would not."""
+        """Simulate a call and return its revert reason, or None if it succeeds."""
         try:
             self.ask("eth_call", {"from": sender, "to": to, "value": hex(value), "data": "0x" + data.hex()}, block)
         except CallRefused as error:

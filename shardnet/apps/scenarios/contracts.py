@@ -1,4 +1,4 @@
-"""The contracts of the kit as a scenario uses them: found by name, at one address of every shard."""
+"""Decodes the payment events that the kit's contracts log."""
 
 from __future__ import annotations
 
@@ -9,16 +9,16 @@ from typing import Any
 from primitives.hashing import keccak256
 
 COINS = "0x" + "00" * 20
-"""What the contracts call coins, where they ask for a token."""
+"""The address that the kit's contracts accept in place of a token to mean native coins."""
 PAID = keccak256(b"Paid(bytes32,address,address,address,uint256)")
-"""First topic of an income."""
+"""Topic of the `Paid` event, which records income."""
 MOVED = keccak256(b"Moved(bytes32,address,address,address,uint256)")
-"""First topic of money that changes its place and is nobody's income: deposits, refunds, trades."""
+"""Topic of the `Moved` event, which records transfers that are not income: deposits, refunds and trades."""
 
 
 @dataclass(frozen=True, slots=True)
 class Payment:
-    """One event of either kind."""
+    """A decoded `Paid` or `Moved` event."""
 
     is_income: bool
     stream: str
@@ -29,7 +29,7 @@ class Payment:
 
 
 def payments(logs: Iterable[dict[str, Any]]) -> list[Payment]:
-    """The payments among logs, as JSON-RPC has them."""
+    """Return the `Paid` and `Moved` events among JSON-RPC logs."""
     found = []
     for log in logs:
         topics, data = [bytes.fromhex(topic[2:]) for topic in log["topics"]], log["data"]

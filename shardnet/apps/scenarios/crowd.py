@@ -1,4 +1,4 @@
-"""Many payers that fill the blocks of small networks, each up to the highest fee that it accepts."""
+"""Generates load for a scenario: many payers fill the blocks of a small network until fees reach their limit."""
 
 from __future__ import annotations
 
@@ -10,16 +10,16 @@ from shardnet.apps.scenarios.chain import Transaction, WrongNetwork
 from shardnet.apps.scenarios.stage import Actor, Stage
 
 NOTE = b"\x01" * 1_024
-"""Makes a payment so large that 32 of them fill a block of 2,000,000 gas."""
+"""Calldata that makes a payment so large that 32 of them fill a block of 2,000,000 gas."""
 NOTE_GAS = 70_000
 FEE_MAX, TIP = 500 * 10**9, 2 * 10**9
-"""Wei a gas that each payer accepts, and what the proposer gets of it. While blocks cost more, payments wait."""
+"""Each payer's fee cap and tip, in wei per gas. Payments stay pending while the base fee is too high."""
 FEE_START = 100 * 10**9
-"""Wei a gas that the first blocks ask for."""
+"""The base fee at which a scenario starts, in wei per gas."""
 PER_BLOCK = 0.8
-"""Payments of each payer. The fee rises if a block has more than 16."""
+"""Payments per payer and block. The base fee rises if a block has more than 16."""
 WAITING_MAX = 6
-"""Payments of one payer that wait at the same time. It makes no others then."""
+"""Maximum number of pending payments per payer. At this limit the payer sends no more."""
 GAS_LIMIT_MAX, EPOCH_SECONDS_MAX = 4_000_000, 30
 START = (
     "shardnet up --data-dir .shardnet-small --nodes 1 --validators-per-node 4 --epoch-length 4 --block-time 0.25 --idle-block-time 0.25 "
@@ -29,19 +29,15 @@ START = (
 
 @dataclass(frozen=True, slots=True)
 class Sent:
-    """A payment on its way."""
+    """The scenario phase and the block height at which a payment was sent."""
 
     phase: str
     height: int
-    """Of the shard's newest block then."""
+    """The shard's latest block number when the payment was sent."""
 
 
 def require_small_blocks(stage: Stage) -> None:
-    """Looks at the network's rules.
-
-    Raises:
-        WrongNetwork: the crowd cannot fill its blocks, or its epochs take long.
-    """
+    """Raise WrongNetwork if the network's rules are too old, its blocks too large for the crowd to fill, or its epochs too long."""
     rules = stage.chains[0].ask("beacon_getParameters")
     epoch_seconds = int(rules["epochLength"], 16) * int(rules["idleBlockTimeMs"], 16) / 1000
     if int(rules.get("rulesVersion", "0x1"), 16) < 2 or int(rules["gasLimit"], 16) > GAS_LIMIT_MAX or epoch_seconds > EPOCH_SECONDS_MAX:
@@ -49,9 +45,9 @@ def require_small_blocks(stage: Stage) -> None:
 
 
 def raise_fees(stage: Stage) -> None:
-    """Sets the base fee to `FEE_START`, because it falls to almost nothing on a quiet network, and would take a minute to rise.
+    """Set the base fee to `FEE_START`, because it falls to almost zero on an idle network and would take a minute to rise.
 
-    Networks of several nodes have no such control, so the payers of these begin with cheap blocks.
+    Networks of several nodes lack this developer control, so there the payers start with cheap blocks.
     """
     if stage.chains[0].ask("beacon_getParameters")["developerControls"]:
         for chain in stage.chains:
@@ -59,22 +55,21 @@ def raise_fees(stage: Stage) -> None:
 
 
 class Crowd:
-    """Payers, and what they have sent."""
+    """Sends the payments of many actors and records each one."""
 
     def __init__(self, stage: Stage) -> None:
         self._stage = stage
         self.sent: dict[str, Sent] = {}
-        """By the transaction's hash."""
+        """The payments sent so far, by transaction hash."""
 
     def is_waiting(self, shard: int) -> bool:
-        """Whether a block of the scenario's shard costs more than payers accept."""
+        """Return whether the base fee of a scenario shard is above what the payers accept."""
         return int(self._stage.chain(shard).ask("eth_getBlockByNumber", "latest", False)["baseFeePerGas"], 16) > FEE_MAX - TIP
 
     def pay(self, phase: str, places: Mapping[Actor, int], is_over: Callable[[], bool]) -> None:
-        """Each payer pays on its shard of the scenario, again and again. Returns when it is over, and no payment waits any more.
+        """Have each payer pay repeatedly on its shard in `places` until `is_over()`, then wait for all pending payments.
 
-        Raises:
-            NotPlayed: a shard took too long.
+        Raise NotPlayed if the shards stop making blocks.
         """
         lanes = [_Lane(self._stage, shard, [actor for actor, place in places.items() if place == shard]) for shard in set(places.values())]
         deadline, seen, is_open = time.monotonic() + self._stage.seconds_max, -1, True
@@ -90,17 +85,17 @@ class Crowd:
 
 
 class _Lane:
-    """Payers of one shard."""
+    """The payers of a crowd that pay on one shard."""
 
     def __init__(self, stage: Stage, shard: int, payers: list[Actor]) -> None:
         self._chain, self._payers = stage.chain(shard), payers
         self._start = self.height = int(self._chain.ask("eth_blockNumber"), 16)
         self._begun = [actor.nonces.get(self._chain.shard, 0) for actor in payers]
         self.waiting = 0
-        """Payments that are in no block yet."""
+        """The number of payments that are not yet in a block."""
 
     def step(self, is_open: bool) -> list[str]:
-        """Sends what is due. Returns the hashes."""
+        """Send the payments that are due, or none unless `is_open`. Return their hashes."""
         counts = [("eth_getTransactionCount", (actor.address, "latest")) for actor in self._payers]
         self.height, *taken = (int(answer, 16) for answer in self._chain.ask_many([("eth_blockNumber", ()), *counts]))
         due, self.waiting, payments = int((self.height - self._start + 1) * PER_BLOCK) if is_open else 0, 0, []

@@ -1,4 +1,4 @@
-"""Delegators of a scenario: what they send to the contract Staking, and what came back."""
+"""Delegates and undelegates for a scenario's actors through the Staking contract, and totals what they paid and got back."""
 
 from __future__ import annotations
 
@@ -11,31 +11,30 @@ from shardnet.apps.scenarios.epochs import STAKING_ADDRESS
 from shardnet.apps.scenarios.stage import Actor, Order, Stage
 
 GAS = 400_000
-"""Limit of a call, so that several fit into a small block."""
+"""Gas limit of a Staking call, low enough that several fit into a small block."""
 
 
 class Delegators:
-    """Each has delegated to one validator, on its own shard."""
+    """A group of actors, each of which delegates to one validator from its home shard."""
 
     def __init__(self, stage: Stage, choices: dict[Actor, int]) -> None:
         self._stage, self._choices = stage, choices
         self._heights = {chain.shard: int(chain.ask("eth_blockNumber"), 16) for chain in stage.chains}
 
     def delegate(self, value: int) -> None:
-        """All delegate so much, and wait until they have shares."""
+        """Delegate `value` wei from every actor, and wait until all have their shares."""
         self._call((actor, "delegate", (validator,), value) for actor, validator in self._choices.items())
         self.settle(self._choices)
 
     def leave(self, actors: Iterable[Actor]) -> None:
-        """These take back all shares. The coins are released later."""
+        """Undelegate all shares of `actors`. The coins are released later."""
         shares = [(actor, int(self._position(actor)["shares"], 16)) for actor in actors]
         self._call((actor, "undelegate", (self._choices[actor], owned), 0) for actor, owned in shares)
 
     def settle(self, actors: Iterable[Actor]) -> None:
-        """Waits until the beacon chain has answered what these sent last, and turns the answers into shares or coins.
+        """Wait until the beacon chain has processed the actors' orders, and redeem them for shares or coins.
 
-        Raises:
-            NotPlayed: it makes no epochs.
+        Raise NotPlayed if it stalls.
         """
         waiting, epoch, deadline = list(actors), -1, 0.0
         while waiting:
@@ -50,7 +49,7 @@ class Delegators:
                 self._stage.chains[0].pause(deadline, "waits for the beacon chain")
 
     def flows(self) -> dict[Actor, tuple[int, int]]:
-        """Wei that each has delegated, and that came back, as the contract's events say."""
+        """Return the wei that each actor delegated and got back, according to the Staking contract's events."""
         found = {}
         for actor in self._choices:
             account = "0x" + bytes.fromhex(actor.address[2:]).rjust(32, b"\0").hex()
@@ -61,7 +60,7 @@ class Delegators:
         chain = self._stage.chain(actor.home)
         topics = ["0x" + STAKING_CONTRACT.topics[event].hex(), account]
         logs = chain.ask("eth_getLogs", {"address": STAKING_ADDRESS, "topics": topics, "fromBlock": hex(self._heights[chain.shard])})
-        # the amount is the last word of both
+        # The amount is the last word of both events.
         return sum(int(log["data"][-64:], 16) for log in logs)
 
     def _position(self, actor: Actor) -> dict[str, Any]:

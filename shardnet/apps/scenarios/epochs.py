@@ -1,4 +1,4 @@
-"""What the beacon chain and the shards book while a scenario is played: who paid fees, and who got them and the new coins."""
+"""Network-wide accounting during a scenario: who paid fees, and who received the fees and the newly issued coins."""
 
 from __future__ import annotations
 
@@ -16,69 +16,69 @@ from shardnet.apps.scenarios.stage import Stage
 
 STAKING_ADDRESS = "0x" + STAKING.hex()
 CROSSLINKS_MAX = 32
-"""Beacon blocks that one call covers."""
+"""Number of beacon blocks covered by one `beacon_getCrosslinks` call."""
 BLOCKS_AT_ONCE = 16
-"""In one request, as blocks full of transactions make long answers."""
+"""Number of shard blocks fetched per request. It is small because full blocks make large responses."""
 STAKERS = ("stakes", "delegated", "queued", "unbonding", "unclaimed")
 OWNERS = {"treasury": "treasury"} | dict.fromkeys(STAKERS, "stakers")
-"""Who owns a term of the supply; the others belong to accounts of shards, or to nobody yet."""
+"""Maps terms of the coin supply to their owners. Unlisted terms belong to accounts on shards, or to nobody yet."""
 SHARE, NEW, LOST = "fees", "issued", "slashed"
-"""How names of flows begin that are income of their targets, or losses of their sources."""
+"""Name prefixes of the coin flows that count as income of their target and spending of their source."""
 
 
 @dataclass(frozen=True, slots=True)
 class Fee:
-    """What a transaction paid."""
+    """The fee that one transaction paid."""
 
     hash: str
     payer: str
     shard: int
-    """The network's number of it."""
+    """The shard's number in the network, not in the scenario."""
     block: int
     gas: int
     price: int
-    """Wei a gas, with the tip."""
+    """The effective gas price including the tip, in wei per gas."""
     base: int
-    """Wei a gas that the block asked for."""
+    """The block's base fee, in wei per gas."""
     proposer: str
-    """Address that gets the tip."""
+    """The address that received the tip."""
 
     @property
     def cost(self) -> int:
-        """Wei in all."""
+        """The total fee in wei, including the tip."""
         return self.gas * self.price
 
     @property
     def tip(self) -> int:
-        """Wei for the proposer."""
+        """The proposer's part of the fee, in wei."""
         return self.gas * (self.price - self.base)
 
 
 @dataclass(frozen=True, slots=True)
 class Period:
-    """Epochs that are over."""
+    """The economic record of a range of completed epochs."""
 
     epochs: list[dict[str, Any]]
-    """As `beacon_getEconomyHistory` has them."""
+    """The epochs' entries from `beacon_getEconomyHistory`."""
     closing: Mapping[str, int]
-    """What each term of the supply held when the next epoch began."""
+    """The wei in each term of the coin supply at the end of the period."""
     fees: list[Fee]
-    """Of all transactions whose fees are in these epochs."""
+    """The fee of every transaction that these epochs account for."""
     staked: int
-    """Wei that accounts of shards have given to the beacon chain through the contract Staking, less what came back."""
+    """Net wei that shard accounts moved to the beacon chain through the Staking contract."""
 
     def flow(self, *names: str, epochs: slice = slice(None)) -> int:
-        """Wei of some flows, in all epochs or in some."""
+        """Return the total wei of the named coin flows, over all epochs or a slice of them."""
         return sum(int(flow["value"], 16) for epoch in self.epochs[epochs] for flow in epoch["flows"] if flow["name"] in names)
 
     def accounts(self, stage: Stage) -> Accounts:
-        """Of everybody but the actors: other users, burning, the treasury, stakers and proposers of blocks."""
+        """Return the accounts of everybody except the actors: other users, issuance, burning, the treasury, stakers and proposers."""
         known = {actor.address for actor in stage.actors}
         opening = {name: int(value, 16) for name, value in self.epochs[0]["opening"].items()}
         rest = sum(fee.cost for fee in self.fees if fee.payer not in known) + self.flow("callFees", "burnedOnShards")
         tips = sum(fee.tip for fee in self.fees)
         found = {name: Account() for name in ("everybody else", "new coins", "burned", "treasury", "stakers")}
-        # the actors' part of it is what they lost
+        # Subtract the actors' share of the net stake, which equals their loss.
         moved = -self.staked - sum(actor.income for actor in stage.actors)
         found["everybody else"] = Account(spent=rest, moved=moved, change=moved - rest)
         found["proposers' tips"] = Account(earned=tips, change=tips)
@@ -92,7 +92,7 @@ class Period:
 
 
 def _book(accounts: dict[str, Account], flow: dict[str, Any]) -> None:
-    """Adds a flow to those who give and get it."""
+    """Add a coin flow to the accounts of its source and its target."""
     name, wei = flow["name"], int(flow["value"], 16)
     source = "new coins" if flow["from"] is None else OWNERS.get(flow["from"])
     target = "burned" if flow["to"] is None else OWNERS.get(flow["to"])
@@ -108,27 +108,27 @@ def _book(accounts: dict[str, Account], flow: dict[str, Any]) -> None:
 
 
 def _staked(chain: Chain, first: int, last: int) -> int:
-    """Wei that accounts delegated in a shard's blocks after `first`, up to `last`, less what they got back."""
+    """Return the wei delegated, less the wei paid back, in a shard's blocks after `first` up to `last`."""
     sums = []
     for event in ("Delegated", "Settled"):
         query = {"address": STAKING_ADDRESS, "topics": ["0x" + STAKING_CONTRACT.topics[event].hex()]}
         logs = chain.ask("eth_getLogs", query | {"fromBlock": hex(first + 1), "toBlock": hex(last)}) if last > first else []
-        # the amount is the last word of both
+        # The amount is the last word of both events.
         sums.append(sum(int(log["data"][-64:], 16) for log in logs))
     return sums[0] - sums[1]
 
 
 class Epochs:
-    """Opened before anybody pays."""
+    """Tracks the epochs that a scenario spans. Create it before any actor pays a fee."""
 
     def __init__(self, stage: Stage) -> None:
         self._stage, self._beacon = stage, stage.chains[0]
         rules = self._beacon.ask("beacon_getParameters")
         self._length = int(rules["epochLength"], 16)
         self._free = "0x" + alias_of(int(rules["shardCount"], 16), bytes(20)).hex()
-        """Brings the beacon chain's answers to delegators, which pay no fee."""
+        """The sender of the beacon chain's replies to delegators. These deliveries pay no fee."""
         self.first = self._settled()
-        """The first epoch whose fees count."""
+        """The first epoch whose fees count for the scenario."""
         self._opening = {chain.shard: self._place(chain, self.first) for chain in stage.network}
 
     @property
@@ -137,7 +137,7 @@ class Epochs:
         return int(self._beacon.ask("beacon_getHead")["epoch"], 16)
 
     def close(self) -> Period:
-        """Waits until all payments are in the accounts of epochs that are over, and reads these."""
+        """Wait until completed epochs account for all payments so far, and return the record of these epochs."""
         end = self._settled()
         epochs = self._beacon.ask("beacon_getEconomyHistory", hex(self.first), hex(end - self.first))
         closing = self._beacon.ask("beacon_getEconomy", hex(end))["opening"]
@@ -150,7 +150,7 @@ class Epochs:
         return Period(epochs, {name: int(value, 16) for name, value in closing.items()}, fees, staked)
 
     def wait_for(self, epoch: int) -> None:
-        """Until it has begun."""
+        """Wait until `epoch` has started."""
         deadline = time.monotonic() + self._stage.seconds_max
         known = self.now
         while (now := self.now) < epoch:
@@ -159,7 +159,7 @@ class Epochs:
             self._beacon.pause(deadline, "sees no new epoch")
 
     def _settled(self) -> int:
-        """Waits until the fees of all blocks so far are in epochs that are over. Returns the epoch after them."""
+        """Wait until completed epochs account for the fees of all blocks so far. Return the first epoch after them."""
         heights = [int(chain.ask("eth_blockNumber"), 16) for chain in self._stage.network]
         deadline = time.monotonic() + self._stage.seconds_max
         while True:
@@ -172,12 +172,12 @@ class Epochs:
         return epoch
 
     def _place(self, chain: Chain, epoch: int) -> tuple[int, int]:
-        """A shard's last block that was recorded before an epoch, and what the contract Staking held then."""
+        """Return a shard's last block crosslinked before `epoch`, and the Staking contract's balance at that block."""
         number = self._recorded(chain, epoch * self._length)
         return number, int(chain.ask("eth_getBalance", STAKING_ADDRESS, hex(number)), 16)
 
     def _fees(self, chain: Chain, first: int, last: int) -> Iterator[Fee]:
-        """Of a shard's blocks after `first`, up to `last`."""
+        """Yield the fee of each transaction in a shard's blocks after `first` up to `last`."""
         for start in range(first + 1, last + 1, BLOCKS_AT_ONCE):
             numbers = [hex(number) for number in range(start, min(start + BLOCKS_AT_ONCE, last + 1))]
             blocks = chain.ask_many([("eth_getBlockByNumber", (number, False)) for number in numbers])
@@ -190,7 +190,7 @@ class Epochs:
                     yield Fee(receipt["transactionHash"], receipt["from"], chain.shard, number, gas, price, base, block["miner"])
 
     def _recorded(self, chain: Chain, height: int) -> int:
-        """A shard's newest block that beacon blocks up to `height` recorded."""
+        """Return the number of the newest shard block that was crosslinked at or below beacon height `height`."""
         while height > 0:
             start = max(1, height - CROSSLINKS_MAX + 1)
             links = self._beacon.ask("beacon_getCrosslinks", hex(chain.shard), hex(start), hex(height - start + 1))

@@ -1,4 +1,4 @@
-"""The end of each play: everybody withdraws what the contracts owe, so that balances can be compared with events."""
+"""The last step of each scenario run: everybody withdraws what contracts owe them, so that balances can be compared with events."""
 
 from __future__ import annotations
 
@@ -8,15 +8,11 @@ from shardnet.apps.scenarios.contracts import COINS
 from shardnet.apps.scenarios.stage import Actor, Contract, Order, Party, Stage
 
 HOME = 0
-"""The scenario's shard where splits divide."""
+"""The scenario shard on which revenue-splitting contracts pay out."""
 
 
 def pay_out(stage: Stage, hand: Actor) -> None:
-    """Everybody withdraws coins and tokens. `hand` does it for contracts.
-
-    Raises:
-        NotPlayed: a withdrawal failed.
-    """
+    """Withdraw all coins and tokens owed to any party. The actor `hand` withdraws for contracts. Raise NotPlayed if a withdrawal fails."""
     monies: tuple[str | Contract, ...] = (COINS, *(contract for contract in stage.contracts if contract.name == "token"))
     stage.together(_earnings(stage, hand, monies))
     splits = [contract for contract in stage.contracts if contract.name == "split"]
@@ -36,7 +32,7 @@ def _who(payee: Party, hand: Actor) -> Actor:
 
 
 def _shards(stage: Stage) -> list[int]:
-    """The scenario's shards, one for each chain."""
+    """Return one scenario shard number for each distinct network shard in use."""
     found: dict[int, int] = {}
     for shard in range(len(stage.chains)):
         found.setdefault(stage.number(shard), shard)
@@ -44,7 +40,7 @@ def _shards(stage: Stage) -> list[int]:
 
 
 def _earnings(stage: Stage, hand: Actor, monies: tuple[str | Contract, ...]) -> Iterator[Order]:
-    """What contracts keep for those who earned it."""
+    """Yield a withdrawal order for each amount that a contract owes to a party."""
     for contract in (contract for contract in stage.contracts if "owed" in contract.artefact.methods):
         for shard in _shards(stage):
             for payee in stage.parties:

@@ -1,4 +1,4 @@
-"""Playing a scenario from its beginning to the check of its accounts, once or many times side by side."""
+"""Runs a scenario from funding its actors to checking its accounts, once or many times in parallel."""
 
 from __future__ import annotations
 
@@ -21,49 +21,49 @@ from shardnet.apps.scenarios.stage import Actor, Stage, fund, no_key
 from shardnet.client.rpc import BatchClient
 
 ACTOR_COINS = 100 * COIN
-"""That each actor gets on each shard."""
+"""The wei that each actor is given on each shard."""
 START = "shardnet up --data-dir .shardnet-usual"
-"""Begins a network for scenarios with contracts beside one with small blocks."""
+"""The command that starts a default network for contract scenarios, beside an existing one with small blocks."""
 LOAD_MAX = 16
-"""Plays that begin on each shard."""
+"""Maximum number of parallel runs that start on each shard."""
 THREADS_MAX = 32
-"""Plays at the same time; the others wait."""
+"""Maximum number of runs that execute at the same time. Further runs wait."""
 
 
 @dataclass(frozen=True, slots=True)
 class PlayOptions:
-    """What to play."""
+    """The scenario to run, and the options to run it with."""
 
     name: str
     key: str
-    """Secret key of the account that pays the actors."""
+    """The secret key of the account that funds the actors."""
     seed: int = 1
     load: int = 0
-    """Plays that begin on each shard; 0: one on the first shard."""
+    """The number of parallel runs that start on each shard, or 0 for a single run on the first shard."""
     seconds_max: float = 120.0
-    """For one transaction or message."""
+    """The timeout for one transaction or message, in seconds."""
     validator_key: Callable[[int], bytes] = no_key
-    """The secret key of a validator, for scenarios about the network."""
+    """Returns the secret key of a validator by index, for scenarios about the network itself."""
     agrees: Callable[[str], bool] = lambda question: False
-    """Answers questions about what cannot be undone."""
+    """Asks the user to confirm an irreversible action."""
 
 
 @dataclass(frozen=True, slots=True)
 class Outcome:
-    """What came of it."""
+    """The report and the accounts that result from running a scenario."""
 
     name: str
     story: Story
-    """Of the first play."""
+    """The report of the first run."""
     accounts: dict[str, Accounts]
-    """Of all plays, by kind of money."""
+    """The accounts summed over all runs, by currency."""
     plays: int
     transactions: int
-    """That actors sent."""
+    """The number of transactions that the actors sent."""
     adds_up: bool
 
     def lines(self) -> list[str]:
-        """As text; the last line is the verdict."""
+        """Return the outcome as lines of text. The last line says whether the accounts add up."""
         found = [line for table in self.story.tables for line in (*table.lines(), "")]
         found += [*self.story.notes, self.story.lesson, ""]
         for money, accounts in self.accounts.items():
@@ -75,7 +75,7 @@ class Outcome:
         return [*found, *wrong, f"adds up: {'yes' if self.adds_up else 'no'}"]
 
     def as_json(self) -> dict[str, object]:
-        """For programs."""
+        """Return the outcome as a JSON-compatible dictionary."""
         return {
             "scenario": self.name, "ok": self.adds_up, "plays": self.plays, "transactions": self.transactions,
             "lesson": self.story.lesson, "notes": list(self.story.notes),
@@ -85,10 +85,9 @@ class Outcome:
 
 
 def perform(client: Callable[[], BatchClient], options: PlayOptions, tell: Callable[[str], None]) -> Outcome:
-    """Plays a scenario. `client` opens a connection of its own for each play; `tell` takes the sentences of the first.
+    """Run a scenario and check its accounts. Raise NotPlayed if the network is unsuitable or stalls.
 
-    Raises:
-        NotPlayed: the network cannot play it, or stopped in the middle.
+    `client` opens a new connection for each run, and `tell` receives the narration of the first run.
     """
     if options.load and options.name in OF_NETWORK:
         raise WrongNetwork(f"{options.name} looks at the whole network, so only one play at a time makes sense: leave out --load")
@@ -101,7 +100,7 @@ def perform(client: Callable[[], BatchClient], options: PlayOptions, tell: Calla
         raise NotPlayed("this network cannot create contracts at one address of every shard: start a new one with shardnet up")
     if options.name in OF_CONTRACTS and int(first.ask("beacon_getParameters")["gasLimit"], 16) < GAS:
         raise WrongNetwork(f"this scenario creates contracts, for which blocks need {GAS:,} gas: start another network with {START}")
-    # What the payer has sent is different each time, so a scenario can be played again, also after it was stopped half-way.
+    # The payer's nonce differs each time, so a scenario can be run again, even after an interruption.
     nonce = int(first.ask("eth_getTransactionCount", payer.address, "pending"), 16)
     salt = keccak256(f"shardnet.scenario {options.name} {options.seed} {nonce}".encode())
     stages: list[Stage] = []
@@ -144,7 +143,7 @@ def _outcome(name: str, plays: Sequence[tuple[Story, dict[str, Accounts]]], tran
                 sums[who] = sums.get(who, Account()) + account
     is_right = all(is_sound(accounts) for _, by_money in plays for accounts in by_money.values())
     if plays[0][0].others:
-        # all coins that there are belong to somebody in this table
+        # Every existing coin belongs to somebody in this table, so the changes must sum to zero.
         is_right = is_right and not sum(account.change for account in together["coins"].values())
     return Outcome(name, plays[0][0], dict(together), len(plays), transactions, is_right)
 

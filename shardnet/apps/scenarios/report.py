@@ -1,4 +1,4 @@
-"""What a scenario tells at its end: tables with figures of one kind in a column."""
+"""The tables and conclusions that a scenario reports at its end."""
 
 from __future__ import annotations
 
@@ -8,20 +8,20 @@ from dataclasses import dataclass, field
 from shardnet.apps.scenarios.account import Accounts
 
 Cell = int | str | None
-"""Wei, words, or nothing."""
+"""A table cell: an amount in wei, a text, or None for an empty cell."""
 COIN = 10**18
 
 
 @dataclass(frozen=True, slots=True)
 class Table:
-    """A table; the first column names the row."""
+    """A table in a scenario's report. The first column labels the rows."""
 
     columns: tuple[str, ...]
     rows: Sequence[tuple[Cell, ...]]
     title: str = ""
 
     def lines(self) -> list[str]:
-        """As text, with money in coins."""
+        """Return the table as aligned lines of text, with amounts in coins."""
         shown = [self.columns, *([show(cell) for cell in row] for row in self.rows)]
         widths = [max(len(row[i]) for row in shown) for i in range(len(self.columns))]
         texts = [any(isinstance(row[i], str) for row in self.rows) for i in range(len(self.columns))]
@@ -32,24 +32,24 @@ class Table:
         return found
 
     def as_json(self) -> dict[str, object]:
-        """Money in wei, as texts, because other languages' numbers are too short."""
+        """Return the table for JSON output. Amounts are wei in strings, because they overflow the numbers of many JSON parsers."""
         rows = [[str(cell) if isinstance(cell, int) else cell for cell in row] for row in self.rows]
         return {"title": self.title, "columns": list(self.columns), "rows": rows}
 
 
 @dataclass(frozen=True, slots=True)
 class Story:
-    """What a scenario shows, in its own figures."""
+    """A scenario's report: its tables, its conclusion and further notes."""
 
     tables: Sequence[Table]
     lesson: str
     notes: Sequence[str] = field(default_factory=tuple)
     others: Accounts = field(default_factory=dict)
-    """Accounts in coins of those who are no actors, where the scenario is about the network itself."""
+    """The coin accounts of parties other than the actors, for scenarios about the network itself."""
 
 
 def show(cell: Cell) -> str:
-    """Money with four digits."""
+    """Format a table cell. Amounts appear in coins with four decimals."""
     if cell is None:
         return "-"
     if isinstance(cell, str):

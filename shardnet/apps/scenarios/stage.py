@@ -1,4 +1,4 @@
-"""Where a scenario is played: its actors, its contracts, and what they do on the shards of a network."""
+"""The scripting interface of scenarios: actors, contracts, and the actions they take on a network's shards."""
 
 from __future__ import annotations
 
@@ -19,12 +19,12 @@ from shardnet.apps.scenarios.chain import GAS, TRANSFER_GAS, Chain, NotPlayed, R
 from shardnet.client.rpc import BatchClient
 
 QUOTE_PERCENT = 150
-"""Of the price of a message: what is attached, as the base fee may rise until the block. The excess comes back."""
+"""The fee attached to a message as a percentage of its quote, because the base fee may rise. The excess is refunded."""
 
 
 @dataclass(frozen=True, slots=True)
 class Contract:
-    """A contract of the kit, at one address of every shard that the scenario uses."""
+    """A kit contract, deployed at the same address on every shard that the scenario uses."""
 
     name: str
     address: str
@@ -32,7 +32,7 @@ class Contract:
     stage: Stage
 
     def ask(self, method: str, *arguments: object, shard: int = 0) -> Any:
-        """What a view answers on a shard."""
+        """Call a view function on a scenario shard and return the decoded result."""
         data = "0x" + self.artefact.call(method, plain(arguments)).hex()
         result = self.stage.chain(shard).ask("eth_call", {"to": self.address, "data": data}, "latest")
         return self.artefact.decode_result(method, len(arguments), bytes.fromhex(result[2:]))
@@ -40,47 +40,47 @@ class Contract:
 
 @dataclass(slots=True, eq=False)
 class Actor:
-    """Somebody with an account, who lives on a shard."""
+    """A participant in a scenario, with an account and a home shard."""
 
     name: str
     account: LocalAccount
     home: int
     stage: Stage
     nonces: dict[int, int] = field(default_factory=dict)
-    """By chain number."""
+    """The actor's next nonce, by the network's shard number."""
     costs: int = 0
-    """Wei paid for gas and messages."""
+    """The wei that the actor has paid for gas and cross-shard messages."""
     income: int = 0
-    """Wei that it earned from the network itself; below 0 what it lost."""
+    """The wei that the actor earned from the network itself, such as staking rewards. A loss is negative."""
 
     @property
     def address(self) -> str:
-        """In lower case."""
+        """The actor's address as lower-case hex."""
         return str(self.account.address).lower()
 
     def plans(self, contract: Contract, method: str, *arguments: object, value: int = 0, shard: int | None = None) -> Order:
-        """A call for `Stage.together`."""
+        """Return an order for a contract call without sending it. `Stage.together` sends orders."""
         data = contract.artefact.call(method, plain(arguments))
         words = f"{method} of {contract.name} by {self.name}"
         return Order(self, self.home if shard is None else shard, contract.address, value, data, words)
 
     def calls(self, contract: Contract, method: str, *arguments: object, value: int = 0, shard: int | None = None) -> Receipt:
-        """Calls a contract of the actor's shard, or of the named one, and waits for the block."""
+        """Call a contract on the actor's home shard, or on `shard`, and wait for the receipt."""
         return self.stage.together([self.plans(contract, method, *arguments, value=value, shard=shard)])[0]
 
     def pays(self, to: Actor | Contract, value: int, shard: int | None = None) -> Receipt:
-        """Sends coins within a shard."""
+        """Send `value` wei within a shard and wait for the receipt."""
         order = Order(self, self.home if shard is None else shard, to.address, value, b"", f"payment by {self.name}")
         return self.stage.together([order])[0]
 
 
 Party = Actor | Contract
-"""Who can have money."""
+"""Anything that can hold money in a scenario."""
 
 
 @dataclass(frozen=True, slots=True)
 class Order:
-    """What an actor is about to do."""
+    """A transaction that an actor plans to send."""
 
     actor: Actor
     shard: int
@@ -89,86 +89,82 @@ class Order:
     data: bytes
     words: str
     gas: int = 0
-    """Limit; 0: one that is enough for anything."""
+    """The gas limit, or 0 for a default that is enough for any kit contract."""
 
 
 def plain(value: Any) -> Any:
-    """Arguments with actors and contracts replaced by their addresses."""
+    """Return `value` with each actor and contract replaced by its address, also inside lists and tuples."""
     if isinstance(value, list | tuple):
         return type(value)(plain(each) for each in value)
     return value.address if isinstance(value, Actor | Contract) else value
 
 
 def no_key(validator: int) -> bytes:
-    """Where no folder with keys is known.
-
-    Raises:
-        InvalidConfig: always.
-    """
+    """Raise InvalidConfig. This is the default lookup of validator keys, used when no data folder is known."""
     raise InvalidConfig("--data-dir", f"nobody told where the key of validator {validator} is")
 
 
 class Stage:
-    """One play of a scenario.
+    """The actors, contracts and shards of one scenario run.
 
-    Scenarios name shards from 0 on. Where the network has fewer, shard s is its shard s mod `shard_count`.
+    Scenarios number their shards from 0. These numbers wrap around if the network has fewer shards.
     """
 
     def __init__(
         self, client: BatchClient, shard_count: int, shards_used: int, salt: bytes, seconds_max: float, first: int, lot: Random,
         tell: Callable[[str], None] = lambda sentence: None,
     ) -> None:  # fmt: skip
-        """`salt` decides the accounts and addresses; shard 0 of the scenario is shard `first` of the network."""
+        """Create a run. `salt` determines its accounts and addresses. The scenario's shard 0 is shard `first` of the network."""
         self._client, self._count, self._first, self._salt, self.seconds_max = client, shard_count, first, salt, seconds_max
         self._chains = {chain: Chain(client, chain, seconds_max) for chain in sorted({self.number(s) for s in range(shards_used)})}
         self.actors: list[Actor] = []
         self.contracts: list[Contract] = []
         self.lot = lot
-        """Draws the same numbers in every play with the same seed."""
+        """A random generator that yields the same numbers in every run with the same seed."""
         self.tell = tell
-        """Takes a sentence about what happens now."""
+        """Reports one sentence of narration to the user."""
         self.validator_key: Callable[[int], bytes] = no_key
         self.agrees: Callable[[str], bool] = lambda question: False
-        """Asks the user before something that cannot be undone."""
+        """Asks the user to confirm an irreversible action."""
 
     def number(self, shard: int) -> int:
-        """The network's number of a scenario's shard."""
+        """Convert a scenario's shard number to the network's shard number."""
         return (self._first + shard) % self._count
 
     def chain(self, shard: int) -> Chain:
-        """The chain behind a scenario's shard."""
+        """Return the client for a shard, given the scenario's number for it."""
         return self._chains[self.number(shard)]
 
     @property
     def chains(self) -> list[Chain]:
-        """Every shard that is used, once."""
+        """One client for each network shard that the scenario uses."""
         return list(self._chains.values())
 
     @property
     def network(self) -> list[Chain]:
-        """Every shard that there is."""
+        """One client for each shard of the network, whether the scenario uses it or not."""
         return [self._chains.get(number) or Chain(self._client, number, self.seconds_max) for number in range(self._count)]
 
     @property
     def parties(self) -> list[Party]:
-        """Everybody who can have money."""
+        """All actors and contracts of the run."""
         return [*self.actors, *self.contracts]
 
     @property
     def first_chain(self) -> int:
-        """Chain id of the network's shard 0, which tokens want to know."""
+        """The chain id of the network's shard 0, which token contracts take as a constructor argument."""
         chain = self.chains[0]
         return chain.chain_id - chain.shard
 
     def actor(self, name: str, shard: int = 0) -> Actor:
-        """Somebody new. `fund` has to give coins to all before the play begins."""
+        """Create an actor whose home is `shard`. All actors must be funded with `fund` before the scenario starts."""
         key = keccak256(self._salt + f"actor {len(self.actors)} {name}".encode())
         found = Actor(name, Account.from_key(key), shard, self)
         self.actors.append(found)
         return found
 
     def deploy(self, payer: Actor, name: str, *arguments: object) -> Contract:
-        """Puts a contract of the kit at one address of every shard that the scenario uses."""
+        """Deploy a kit contract at the same address on every shard that the scenario uses."""
         found, salt = artefact(name), keccak256(self._salt + b"contract %d" % len(self.contracts))
         creation = found.creation(plain(arguments))
         contract = Contract(name.rpartition("/")[2], created_address(salt, creation), found, self)
@@ -179,11 +175,7 @@ class Stage:
         return contract
 
     def together(self, orders: Iterable[Order]) -> list[Receipt]:
-        """Carries out many orders at once, and waits until all are in blocks.
-
-        Raises:
-            NotPlayed: one failed, or a shard took too long.
-        """
+        """Send several orders at once and wait for their receipts. Raise NotPlayed if one fails or the wait times out."""
         wanted = list(orders)
         by_chain: dict[int, list[int]] = {}
         for place, order in enumerate(wanted):
@@ -201,11 +193,7 @@ class Stage:
         return [found[place] for place in range(len(wanted))]
 
     def refusal(self, order: Order) -> str:
-        """Why a contract refuses what an actor would like to do. Nothing is sent.
-
-        Raises:
-            NotPlayed: it does not refuse it.
-        """
+        """Simulate an order that should revert, and return the revert reason. Raise NotPlayed if it would succeed."""
         reason = self.chain(order.shard).refusal(order.actor.address, order.to, order.value, order.data)
         if reason is None:
             raise NotPlayed(f"{order.words} was to be refused, and is not: this scenario shows nothing")
@@ -218,9 +206,9 @@ class Stage:
         return Transaction(order.actor.account, nonce, order.to, order.value, order.data, order.words, gas)
 
     def cross(self, moves: Sequence[tuple[Actor, Contract, int]], source: int, target: int) -> None:
-        """Takes tokens, or things that exist once, to their owners' accounts on another shard, and waits for the callbacks.
+        """Move tokens or NFTs to their owners' accounts on another shard, and wait for the callbacks.
 
-        Each move is an owner, a contract, and an amount or id. Where the network has one shard for both, nothing is to be done.
+        Each move is an owner, a contract, and an amount or id. Nothing happens if `source` and `target` are the same network shard.
         """
         if self.number(source) == self.number(target):
             return
@@ -232,21 +220,21 @@ class Stage:
             owner.costs += self._message_cost(sent.hash)
 
     def wait(self, seconds: int, shard: int = 0) -> None:
-        """Waits until blocks of a shard are so much later than now."""
+        """Wait until a shard's block timestamp has advanced by `seconds`."""
         deadline, wanted = time.monotonic() + seconds + self.seconds_max, self.time(shard) + seconds
         while self.time(shard) < wanted:
             self.chain(shard).pause(deadline, "makes no blocks")
 
     def time(self, shard: int = 0) -> int:
-        """Of a shard's newest block, in seconds since 1970."""
+        """Return the Unix timestamp of a shard's latest block."""
         return int(self.chain(shard).ask("eth_getBlockByNumber", "latest", False)["timestamp"], 16)
 
     def create_token(self, maker: Actor, name: str, symbol: str, supply: int, shard: int = 0) -> Contract:
-        """An ERC-20 token on all shards; all of it is the maker's, on one of them."""
+        """Deploy an ERC-20 token on the scenario's shards. `maker` receives the whole supply on `shard`."""
         return self.deploy(maker, "token", name, symbol, supply, maker, self.number(shard), self.first_chain)
 
     def send_coins(self, actor: Actor, value: int, source: int, target: int) -> None:
-        """Takes coins to an actor's account on another shard, and waits until they are there."""
+        """Move an actor's coins to its account on another shard, and wait until they arrive."""
         if self.number(source) == self.number(target):
             return
         data = OUTBOX_CONTRACT.encode_call("transfer", self.number(target), actor.address)
@@ -254,10 +242,9 @@ class Stage:
         self.arrival(self.together([order])[0].hash)
 
     def arrival(self, name: str) -> dict[str, Any]:
-        """Waits until the message that a transaction sent is delivered, and its result is back if it asks for one.
+        """Wait until the message sent by transaction `name` and any callback are delivered.
 
-        Raises:
-            NotPlayed: that took too long.
+        Return its status, or raise NotPlayed on timeout.
         """
         deadline = time.monotonic() + self.seconds_max
         while True:
@@ -269,7 +256,7 @@ class Stage:
             self.chains[0].pause(deadline, "waits for a message")
 
     def _message_cost(self, name: str) -> int:
-        """Wei that a message and its result cost on both shards; the rest of what was attached has come back."""
+        """Return the wei that a message and its callback cost on both shards. The rest of the attached fee was refunded."""
         message = self.arrival(name)
         back = message["returned"]
         if message["delivery"]["status"] != "0x1" or back["delivery"]["status"] != "0x1":
@@ -282,11 +269,7 @@ class Stage:
 
 
 def fund(stages: Sequence[Stage], payer: LocalAccount, value: int) -> None:
-    """Gives every actor coins on each shard that its play uses.
-
-    Raises:
-        NotPlayed: the payer has too few.
-    """
+    """Send `value` wei to every actor on each shard that its run uses. Raise NotPlayed if the payer has too few coins."""
     wanted: dict[int, list[str]] = {}
     chains = {chain.shard: chain for stage in stages for chain in stage.chains}
     for stage in stages:

@@ -1,4 +1,4 @@
-"""Merkle trees over pieces of data, as the contract of storage deals checks them."""
+"""Merkle trees over chunks of data, in the form that the storage deal contract verifies."""
 
 from __future__ import annotations
 
@@ -7,13 +7,13 @@ from collections.abc import Sequence
 from primitives.hashing import keccak256
 
 MIX_ITEM, NUMBER_ITEM = 13, 8
-"""Places of the randomness and the number in a block's header."""
+"""Indices of the randomness and of the block number in an RLP-encoded block header."""
 NOTHING = bytes(32)
-"""Stands beside a hash that has no neighbour."""
+"""The hash that stands in for a missing sibling."""
 
 
 def drawn_leaf(header: bytes, leaves: int) -> int:
-    """The leaf that a block asks for."""
+    """Return the index of the leaf that a provider must prove, derived from the randomness in a block header."""
     import rlp
 
     items = rlp.decode(header)
@@ -22,7 +22,7 @@ def drawn_leaf(header: bytes, leaves: int) -> int:
 
 
 class Tree:
-    """A tree over at least one leaf."""
+    """A binary Keccak Merkle tree with at least one leaf."""
 
     def __init__(self, leaves: Sequence[bytes]) -> None:
         assert leaves, "a tree has a leaf"
@@ -34,11 +34,11 @@ class Tree:
 
     @property
     def root(self) -> bytes:
-        """Stands for all leaves."""
+        """The Merkle root of all leaves."""
         return self._levels[-1][0]
 
     def path(self, place: int) -> list[bytes]:
-        """The hashes beside the way from a leaf to the root."""
+        """Return the Merkle proof of the leaf at index `place`: its sibling hashes from the bottom up."""
         found = []
         for level in self._levels[:-1]:
             beside = place ^ 1
@@ -47,7 +47,7 @@ class Tree:
         return found
 
     def leads_to_root(self, leaf: bytes, place: int, path: Sequence[bytes]) -> bool:
-        """Whether a leaf is at a place."""
+        """Return whether the Merkle proof `path` shows that `leaf` is at index `place`."""
         found = keccak256(leaf)
         for beside in path:
             found = keccak256(beside + found) if place % 2 else keccak256(found + beside)

@@ -1,4 +1,4 @@
-"""What scenarios about the network have its validators sign: votes on the economy, and commissions."""
+"""Signs and submits validator instructions for scenarios about the network: governance votes and commission changes."""
 
 from __future__ import annotations
 
@@ -12,11 +12,7 @@ from shardnet.client.instructions import sign_instruction
 
 
 def key_of(stage: Stage, validator: int) -> bytes:
-    """A validator's secret key.
-
-    Raises:
-        WrongNetwork: it is not in the network's folder.
-    """
+    """Return a validator's secret key. Raise WrongNetwork if the network's folder does not have it."""
     try:
         return stage.validator_key(validator)
     except InvalidConfig as error:
@@ -24,17 +20,13 @@ def key_of(stage: Stage, validator: int) -> bytes:
 
 
 def stakes(stage: Stage) -> dict[str, Any]:
-    """Validators and the policy in force, as `beacon_getStakes` tells."""
+    """Return the result of `beacon_getStakes`: the validators and the current economic policy."""
     found: dict[str, Any] = stage.chains[0].ask("beacon_getStakes")
     return found
 
 
 def instruct(stage: Stage, validator: int, kind: str, **values: Any) -> None:
-    """Has a validator sign an instruction, and waits until the beacon chain has carried it out.
-
-    Raises:
-        NotPlayed: it did not.
-    """
+    """Sign an instruction as `validator` and wait until the beacon chain executes it. Raise NotPlayed if it is rejected or times out."""
     beacon, known = stage.chains[0], stakes(stage)["validators"][validator]
     signed = sign_instruction(key_of(stage, validator), beacon.ask("beacon_getParameters"), known, kind, **values)
     name, deadline = beacon.ask("beacon_sendOperation", signed), time.monotonic() + stage.seconds_max

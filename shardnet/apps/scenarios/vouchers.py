@@ -1,4 +1,4 @@
-"""Vouchers of the contract `meter`: a user signs how much was used so far, and one transaction settles it."""
+"""Vouchers for the kit's `meter` contract: a user signs its cumulative usage, and one transaction settles it."""
 
 from __future__ import annotations
 
@@ -20,13 +20,13 @@ def _message(meter: Contract, provider: Party, total: int, money: str | Contract
 
 
 def sign(user: Actor, meter: Contract, provider: Party, total: int, money: str | Contract = COINS, shard: int = 0) -> bytes:
-    """A user's voucher for all that it used so far."""
+    """Return a user's signed voucher for the cumulative amount `total`."""
     return bytes(user.account.sign_message(_message(meter, provider, total, money, shard)).signature)
 
 
 def is_signed(
     voucher: bytes, user: Actor, meter: Contract, provider: Party, total: int, money: str | Contract = COINS, shard: int = 0
 ) -> bool:
-    """Whether a voucher is good, which a provider checks without a transaction."""
+    """Return whether `user` signed this voucher. A provider can check this without a transaction."""
     signer: str = Account.recover_message(_message(meter, provider, total, money, shard), signature=voucher)
     return signer.lower() == user.address

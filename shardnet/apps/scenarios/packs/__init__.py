@@ -1,4 +1,7 @@
-"""The scenarios, a file for each. To make another one, copy a file and add its name here."""
+"""The built-in scenarios, one module each, with the interface `Pack`.
+
+To add one, copy a module and add its name to `OF_CONTRACTS` or `OF_NETWORK` (docs/apps/scenarios.md#write-your-own).
+"""
 
 from __future__ import annotations
 
@@ -26,27 +29,27 @@ OF_CONTRACTS = {
     "tools": "Calls of a node, paid by signed vouchers",
     "science": "Research funded by milestones, and its licences",
 }
-"""Scenarios with contracts, which any network can play."""
+"""Scenarios about the kit's contracts. They need no special network."""
 NAMES = OF_NETWORK | OF_CONTRACTS
-"""What each scenario is about."""
+"""The one-line description of every scenario, by name."""
 
 
 class Pack(Protocol):
-    """A scenario's module."""
+    """The interface of a scenario's module."""
 
     SHARDS: int
-    """Shards that it plays on, where the network has as many."""
+    """The number of shards that the scenario uses, if the network has that many."""
 
     def cast(self, stage: Stage) -> dict[str, Actor]:
-        """Everybody who takes part, by a short name."""
+        """Create the scenario's actors and return them by short name."""
         ...
 
     def play(self, stage: Stage, cast: dict[str, Actor]) -> Story:
-        """Plays it once."""
+        """Run the scenario once and return its report."""
         ...
 
 
 def load(name: str) -> Pack:
-    """The module of a scenario in `NAMES`."""
+    """Import and return the module of the scenario called `name`."""
     module: Pack = importlib.import_module(f"shardnet.apps.scenarios.packs.{name}")
     return module

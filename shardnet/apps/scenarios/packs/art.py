@@ -1,4 +1,4 @@
-"""Two artists sell a picture, and earn a royalty each time a market sells it again, on whichever shard it is."""
+"""Two artists sell a picture, and earn a royalty each time a market resells it on any shard."""
 
 from __future__ import annotations
 
@@ -9,14 +9,14 @@ from shardnet.apps.scenarios.stage import Actor, Party, Stage
 SHARDS = 2
 HOME, AWAY = 0, 1
 SHARES = (70, 30)
-"""Of the artists Ida and Jon."""
+"""The percentage shares of the artists Ida and Jon."""
 ROYALTY_BP, MARKET_FEE_BP = 500, 250
-"""In hundredths of a percent."""
+"""The artists' royalty and the market's fee, in basis points."""
 FIRST_PRICE, SECOND_PRICE = 10 * COIN, 40 * COIN
 
 
 def cast(stage: Stage) -> dict[str, Actor]:
-    """Who takes part."""
+    """Create the artists, the buyers, a friend and the market's owner."""
     return {
         "ida": stage.actor("artist Ida", HOME), "jon": stage.actor("artist Jon", HOME), "collector": stage.actor("collector", HOME),
         "buyer": stage.actor("buyer", AWAY), "friend": stage.actor("friend", AWAY), "owner": stage.actor("market", HOME),
@@ -24,7 +24,7 @@ def cast(stage: Stage) -> dict[str, Actor]:
 
 
 def play(stage: Stage, cast: dict[str, Actor]) -> Story:
-    """A first sale, a second one on another shard, and a gift."""
+    """Sell a picture, resell it on another shard, and give it away."""
     ida, jon, collector, buyer = cast["ida"], cast["jon"], cast["collector"], cast["buyer"]
 
     stage.tell("The artists agree on shares of 70 and 30 %, and a market opens on both shards.")

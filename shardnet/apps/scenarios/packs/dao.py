@@ -1,4 +1,4 @@
-"""Holders of a token decide about a treasury. One has many votes, and one borrows some too late."""
+"""Token holders vote on how to spend a treasury. One holds many votes, and another borrows votes too late."""
 
 from __future__ import annotations
 
@@ -14,14 +14,14 @@ VOTING_SECONDS, DELAY_SECONDS, QUORUM_BP = 30, 2, 4_000
 
 
 def cast(stage: Stage) -> dict[str, Actor]:
-    """Who takes part."""
+    """Create the token's maker, its holders, a builder and a borrower of votes."""
     found = {"maker": stage.actor("maker", HOME), "whale": stage.actor("whale", HOME), "greedy": stage.actor("greedy borrower", HOME)}
     found["builder"] = stage.actor("builder", HOME)
     return found | {f"holder {i}": stage.actor("holders", i % 2) for i in range(HOLDERS)}
 
 
 def play(stage: Stage, cast: dict[str, Actor]) -> Story:
-    """A grant that passes, and a raid that does not."""
+    """Vote on a grant, which passes, and on a raid of the treasury, which fails."""
     maker, whale, greedy, builder = cast["maker"], cast["whale"], cast["greedy"], cast["builder"]
     holders = [actor for name, actor in cast.items() if name.startswith("holder")]
 

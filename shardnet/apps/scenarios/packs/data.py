@@ -1,4 +1,4 @@
-"""People give readings to a data pool. Buyers pay for answers, and the money goes to those whose consent is in force."""
+"""People contribute readings to a data pool. Buyers pay per query, and the money goes to those who currently consent."""
 
 from __future__ import annotations
 
@@ -12,22 +12,22 @@ SHARDS = 1
 HOME = 0
 PEOPLE = 12
 PRICE = COIN // 10
-"""Of one answer."""
+"""The price of one query result, in wei."""
 ANSWERS = 20
-"""For each buyer, before and after somebody leaves."""
+"""The number of query results that each buyer pays for per month."""
 PERSON_SHARE, POOL_SHARE = 4, 1
-"""The people together get 80 %, and the pool 20 %."""
+"""Relative shares of the revenue: the people together get 80 %, and the pool 20 %."""
 
 
 def cast(stage: Stage) -> dict[str, Actor]:
-    """Who takes part."""
+    """Create the data pool, two buyers and the people who contribute data."""
     found = {"pool": stage.actor("data pool", HOME), "city": stage.actor("city", HOME), "shop": stage.actor("shop", HOME)}
     names = {0: "Noor, who leaves"}
     return found | {f"person {i}": stage.actor(names.get(i, "others"), HOME) for i in range(PEOPLE)}
 
 
 def play(stage: Stage, cast: dict[str, Actor]) -> Story:
-    """Two months of sales; one person withdraws its consent between them."""
+    """Sell data for two months. One person withdraws consent after the first."""
     pool, buyers = cast["pool"], [cast["city"], cast["shop"]]
     people = [actor for name, actor in cast.items() if name.startswith("person")]
     readings = {person.address: stage.lot.randint(0, 40) for person in people}
@@ -52,7 +52,7 @@ def play(stage: Stage, cast: dict[str, Actor]) -> Story:
 
 
 def _buy(buyer: Actor, pool: Actor, meter: Contract, till: Contract) -> int:
-    """Pays for a month's answers by one voucher, whose money goes to the till."""
+    """Pay for a month's queries with one voucher, and return the wei that the revenue-splitting contract `till` received."""
     price = ANSWERS * PRICE
     buyer.calls(meter, "deposit", buyer, till, COINS, price, value=price)
     settled = pool.calls(meter, "redeem", buyer, till, COINS, price, sign(buyer, meter, till, price))

@@ -1,4 +1,4 @@
-"""A crowd fills one shard, until its fees reach what payers accept. Then half of it moves to another shard, and the fees fall."""
+"""A crowd fills one shard until fees reach the payers' limit. Then half of it moves to another shard, and fees fall."""
 
 from __future__ import annotations
 
@@ -16,18 +16,14 @@ SHARES = {"burned": "feesBurned", "treasury": "feesToTreasury", "validators": "f
 
 
 def cast(stage: Stage) -> dict[str, Actor]:
-    """Who takes part, on a network whose blocks they can fill.
-
-    Raises:
-        WrongNetwork: they cannot.
-    """
+    """Create the payers. Raise WrongNetwork if they cannot fill this network's blocks."""
     require_small_blocks(stage)
     found = {f"crowd {i}": stage.actor("crowd", BUSY) for i in range(CROWD)}
     return found | {f"other {i}": stage.actor("others", QUIET) for i in range(OTHERS)}
 
 
 def play(stage: Stage, cast: dict[str, Actor]) -> Story:
-    """The same payments twice: in one place, and in two."""
+    """Send the same load twice: first on one shard, then spread over two."""
     crowd, others = ([actor for name, actor in cast.items() if name.startswith(kind)] for kind in ("crowd", "other"))
     epochs, payers = Epochs(stage), Crowd(stage)
     raise_fees(stage)
@@ -54,7 +50,7 @@ def play(stage: Stage, cast: dict[str, Actor]) -> Story:
 
 
 def _row(phase: str, shard: int, sent: dict[str, Sent], period: Period) -> tuple[Cell, ...]:
-    """What payers met on a shard."""
+    """Return the table row with the base fees and waiting times that payers saw on one shard in one phase."""
     mine = [fee for fee in period.fees if fee.shard == shard and fee.hash in sent and sent[fee.hash].phase == phase]
     count, prices = max(1, len(mine)), [fee.base / 10**9 for fee in mine] or [0.0]
     waited = sum(fee.block - sent[fee.hash].height for fee in mine) / count
@@ -62,7 +58,7 @@ def _row(phase: str, shard: int, sent: dict[str, Sent], period: Period) -> tuple
 
 
 def _proposers(stage: Stage, period: Period) -> Table:
-    """Tips by validator."""
+    """Return a table of the tips that each validator earned."""
     rows: list[tuple[Cell, ...]] = []
     for validator in stage.chains[0].ask("beacon_getStakes")["validators"]:
         tips = [fee.tip for fee in period.fees if fee.proposer == validator["feeAddress"]]

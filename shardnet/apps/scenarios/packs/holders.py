@@ -1,4 +1,4 @@
-"""Traders pay fees. Part of them goes to those who fill the pool, and part to holders who stake the pool's token."""
+"""Traders pay fees. Part goes to the pool's liquidity providers, and part to holders who stake the token."""
 
 from __future__ import annotations
 
@@ -9,25 +9,25 @@ from shardnet.apps.scenarios.stage import Actor, Contract, Stage
 SHARDS = 2
 HOME, AWAY = 0, 1
 LIQUIDITY_BP, HOLDERS_BP = 25, 5
-"""Of each trade, in hundredths of a percent."""
+"""The fees per trade for liquidity providers and for stakers, in basis points."""
 SUPPLY, FILLED, STAKED = 100_000 * COIN, 8_000 * COIN, 1_000 * COIN
 COINS_FILLED = 80 * COIN
 SPREAD_SECONDS = 2
-"""Time over which the vault shares what it gets, so that nobody stakes for a moment only."""
+"""Time over which the vault distributes its income, so that staking for only a moment does not pay."""
 ROUNDS = 3
 TRADE_MAX = 8
-"""Coins of one trade."""
+"""Maximum size of one trade, in coins."""
 
 
 def cast(stage: Stage) -> dict[str, Actor]:
-    """Who takes part."""
+    """Create the token's maker, a liquidity provider, two holders and the traders."""
     found = {"maker": stage.actor("maker", HOME), "filler": stage.actor("filler", HOME)}
     found |= {"hana": stage.actor("Hana, who stakes", HOME), "ivo": stage.actor("Ivo, who does not", HOME)}
     return found | {f"trader {i}": stage.actor("traders", AWAY if i % 2 else HOME) for i in range(4)}
 
 
 def play(stage: Stage, cast: dict[str, Actor]) -> Story:
-    """Trades in turn, and what is left of them for others."""
+    """Run several rounds of trades, and compare the income of a holder who stakes with one who does not."""
     maker, filler, hana, ivo = cast["maker"], cast["filler"], cast["hana"], cast["ivo"]
     traders = [actor for name, actor in cast.items() if name.startswith("trader")]
 
@@ -67,7 +67,7 @@ def play(stage: Stage, cast: dict[str, Actor]) -> Story:
 
 
 def _trade(stage: Stage, trader: Actor, pool: Contract, token: Contract) -> int:
-    """Buys tokens, then sells half of them. Returns the coins that went both ways."""
+    """Buy tokens, then sell half of them. Return the volume of both trades in wei."""
     coins = stage.lot.randint(1, TRADE_MAX) * COIN
     trader.calls(pool, "buy", coins, 0, trader, value=coins, shard=HOME)
     tokens = token.ask("balanceOf", trader) // 2

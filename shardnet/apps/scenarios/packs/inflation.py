@@ -1,4 +1,4 @@
-"""Validators vote that stakers get no more fees. Epochs before that are compared with epochs after it, and then years of both."""
+"""Validators vote to change the share of fees that is burned. Compares the epochs before and after, and ten years of each policy."""
 
 from __future__ import annotations
 
@@ -16,27 +16,23 @@ from shardnet.apps.scenarios.validators import instruct, key_of, stakes
 SHARDS = 1
 PAYERS = 30
 EPOCHS = 20
-"""With each policy."""
+"""The number of epochs compared under each policy."""
 MORE, LESS = 9000, 5000
-"""Basis points of the fees that are burned. With the treasury's tenth, the higher share leaves nothing for stakers."""
+"""The two burn rates, in basis points of the fees. With the treasury's tenth, the higher one leaves nothing for stakers."""
 YEARS = 10
 COINS, FEES, STAKED = 100_000_000, 5_000, 30.0
-"""Of the network whose years are simulated: all coins, those that an epoch's fees are, and the percentage that is staked."""
+"""Inputs of the multi-year simulation: the coin supply, the fees per epoch in coins, and the percentage that is staked."""
 
 
 def cast(stage: Stage) -> dict[str, Actor]:
-    """Who takes part, on a network whose blocks they can fill, and whose validators they can ask.
-
-    Raises:
-        WrongNetwork: they cannot.
-    """
+    """Create the payers. Raise WrongNetwork if they cannot fill the blocks, or if the validators' keys are unavailable."""
     require_small_blocks(stage)
     key_of(stage, 0)
     return {f"payer {i}": stage.actor("payers", BUSY) for i in range(PAYERS)}
 
 
 def play(stage: Stage, cast: dict[str, Actor]) -> Story:
-    """A vote, and the epochs before and after it."""
+    """Hold a vote on the burn rate, and compare the epochs before and after it takes effect."""
     epochs, payers, places = _epochs_without_proposal(stage), Crowd(stage), dict.fromkeys(cast.values(), BUSY)
     old = int(stakes(stage)["policy"]["burn_bp"], 16)
     new = LESS if old == MORE else MORE
@@ -66,12 +62,12 @@ def play(stage: Stage, cast: dict[str, Actor]) -> Story:
 
 
 def _proposal(stage: Stage) -> dict[str, Any] | None:
-    """The proposal of validator 0 that is open or has yet to take effect."""
+    """Return validator 0's proposal that is open or has yet to take effect, or None."""
     return next((each for each in stage.chains[0].ask("beacon_getProposals") if int(each["validator"], 16) == 0), None)
 
 
 def _epochs_without_proposal(stage: Stage) -> Epochs:
-    """Opens the accounts once validator 0 can propose. A run that was stopped leaves its proposal, which may still change the policy."""
+    """Start tracking epochs once validator 0 can propose. An interrupted run may have left a proposal that still changes the policy."""
     epochs = Epochs(stage)
     earlier = _proposal(stage)
     if earlier is None:
@@ -84,7 +80,7 @@ def _epochs_without_proposal(stage: Stage) -> Epochs:
 
 
 def _vote(stage: Stage, burned: int) -> int:
-    """All validators agree on the share that is burned. Returns the first epoch in which it is in force."""
+    """Have all validators vote to burn `burned` basis points of the fees. Return the first epoch in which this applies."""
     instruct(stage, 0, "PROPOSE", target=tuple(Policy.model_fields).index("burn_bp"), value=burned)
     proposal = _proposal(stage)
     assert proposal is not None
@@ -95,7 +91,7 @@ def _vote(stage: Stage, burned: int) -> int:
 
 
 def _figures(period: Period, epochs: slice, year: int) -> dict[str, Cell]:
-    """What an epoch moved on average."""
+    """Return the average fees, issuance, burning and staker income per epoch, over a slice of the period."""
     count = len(period.epochs[epochs])
     fees, issued, burned = (period.flow(*names, epochs=epochs) // count for names in (
         ("fees", "callFees"), ("issuedToOwners", "issuedToDelegators"), ("feesBurned", "burnedOnShards"),
@@ -110,7 +106,7 @@ def _figures(period: Period, epochs: slice, year: int) -> dict[str, Cell]:
 
 
 def _years(burned: int) -> dict[str, Cell]:
-    """What the rules lead to on a large network."""
+    """Simulate years of a large network with the burn rate `burned`, and return the final supply, its distribution and the yield."""
     *_, last = simulate(Scenario(EconomyRules(policy=Policy(burn_bp=burned)), COINS, FEES, STAKED), YEARS)
     return {
         "all coins": last.supply, "stakers have": f"{100 * (last.owners + last.delegators) / last.supply:.1f} %",

@@ -1,4 +1,4 @@
-"""A world sells land and lives on what happens there: rent, tickets, a shop and advertising."""
+"""A virtual world sells land and earns from activity there: rent, tickets, a shop and advertising."""
 
 from __future__ import annotations
 
@@ -16,26 +16,26 @@ PLOT_PRICE, TICKET_PRICE, PURCHASE, VIEW_PRICE = 10 * COIN, COIN, 2 * COIN, COIN
 RENT, MONTHS, VIEWS = COIN, 3, 200
 MONTH_SECONDS = 30 * 86_400
 WORLD_BP = 500
-"""The world's fee on sales, in hundredths of a percent."""
+"""The world's fee on sales, in basis points."""
 
 
 @dataclass
 class World:
-    """Its contracts."""
+    """The virtual world's owner and contracts."""
 
     owner: Actor
     market: Contract
     meter: Contract
 
     def pay(self, payer: Actor, payee: Party, amount: int) -> int:
-        """Prepays somebody, and has it settled by a voucher. Returns the payment."""
+        """Deposit `amount` wei for `payee` and redeem it with a voucher. Return the wei that the payee earned."""
         payer.calls(self.meter, "deposit", payer, payee, COINS, amount, value=amount)
         voucher = sign(payer, self.meter, payee, amount)
         return self.owner.calls(self.meter, "redeem", payer, payee, COINS, amount, voucher).paid_to(payee)
 
 
 def cast(stage: Stage) -> dict[str, Actor]:
-    """Who takes part."""
+    """Create the world's owner, land owners, guests, a tenant, an organiser and an advertiser."""
     names = ("world", "tenant", "organiser", "advertiser")
     found = {name: stage.actor(name, HOME) for name in names}
     found |= {f"owner {i}": stage.actor("land owners", HOME) for i in range(PLOTS)}
@@ -43,7 +43,7 @@ def cast(stage: Stage) -> dict[str, Actor]:
 
 
 def play(stage: Stage, cast: dict[str, Actor]) -> Story:
-    """Five incomes of one place."""
+    """Earn the world's five kinds of income: land sales, rent, a shop, tickets and advertising."""
     owner, tenant, organiser = cast["world"], cast["tenant"], cast["organiser"]
     owners, guests = ([actor for name, actor in cast.items() if name.startswith(kind)] for kind in ("owner", "guest"))
     home = (stage.number(HOME), stage.first_chain)
@@ -90,7 +90,7 @@ def play(stage: Stage, cast: dict[str, Actor]) -> Story:
 
 
 def _sell(stage: Stage, world: World, seller: Actor, things: Contract, buyers: list[Actor], price: int) -> int:
-    """Creates a thing for each buyer and sells it. Returns what the world earned."""
+    """Mint one NFT per buyer and sell it on the market. Return the wei that the world's owner earned."""
     count = range(1, len(buyers) + 1)
     seller.calls(things, "setApprovalForAll", world.market, True)
     stage.together(seller.plans(things, "mint", seller, f"ipfs://{number}") for number in count)

@@ -1,4 +1,4 @@
-"""One lends tokens, one borrows them for coins, and the price falls by half: who earns, who loses, and who pays the liquidator."""
+"""A borrower pledges coins for a loan of tokens, and the coin's price halves. Shows who gains and who loses in the liquidation."""
 
 from __future__ import annotations
 
@@ -9,21 +9,21 @@ from shardnet.apps.scenarios.stage import Actor, Contract, Stage
 SHARDS = 1
 HOME = 0
 RATE_BP = 100_000
-"""Interest of a year, in hundredths of a percent: high, so that a minute shows some."""
+"""The yearly interest rate in basis points. It is high so that interest is visible within a minute."""
 SUPPLY, LENT, HELD = 100_000 * COIN, 5_000 * COIN, 10_000 * COIN
 COINS_FILLED, TOKENS_FILLED = 50 * COIN, 5_000 * COIN
 PLEDGED, BORROWED = 20 * COIN, 900 * COIN
 SOLD = 21 * COIN
-"""Coins that a seller brings to the pool, whose price falls by half then."""
+"""The coins that a seller dumps into the pool, which halves their price."""
 
 
 def cast(stage: Stage) -> dict[str, Actor]:
-    """Who takes part."""
+    """Create the lender, the borrower, the liquidator and those who make the market."""
     return {name: stage.actor(name, HOME) for name in ("maker", "lender", "borrower", "liquidator", "filler", "seller")}
 
 
 def play(stage: Stage, cast: dict[str, Actor]) -> Story:
-    """Loan, fall and liquidation."""
+    """Take out a loan, halve the price of its collateral, and liquidate it."""
     maker, lender, borrower = cast["maker"], cast["lender"], cast["borrower"]
     liquidator, filler, seller = cast["liquidator"], cast["filler"], cast["seller"]
 
@@ -72,5 +72,5 @@ def play(stage: Stage, cast: dict[str, Actor]) -> Story:
 
 
 def _coin_price(pool: Contract) -> int:
-    """Dollars for a coin, as the pool stands."""
+    """Return the pool's current price of one coin, in the dollar token's smallest unit."""
     return int(pool.ask("reserves", 1)) * COIN // int(pool.ask("reserves", 0))

@@ -1,4 +1,4 @@
-"""Backers pay a lab by milestones, and earn with it when the result is licensed. Another project misses its goal."""
+"""Backers fund a lab by milestones, and share its income when the result is licensed. Another project misses its funding goal."""
 
 from __future__ import annotations
 
@@ -11,14 +11,14 @@ HOME, AWAY = 0, 1
 BACKERS = 15
 PLEDGE, GOAL, LOST_PLEDGE = 4 * COIN, 50 * COIN, 1 * COIN
 PARTS = (50, 30, 20)
-"""Of the milestones."""
+"""The percentage of the funds that each milestone releases."""
 OPEN_SECONDS, PATIENCE_SECONDS = 25, 3_600
 LICENCE_PRICE, RESALE_PRICE = 30 * COIN, 40 * COIN
 ROYALTY_BP, MARKET_FEE_BP = 1_000, 250
 
 
 def cast(stage: Stage) -> dict[str, Actor]:
-    """Who takes part."""
+    """Create two projects, their backers, the cited authors, two firms and a market's owner."""
     found = {"lab": stage.actor("lab", HOME), "other": stage.actor("other project", HOME), "market": stage.actor("market", HOME)}
     found |= {"firm": stage.actor("firm", HOME), "buyer": stage.actor("second firm", AWAY)}
     found |= {f"cited {i}": stage.actor("cited works", HOME) for i in range(2)}
@@ -26,7 +26,7 @@ def cast(stage: Stage) -> dict[str, Actor]:
 
 
 def play(stage: Stage, cast: dict[str, Actor]) -> Story:
-    """Pledges, milestones, refunds, and a licence that is sold twice."""
+    """Collect pledges, pay out milestones, refund the failed project, and sell a licence twice."""
     lab, firm, buyer = cast["lab"], cast["firm"], cast["buyer"]
     backers, cited = ([actor for name, actor in cast.items() if name.startswith(kind)] for kind in ("backer", "cited"))
 

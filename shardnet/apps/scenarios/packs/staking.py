@@ -1,4 +1,4 @@
-"""Ten users delegate to two validators. One of these raises its commission, and is slashed later. Only who left at once loses nothing."""
+"""Ten users delegate to two validators. One raises its commission and is later slashed. Only those who leave it early lose nothing."""
 
 from __future__ import annotations
 
@@ -21,23 +21,19 @@ from shardnet.apps.scenarios.validators import instruct, key_of, stakes
 
 SHARDS = 2
 ADA, BO = 0, 1
-"""Validators."""
+"""The indices of the two validators that users delegate to."""
 GROUPS = {"with Ada": (ADA, 4), "left Bo at once": (BO, 2), "left Bo later": (BO, 2), "stayed with Bo": (BO, 2)}
-"""Delegators: validator and number."""
+"""The groups of delegators by name, each with its validator and its size."""
 DELEGATED = 80 * COIN
 LOW, HIGH = 200, 700
-"""Bo's commission in basis points, before and after."""
+"""Validator Bo's commission in basis points, before and after the raise."""
 QUIET_EPOCHS, LAST_EPOCHS = 8, 3
-"""Before Bo announces a higher commission, and between that and its offence."""
+"""Epochs to wait before validator Bo announces a higher commission, and from the raise until its offence."""
 VALIDATORS_MIN = 4
 
 
 def cast(stage: Stage) -> dict[str, Actor]:
-    """Who takes part, on a network that can lose a validator.
-
-    Raises:
-        WrongNetwork: it cannot, or the user does not want that.
-    """
+    """Create the delegators. Raise WrongNetwork if the network cannot afford to lose a validator, or the user does not agree to it."""
     require_small_blocks(stage)
     working = [each for each in stakes(stage)["validators"] if not each["slashed"] and not each["leaving"]]
     if len(working) < VALIDATORS_MIN or not {ADA, BO} <= {int(each["index"], 16) for each in working}:
@@ -50,7 +46,7 @@ def cast(stage: Stage) -> dict[str, Actor]:
 
 
 def play(stage: Stage, cast: dict[str, Actor]) -> Story:
-    """From the first delegation to the last release."""
+    """Delegate, raise one validator's commission, slash that validator, and withdraw all stakes."""
     groups = {group: [actor for actor in cast.values() if actor.name == group] for group in GROUPS}
     epochs, delegators = Epochs(stage), Delegators(stage, {actor: GROUPS[actor.name][0] for actor in cast.values()})
     stage.tell(f"Bo lowers its commission to {LOW // 100} %. Six users delegate {DELEGATED // COIN} coins each to Bo, and four to Ada.")
@@ -90,7 +86,7 @@ def play(stage: Stage, cast: dict[str, Actor]) -> Story:
 
 
 def _slash(stage: Stage) -> None:
-    """Has Bo sign votes for two blocks in one view, and shows them to the network. Returns when it is slashed."""
+    """Sign two conflicting votes with validator Bo's key, submit them as evidence, and wait until Bo is slashed."""
     beacon, key = stage.chains[0], SecretKey(key_of(stage, BO))
     rules = beacon.ask("beacon_getParameters")
     fork, genesis = int(rules["forkVersion"], 16), Root(bytes.fromhex(rules["genesisRoot"][2:]))
@@ -105,7 +101,7 @@ def _slash(stage: Stage) -> None:
 
 
 def _providers(stage: Stage, period: Period) -> Table:
-    """What the two validators earned by their service."""
+    """Return a table of the two validators' commission income and slashing losses."""
     span = period.epochs[0]["epoch"], hex(len(period.epochs))
     ada = int(stakes(stage)["validators"][ADA]["commission"], 16)
     rows: list[tuple[Cell, ...]] = []
@@ -118,7 +114,7 @@ def _providers(stage: Stage, period: Period) -> Table:
 
 
 def _passed_on(accounts: Accounts, gains: Sequence[int]) -> Accounts:
-    """The accounts with the delegators' gains and losses no longer among those of all stakers, but paid on to them."""
+    """Return the accounts with the delegators' gains and losses booked as payments from and to the account of all stakers."""
     stakers, won, lost = accounts["stakers"], sum(gain for gain in gains if gain > 0), -sum(gain for gain in gains if gain < 0)
     moved = stakers.moved + won - lost
     return {**accounts, "stakers": replace(stakers, earned=stakers.earned + lost, spent=stakers.spent + won, moved=moved)}

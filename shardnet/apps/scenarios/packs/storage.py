@@ -11,22 +11,22 @@ SHARDS = 1
 HOME = 0
 LEAVES, LEAF_BYTES = 1_024, 1_024
 PRICE, COLLATERAL = COIN, 10 * COIN
-"""Of a period."""
+"""The price of one storage period and each provider's collateral, in wei."""
 PERIODS = 5
 PERIOD_STEPS = 14
-"""Transactions, one after another, that a period has time for."""
+"""The number of consecutive transactions that must fit into one storage period."""
 LOST_IN = 2
-"""Period from which on the second provider has nothing to prove with."""
+"""The first period in which the second provider has lost the data."""
 
 
 def cast(stage: Stage) -> dict[str, Actor]:
-    """Who takes part."""
+    """Create the client and the three storage providers."""
     names = {"client": "client", "keeper": "keeps the data", "loser": "loses it", "faker": "never had it"}
     return {name: stage.actor(words, HOME) for name, words in names.items()}
 
 
 def play(stage: Stage, cast: dict[str, Actor]) -> Story:
-    """Five periods with a proof in each, as long as there is data."""
+    """Run storage deals for five periods. Each provider submits one proof per period while it has the data."""
     client, providers = cast["client"], [cast["keeper"], cast["loser"], cast["faker"]]
     chain = stage.chain(HOME)
 
@@ -68,13 +68,13 @@ def play(stage: Stage, cast: dict[str, Actor]) -> Story:
 
 
 def _blocks_of_a_step(stage: Stage, actor: Actor) -> int:
-    """How many blocks the network makes while a transaction is sent and its receipt comes; more where the machine is busy."""
+    """Measure how many blocks pass between sending a transaction and getting its receipt. A busy machine gives a higher number."""
     before = int(stage.chain(HOME).ask("eth_blockNumber"), 16)
     actor.pays(actor, 0)
     return max(1, int(stage.chain(HOME).ask("eth_blockNumber"), 16) - before)
 
 
 def _make_blocks(stage: Stage, actor: Actor, height: int) -> None:
-    """Until a block can be proven; payments make them come as fast as they can."""
+    """Wait until the shard is past block `height`, sending empty payments so that blocks come as fast as possible."""
     while int(stage.chain(HOME).ask("eth_blockNumber"), 16) <= height:
         actor.pays(actor, 0)

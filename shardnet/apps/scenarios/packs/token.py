@@ -1,4 +1,4 @@
-"""An arcade takes only its own token. Players buy it to play, a part is burned, and the maker's locked tokens come on the market later."""
+"""An arcade accepts only its own token. Players buy it to play, part is burned, and the maker later sells its unlocked tokens."""
 
 from __future__ import annotations
 
@@ -12,21 +12,21 @@ HOME, AWAY = 0, 1
 PLAYERS = 6
 SUPPLY, LOCKED, FILLED = 10_000 * COIN, 2_000 * COIN, 6_000 * COIN
 COINS_FILLED, SPENT = 30 * COIN, 5 * COIN
-"""Of the maker in the pool, and of each player."""
+"""The wei that the maker adds to the pool, and the wei that each player spends on tokens."""
 BURNED = "0x000000000000000000000000000000000000dead"
-"""Nobody has its key."""
+"""The address that burned tokens are sent to. Nobody has its key."""
 BURN_PERCENT = 10
 LOCK_SECONDS = 20
 
 
 def cast(stage: Stage) -> dict[str, Actor]:
-    """Who takes part."""
+    """Create the token's maker, the arcade and the players."""
     found = {"maker": stage.actor("maker", HOME), "arcade": stage.actor("arcade", AWAY)}
     return found | {f"player {i}": stage.actor("players", AWAY) for i in range(PLAYERS)}
 
 
 def play(stage: Stage, cast: dict[str, Actor]) -> Story:
-    """Sale, use, burning and unlocking, with the price after each."""
+    """Sell, spend, burn and unlock tokens, recording how the price changes."""
     maker, arcade = cast["maker"], cast["arcade"]
     players = [actor for name, actor in cast.items() if name.startswith("player")]
 
@@ -81,5 +81,5 @@ def _price(pool: Contract) -> int:
 
 
 def _burn(actor: Actor, token: Contract, amount: int) -> Order:
-    """A transfer to an address without a key."""
+    """Return the order that burns tokens by sending them to an address without a key."""
     return Order(actor, AWAY, token.address, 0, token.artefact.call("transfer", plain((BURNED, amount))), "burning of tokens")

@@ -1,4 +1,4 @@
-"""A node sells calls of its JSON-RPC methods. Developers pay by signed vouchers, and one transaction settles them all."""
+"""A node sells JSON-RPC calls. Developers pay with signed vouchers, and one transaction settles any number of calls."""
 
 from __future__ import annotations
 
@@ -12,39 +12,39 @@ from shardnet.apps.scenarios.vouchers import is_signed, sign
 SHARDS = 1
 HOME = 0
 PRICE = COIN // 1000
-"""Of one call."""
+"""The price of one call, in wei."""
 FLAT_PRICE = COIN // 20
-"""Of a subscription."""
+"""The price of a subscription, in wei."""
 CALLS, HOURS = 50, 2
-"""Of each developer in an hour, and how long they work."""
+"""The number of calls per developer and hour, and the number of hours."""
 NOTICE_SECONDS = 1
 
 
 @dataclass
 class Customer:
-    """What the gateway knows of a developer."""
+    """The gateway's record of one paying developer."""
 
     actor: Actor
     is_subscribed: bool
     paid: int = 0
-    """Total of the newest voucher."""
+    """The total of the customer's newest voucher, in wei."""
     calls: int = 0
     refused: int = 0
     settled: int = 0
-    """What was redeemed of it."""
+    """The wei already redeemed on chain from the customer's vouchers."""
     voucher: bytes = b""
 
 
 @dataclass
 class Gateway:
-    """Stands before the node: it answers calls that are paid for, and needs no transaction to know."""
+    """A paywall in front of a node. It verifies the voucher of each call without sending a transaction."""
 
     stage: Stage
     owner: Actor
     meter: Contract
 
     def call(self, customer: Customer, voucher: bytes, total: int) -> str | None:
-        """The number of the newest block; None where the voucher is not enough."""
+        """Serve a paid call by returning the latest block number. Return None if the voucher is invalid or does not cover the call."""
         due = FLAT_PRICE if customer.is_subscribed else (customer.calls + 1) * PRICE
         is_covered = total <= self.meter.ask("limit", customer.actor, self.owner, COINS)
         if total < due or not is_covered or not is_signed(voucher, customer.actor, self.meter, self.owner, total):
@@ -54,7 +54,7 @@ class Gateway:
         return str(self.stage.chain(HOME).ask("eth_blockNumber"))
 
     def settle(self, customers: list[Customer]) -> int:
-        """Redeems the newest vouchers. Returns how many transactions that took."""
+        """Redeem each customer's newest voucher. Return the number of transactions sent."""
         owing = [customer for customer in customers if customer.paid > customer.settled]
         self.stage.together(self.owner.plans(self.meter, "redeem", one.actor, self.owner, COINS, one.paid, one.voucher) for one in owing)
         for customer in owing:
@@ -63,13 +63,13 @@ class Gateway:
 
 
 def cast(stage: Stage) -> dict[str, Actor]:
-    """Who takes part."""
+    """Create the node's owner and three developers."""
     names = {"owner": "node", "ada": "Ada, subscribed", "ben": "Ben, prepaid", "cleo": "Cleo, stops paying"}
     return {name: stage.actor(words, HOME) for name, words in names.items()}
 
 
 def play(stage: Stage, cast: dict[str, Actor]) -> Story:
-    """Three developers call, and the owner of the node is paid once in an hour."""
+    """Serve the paid calls of three developers, and settle their vouchers once per hour."""
     owner = cast["owner"]
     stage.tell("Three developers deposit coins with the node's owner.")
     meter = stage.deploy(owner, "kit/meter", NOTICE_SECONDS)

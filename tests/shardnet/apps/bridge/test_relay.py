@@ -324,7 +324,7 @@ def test_tokens_and_coins_of_a_user_are_followed_to_their_arrival(relayed):
 def test_an_amount_is_in_the_least_parts_of_a_token():
     def units(decimals, amount):
         chain = SimpleNamespace(name="chain 1", has_code=lambda token: True, read=lambda contract, token, method: decimals)
-        return transfer._units(SimpleNamespace(chain=chain), FRIEND, amount)
+        return transfer._to_units(SimpleNamespace(chain=chain), FRIEND, amount)
 
     assert units(6, 15 * 10**17) == 1_500_000
     with pytest.raises(InvalidConfig, match="the token has 6 decimals, and this amount more"):

@@ -117,4 +117,4 @@ def test_offers_that_are_pushed_out_during_a_look_leave_nothing_behind(play, mon
 
     monkeypatch.setattr(play.home, "state", flooded)
     assert play.look(BOB, BOB, BOB) == []
-    assert not play.guards[BOB]._told
+    assert not play.guards[BOB]._reported
