@@ -9,7 +9,7 @@ HAVE := $(wildcard $(PACKAGES))
 # Tests of real node processes mostly wait, so two networks of them run side by side, each with ports and folders of its own.
 TEST_JOBS ?= 2
 WITH_PROCESSES := tests/e2e tests/docker tests/network
-# What has Python take the modules that mypyc compiled, and not those in the folder it is called in.
+# Makes Python import the modules that mypyc compiled instead of those in the working directory.
 ON_COMPILED := PYTHONSAFEPATH=1 PYTHONPATH="$(CURDIR)/build/compiled"
 COMPILED ?=
 
@@ -18,20 +18,20 @@ COMPILED ?=
 help: ## List the targets
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  %-18s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
-setup: ## Make .venv with all that is needed (instant when nothing changed)
+setup: ## Create .venv with all dependencies (instant when nothing changed)
 	@tools/setup.sh
 
-setup-checks: ## As setup, plus the contract compiler, docker-compose and Chromium
+setup-checks: ## Run setup, and also install the contract compiler, docker-compose and Chromium
 	@tools/setup.sh checks
 
 up: setup ## Start a local network in the foreground; options through ARGS="--nodes 1 --data-dir .shardnet-solo"
 	@.venv/bin/shardnet up $(ARGS)
 
-test: setup-checks ## Run the tests, but those that are long by their nature
+test: setup-checks ## Run all tests except the long ones
 	$(PYTHON) -m pytest -n $(TEST_JOBS) --dist loadfile -m "not long" $(foreach folder,$(WITH_PROCESSES),--ignore $(folder)) $(ARGS)
 	$(PYTHON) -m pytest -n $(TEST_JOBS) --dist loadgroup -m "not long" tests/e2e tests/docker --ignore tests/docker/engine $(ARGS)
 
-test-long: setup-checks ## Run the long tests: faults, floods, networks that are parted; as root
+test-long: setup-checks ## Run the long tests: faults, floods and partitions; as root
 	$(PYTHON) -m pytest -n $(TEST_JOBS) --dist loadgroup -m long --ignore tests/e2e/hostile --ignore tests/docker/engine --ignore tests/network $(ARGS)
 	@# floods take a whole processor
 	$(PYTHON) -m pytest tests/e2e/hostile $(ARGS)
@@ -46,10 +46,10 @@ test-simulation: setup ## Run the simulated networks
 test-e2e: setup-checks ## Run the tests against real node processes
 	$(PYTHON) -m pytest -n $(TEST_JOBS) --dist loadgroup tests/e2e $(ARGS)
 
-test-network: setup-checks ## Run the tests on a network that is parted, loses packets and ends processes; as root
+test-network: setup-checks ## Run the tests with partitions, packet loss and killed processes; as root
 	$(PYTHON) -m pytest tests/network --capture no $(ARGS)
 
-test-docker: ## Run the compose file on a Docker engine of its own, which builds all images; as root
+test-docker: ## Run the compose file on a private Docker engine, building all images; as root
 	@tools/setup.sh docker
 	$(PYTHON) -m pytest tests/docker/engine $(ARGS)
 
@@ -59,22 +59,22 @@ clients: ## Install the clients that docs/guide/wallets.md names, for their test
 soak-network: setup-checks ## Kill node processes at random moments under load; SECONDS=120
 	SOAK_SECONDS=$(or $(SECONDS),120) $(PYTHON) -m pytest tests/network/faults/test_kills.py --capture no $(ARGS)
 
-test-rotation: setup ## Let nodes change their shards under load, and account for every transaction; EPOCHS=10
+test-rotation: setup ## Rotate nodes between shards under load, and account for every transaction; EPOCHS=10
 	ROTATION_EPOCHS=$(or $(EPOCHS),10) $(PYTHON) -m pytest tests/e2e/test_rotation.py --capture no $(ARGS)
 
-floods: setup ## Flood a node with every kind of message there is; make test has one for each way in
+floods: setup ## Flood a node with every message type; make test covers one per entry point
 	FLOODS=all $(PYTHON) -m pytest tests/e2e/hostile/test_floods.py $(ARGS)
 
-conformance: setup ## Run the public test vectors and count; ARGS="SUITE ..." runs some suites
+conformance: setup ## Run the public test vectors and count the results; ARGS="SUITE ..." runs some suites
 	$(PYTHON) -m tests.conformance $(ARGS)
 
-differential: setup ## Random programs on both engines, which must agree; SECONDS=600 SEED=1
+differential: setup ## Run random programs on both engines, which must agree; SECONDS=600 SEED=1
 	$(PYTHON) -m tests.shard.fast.differential --seconds $(or $(SECONDS),600) --seed $(or $(SEED),1)
 
-fuzz: setup ## Ask every JSON-RPC method with made-up arguments; EXAMPLES=50 batches of each
+fuzz: setup ## Call every JSON-RPC method with random arguments; EXAMPLES=50 batches of each
 	FUZZ_EXAMPLES=$(or $(EXAMPLES),50) $(PYTHON) -m pytest -n $(TEST_JOBS) tests/node/rpc/fuzzing $(ARGS)
 
-check: setup-checks lint types imports source contracts ## Lint, types, who-imports-whom, contract artefacts
+check: setup-checks lint types imports source contracts ## Check lint, types, import layers and contract artefacts
 
 lint: setup
 	$(PYTHON) -m ruff check .
@@ -92,10 +92,10 @@ source: setup
 contracts: setup-checks
 	$(PYTHON) -m shard.contracts.build --check
 
-example: setup ## Run the swap across two shards; ARGS="--rpc URL" uses a network that runs
+example: setup ## Run the swap across two shards; ARGS="--rpc URL" uses a running network
 	$(PYTHON) docs/examples/swap/swap.py $(ARGS)
 
-bench: setup ## Run the benchmarks; ARGS="--help" tells which
+bench: setup ## Run the benchmarks; ARGS="--help" lists them
 	$(PYTHON) -m benchmarks $(ARGS)
 
 compiled: setup ## Compile the rules and the simulator with mypyc into build/compiled, for bench-compiled and seeds
@@ -104,29 +104,29 @@ compiled: setup ## Compile the rules and the simulator with mypyc into build/com
 bench-compiled: compiled ## Run the benchmark of simulated networks on compiled rules
 	$(ON_COMPILED) $(PYTHON) -m benchmarks simulation
 
-seeds: setup $(if $(COMPILED),compiled) ## Simulate networks drawn from SEEDS=1000 seeds on all cores; goes on where it stopped; COMPILED=1 ARGS="--help"
+seeds: setup $(if $(COMPILED),compiled) ## Simulate networks drawn from SEEDS=1000 seeds on all cores; resumes where it stopped; COMPILED=1 ARGS="--help"
 	$(if $(COMPILED),$(ON_COMPILED)) $(PYTHON) -m shardnet.simulator.seeds --seeds $(or $(SEEDS),1000) $(ARGS)
 
-mutations: setup ## Break rules on purpose and count the seeds until a simulated network notices
+mutations: setup ## Break rules on purpose and count the seeds until a simulation detects it
 	$(PYTHON) -m tests.simulation.mutations $(ARGS)
 
-receipts: setup ## Random cross-shard programs on the real EVM, with crashes; STEPS=10000 SEED=1
+receipts: setup ## Run random cross-shard programs on the real EVM, with crashes; STEPS=10000 SEED=1
 	$(PYTHON) -m tests.simulation.receipt_machine --steps $(or $(STEPS),10000) --seed $(or $(SEED),1)
 
-economy: setup ## Random stakes, rewards and slashings on real executors, and against a model; STEPS=10000 SEED=1
+economy: setup ## Run random stakes, rewards and slashings on real executors, and against a model; STEPS=10000 SEED=1
 	$(PYTHON) -m tests.simulation.economy_chain --steps $(or $(STEPS),10000) --seed $(or $(SEED),1)
 	$(PYTHON) -m tests.simulation.economy_machine --steps $(or $(STEPS),10000) --seed $(or $(SEED),1)
 
-receipts-broken: setup ## Break rules of receipts on purpose; what those programs find
+receipts-broken: setup ## Break receipt rules on purpose and show what make receipts detects
 	$(PYTHON) -m tests.simulation.receipt_mutations
 
-rpc-page: setup ## Write the table of JSON-RPC methods in docs/reference/json-rpc.md anew
+rpc-page: setup ## Regenerate the method tables in docs/reference/json-rpc.md
 	$(PYTHON) -m tools.rpc_page
 
-terminal-pictures: setup ## Draw what a terminal shows anew, for docs/images; starts a network on the usual ports
+terminal-pictures: setup ## Regenerate the terminal pictures in docs/images; starts a network on the default ports
 	$(PYTHON) tools/terminal_pictures.py
 
-screenshots: setup-checks ## Draw the explorer anew, for docs/images
+screenshots: setup-checks ## Regenerate the explorer screenshots in docs/images
 	$(PYTHON) -m tests.e2e.explorer.pictures
 
 lock: ## Rewrite the lock files from requirements*.in

@@ -72,7 +72,7 @@ def _measured(name: str, measure: Callable[[], list[Figure]]) -> list[Figure]:
     return figures
 
 
-def _of_network(names: Sequence[str]) -> list[Figure]:
+def _measure_on_network(names: Sequence[str]) -> list[Figure]:
     if not names:
         return []
     with tempfile.TemporaryDirectory(prefix="shardnet-bench-") as folder:
@@ -99,10 +99,10 @@ def _of_network(names: Sequence[str]) -> list[Figure]:
 @click.option("--json", "as_json", is_flag=True, help="Print JSON for programs.")
 def main(names: tuple[str, ...], shards: tuple[int, ...], share: tuple[str, ...], seconds: float, out: Path | None, as_json: bool) -> None:
     """Run the named benchmarks, or all, and print their figures."""
-    wanted = names or NAMES
-    figures = [figure for name in wanted if name in WITHOUT_NETWORK for figure in _measured(name, WITHOUT_NETWORK[name])]
-    figures += _of_network([name for name in wanted if name in MEASURES])
-    if MATRIX in wanted:
+    selected = names or NAMES
+    figures = [figure for name in selected if name in WITHOUT_NETWORK for figure in _measured(name, WITHOUT_NETWORK[name])]
+    figures += _measure_on_network([name for name in selected if name in MEASURES])
+    if MATRIX in selected:
         figures += _measured(MATRIX, lambda: measure_matrix(shards or SHARDS, share or SHARES, seconds))
     text = json.dumps([figure.as_json() for figure in figures], indent=2)
     if as_json:

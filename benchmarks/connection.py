@@ -15,7 +15,7 @@ class ConnectionFailed(Exception):
 
 
 @dataclass(frozen=True, slots=True)
-class Answer:
+class Response:
     """The status and body of an HTTP response."""
 
     status: int
@@ -25,33 +25,33 @@ class Answer:
 class RawConnection:
     """A keep-alive HTTP connection that posts raw bytes to one URL."""
 
-    def __init__(self, url: str, seconds_max: float = 60.0) -> None:
+    def __init__(self, url: str, timeout_seconds: float = 60.0) -> None:
         """Connect to `url`. Raise `OSError` if that fails."""
         parts = urlsplit(url)
         assert parts.hostname is not None, url
-        self._socket = socket.create_connection((parts.hostname, parts.port or 80), timeout=seconds_max)
+        self._socket = socket.create_connection((parts.hostname, parts.port or 80), timeout=timeout_seconds)
         self._socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self._head = f"POST {parts.path or '/'} HTTP/1.1\r\nHost: {parts.netloc}\r\nContent-Type: application/json\r\nContent-Length: "
 
-    def exchange(self, body: bytes) -> Answer:
+    def exchange(self, body: bytes) -> Response:
         """Send one request and return the response. Raise `ConnectionFailed` or `OSError` if none arrives."""
         self._socket.sendall(f"{self._head}{len(body)}\r\n\r\n".encode() + body)
         received = b""
         while (end := received.find(b"\r\n\r\n")) < 0:
             if len(received) > HEAD_BYTES_MAX:
-                raise ConnectionFailed(f"an answer begins with over {HEAD_BYTES_MAX} bytes of headers")
+                raise ConnectionFailed(f"a response begins with over {HEAD_BYTES_MAX} bytes of headers")
             received += self._read()
         head = received[:end].lower()
         try:
             status = int(head.split(b" ", 2)[1])
             length = int(head.partition(b"content-length:")[2].partition(b"\r\n")[0])
         except (ValueError, IndexError) as error:
-            raise ConnectionFailed("an answer has no length") from error
+            raise ConnectionFailed("a response has no length") from error
         parts, missing = [received[end + 4 :]], length - len(received) + end + 4
         while missing > 0:
             parts.append(self._read())
             missing -= len(parts[-1])
-        return Answer(status, b"".join(parts))
+        return Response(status, b"".join(parts))
 
     def close(self) -> None:
         self._socket.close()

@@ -17,14 +17,14 @@ import click
 import coincurve
 
 from benchmarks.cluster import BLOCK_SECONDS, CHAIN_ID_BASE, Cluster, wait_until
-from benchmarks.limits import Filling, Moment, bottleneck, costs_between, uses
+from benchmarks.limits import BlockContents, UsageSnapshot, bottleneck, costs_between, uses
 from benchmarks.load.fleet import Fleet, make_lanes
 from benchmarks.load.funding import fund
 from benchmarks.load.networks import target_of
 from benchmarks.load.receipts import read_receipts
 from benchmarks.load.run import index_places, sending
 from benchmarks.load.sending import Pace
-from benchmarks.load.watching import Seen, SeenBlock
+from benchmarks.load.watching import ObservedBlock, ShardObservations
 from benchmarks.load.workload import Action, Kind, Workload
 from benchmarks.statistics import Figure, percentile
 from primitives.dev_accounts import FAUCET_ACCOUNT
@@ -39,15 +39,15 @@ SECONDS = 20.0
 RAMP_SECONDS = 5.0
 """Warm-up time before counting starts, long enough for credits to arrive steadily."""
 SENDERS, BATCH, PACED_BATCH = 100, 50, 5
-WAITING_MAX = 3_000
+PENDING_MAX = 3_000
 """Maximum number of sent but unmined transactions per shard."""
 SIGNED_PER_SECOND = 1_500
 """Transfers signed in advance per shard and second of the run. The default gas limit fits 1,428 per block."""
 SETTLE_SECONDS = 20.0
 """Time allowed after the last rate-limited transfer for all credits to arrive."""
-DRAIN_SECONDS_MAX = 240.0
+DRAIN_TIMEOUT_SECONDS = 240.0
 """Time allowed after a measurement for the remaining transfers to complete."""
-CAPACITY_PERCENT_LEAST, PACED_PERCENT = 40, 70
+CAPACITY_PERCENT_MIN, PACED_PERCENT = 40, 70
 
 
 def cells(shards: Iterable[int], shares: Iterable[str]) -> list[tuple[int, str]]:
@@ -60,17 +60,17 @@ def percent_of(share: str, shards: int) -> int:
     return 100 * (shards - 1) // shards if share == UNIFORM else int(share)
 
 
-def fillings(shards: Sequence[Seen], crossing: Collection[str], begin: float, end: float) -> list[Filling]:
+def block_contents(shards: Sequence[ShardObservations], crossing: Collection[str], begin: float, end: float) -> list[BlockContents]:
     """Summarize the contents of each block that was seen between the times `begin` and `end`."""
-    return [_filling(block, crossing) for seen in shards for block in seen.blocks if begin <= block.at < end]
+    return [_contents_of(block, crossing) for seen in shards for block in seen.blocks if begin <= block.at < end]
 
 
-def _filling(block: SeenBlock, crossing: Collection[str]) -> Filling:
+def _contents_of(block: ObservedBlock, crossing: Collection[str]) -> BlockContents:
     sent = sum(name in crossing for name in block.ours)
-    return Filling(block.gas_used, len(block.ours) - sent, sent, len(block.others))
+    return BlockContents(block.gas_used, len(block.ours) - sent, sent, len(block.others))
 
 
-def crossing_times(shards: Sequence[Seen], deliveries: Mapping[str, str]) -> list[float]:
+def crossing_times(shards: Sequence[ShardObservations], deliveries: Mapping[str, str]) -> list[float]:
     """Return the seconds from inclusion to credit for each cross-shard transfer that has arrived."""
     included = {name: block.at for seen in shards for block in seen.blocks for name in block.ours}
     credited = {name: block.at for seen in shards for block in seen.blocks for name in block.others}
@@ -78,7 +78,7 @@ def crossing_times(shards: Sequence[Seen], deliveries: Mapping[str, str]) -> lis
 
 
 @contextmanager
-def _loading(cluster: Cluster, share: str, count: int, batch: int, pace: Pace) -> Iterator[tuple[Fleet, list[Seen], set[str]]]:
+def _loading(cluster: Cluster, share: str, count: int, batch: int, pace: Pace) -> Iterator[tuple[Fleet, list[ShardObservations], set[str]]]:
     """Send `count` transfers on each shard. Yield the fleet, each shard's observed blocks, and the cross-shard hashes."""
     percent = percent_of(share, cluster.shards)
     workload = Workload(Kind.TRANSFER, count * cluster.shards, cluster.shards, SENDERS, percent, CHAIN_ID_BASE, secrets.token_bytes(16))
@@ -101,16 +101,16 @@ def _loading(cluster: Cluster, share: str, count: int, batch: int, pace: Pace) -
 def _throughput(cluster: Cluster, share: str, seconds: float) -> tuple[float, str]:
     """Return the transfers per second under full load, and a description of the bottleneck."""
     count = int((seconds + RAMP_SECONDS) * SIGNED_PER_SECOND)
-    with _loading(cluster, share, count, BATCH, Pace(WAITING_MAX)) as (fleet, shards, crossing):
+    with _loading(cluster, share, count, BATCH, Pace(PENDING_MAX)) as (fleet, shards, crossing):
         time.sleep(RAMP_SECONDS)
-        before = Moment.now(cluster)
+        before = UsageSnapshot.now(cluster)
         time.sleep(seconds)
-        after = Moment.now(cluster)
+        after = UsageSnapshot.now(cluster)
         fleet.stop()
-    inside = fillings(shards, crossing, before.at, after.at)
+    inside = block_contents(shards, crossing, before.at, after.at)
     costs, parameters = costs_between(before, after, cluster.shards), Parameters(shard_count=cluster.shards)
     name, used = bottleneck(uses(inside, costs, parameters, os.cpu_count() or 1))
-    rate = sum(filling.local + filling.credited for filling in inside) / costs.seconds
+    rate = sum(contents.local + contents.credited for contents in inside) / costs.seconds
     return rate, f"{name} {used * 100:.0f} %; views lost: {costs.views_lost * 100:.0f} %"
 
 
@@ -122,13 +122,13 @@ def _drain(cluster: Cluster) -> None:
         entries = rpc.call("shard_getNetwork")["shards"]
         return not rpc.call("shard_getSupply")["inFlight"] and all(int(entry["pool"]["pending"], 16) == 0 for entry in entries)
 
-    wait_until(is_empty, DRAIN_SECONDS_MAX)
+    wait_until(is_empty, DRAIN_TIMEOUT_SECONDS)
 
 
 def _paced(cluster: Cluster, rate: float, seconds: float) -> list[Figure]:
     """Measure cross-shard latency while sending `rate` transfers per second, half of them to another shard."""
     count = int(rate * seconds / cluster.shards)
-    with _loading(cluster, "50", count, PACED_BATCH, Pace(WAITING_MAX, rate / cluster.shards)) as (fleet, shards, crossing):
+    with _loading(cluster, "50", count, PACED_BATCH, Pace(PENDING_MAX, rate / cluster.shards)) as (fleet, shards, crossing):
         end = time.monotonic() + seconds + SETTLE_SECONDS
         while sum(len(block.others) for seen in shards for block in seen.blocks) < len(crossing) and time.monotonic() < end:
             time.sleep(0.2)
@@ -136,10 +136,10 @@ def _paced(cluster: Cluster, rate: float, seconds: float) -> list[Figure]:
         times = [taken / BLOCK_SECONDS for taken in crossing_times(shards, read_receipts(shards).deliveries)]
     if not times:
         raise UserError(f"no transfer reached another shard within {seconds + SETTLE_SECONDS:g} s: stop other work, or raise --seconds")
-    told = f"inclusion to credit at {PACED_PERCENT} % of that, {rate:.0f}/s ({len(times)} of {len(crossing)} arrived)"
+    label = f"inclusion to credit at {PACED_PERCENT} % of that, {rate:.0f}/s ({len(times)} of {len(crossing)} arrived)"
     return [
-        Figure("cross-shard", f"{told}, p50", percentile(times, 0.5), "block times", 3.0),
-        Figure("cross-shard", f"{told}, p95", percentile(times, 0.95), "block times", 5.0),
+        Figure("cross-shard", f"{label}, p50", percentile(times, 0.5), "block times", 3.0),
+        Figure("cross-shard", f"{label}, p95", percentile(times, 0.95), "block times", 5.0),
     ]
 
 
@@ -161,5 +161,5 @@ def measure_matrix(shards: Sequence[int], shares: Sequence[str], seconds: float)
                     figures += _paced(cluster, rates[2, "50"] * PACED_PERCENT / 100, seconds)
     if rates.get((2, "0")) and (2, "50") in rates:
         ratio = rates[2, "50"] / rates[2, "0"] * 100
-        figures.append(Figure("cross-shard", "2 shards: half crossing, of local alone", ratio, "%", CAPACITY_PERCENT_LEAST, at_least=True))
+        figures.append(Figure("cross-shard", "2 shards: half crossing, of local alone", ratio, "%", CAPACITY_PERCENT_MIN, at_least=True))
     return figures

@@ -54,7 +54,7 @@ def _best(runs: int, work: Callable[[], object]) -> float:
     """Return the lowest CPU time, in seconds, of `runs` calls of `work`."""
     times = []
     for _ in range(runs):
-        began = time.process_time()
+        started = time.process_time()
         work()
-        times.append(time.process_time() - began)
+        times.append(time.process_time() - started)
     return min(times)

@@ -76,9 +76,9 @@ class Chain:
         candidates = [self._transfer() for _ in range(TRANSFERS)]
         self._blocks += 1
         context = BuildContext.of(make_reference(self.parameters), bytes(20), 0, self._blocks, 0, 1000 + self._blocks, {})
-        began = time.process_time()
+        started = time.process_time()
         built = self._executor.build(self._parent, context, tuple(candidates), 60_000)
-        taken = time.process_time() - began
+        taken = time.process_time() - started
         assert built is not None
         assert len(built.result.transaction_hashes) == TRANSFERS
         self._parent = built.result.hash
@@ -112,12 +112,12 @@ class Bench:
             self._height, 1000 + self._height, bytes(20), self.parameters.gas_limit, GWEI, b"\3" * 32, make_reference(self.parameters),
             lambda number: b"\4" * 32,
         )  # fmt: skip
-        began = time.process_time()
+        started = time.process_time()
         block = self._engine.begin(self._root, context)
         for receipt in receipts:
             block.deliver(receipt)
         done = block.finish()
-        taken = time.process_time() - began
+        taken = time.process_time() - started
         self._nodes.update(done.writes)
         self._root = done.state_root
         return taken

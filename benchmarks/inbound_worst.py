@@ -1,6 +1,7 @@
 """Measures the worst-case seconds per million gas, using deliberately slow programs delivered as cross-shard calls.
 
-The block's gas limit for inbound calls and the gas factors of precompiles are derived from it (docs/decisions/0009-call-receipts-priced-by-time.md).
+The block's gas limit for inbound calls and the gas factors of precompiles are derived from it.
+See docs/decisions/0009-call-receipts-priced-by-time.md.
 """
 
 from __future__ import annotations
@@ -106,29 +107,7 @@ def _operators() -> list[Program]:
     largest = push(2**256 - 1)
     programs = [
         Program(f"0x{opcode:02x} on nothing, POP", loop(bytes([opcode, POP])))
-        for opcode in (
-            0x30,
-            0x32,
-            0x33,
-            0x34,
-            0x36,
-            0x38,
-            0x3A,
-            0x3D,
-            0x41,
-            0x42,
-            0x43,
-            0x44,
-            0x45,
-            0x46,
-            0x47,
-            0x48,
-            0x4A,
-            0x58,
-            0x59,
-            0x5A,
-            0x5F,
-        )
+        for opcode in bytes.fromhex("30 32 33 34 36 38 3a 3d 41 42 43 44 45 46 47 48 4a 58 59 5a 5f")
     ]
     for opcode in (0x01, 0x02, 0x03, 0x04, 0x05, 0x06, 0x07, 0x0B, 0x10, 0x11, 0x12, 0x13, 0x14, 0x16, 0x17, 0x18, 0x1A, 0x1B, 0x1C, 0x1D):
         programs.append(Program(f"0x{opcode:02x} on large numbers", loop(bytes([0x81, opcode]), largest + largest)))
@@ -345,18 +324,18 @@ def with_callback(count: int, parameters: Parameters) -> tuple[list[CrossShardRe
     gas, sender = 21_000, b"\xb0" * 20
     alias, price, fee = alias_of(1, sender), 2 * gas * PRICE, 2 * gas * PRICE
     call = OUTBOX_CONTRACT.encode_call("sendWithCallback", 1, TARGET, gas, gas, sender, b"")
-    asking = [
+    requests = [
         CrossShardReceipt(1, 0, i, ReceiptKind.CALL, sender, OUTBOX, price + fee, 300_000, 600_000 * PRICE, sender, call)
         for i in range(count)
     ]
     results = []
     for i in range(count):
-        asked = CrossShardReceipt(
+        request = CrossShardReceipt(
             0, 1, 2 * i, ReceiptKind.CALL_WITH_CALLBACK, alias, TARGET, 0, gas, fee, sender, gas.to_bytes(CALLBACK_GAS_BYTES, "big")
         )
-        told = Outcome(asked.identity(parameters.receipt_form), True, b"\1" * parameters.callback_data_max)
-        results.append(CrossShardReceipt(1, 0, count + i, ReceiptKind.RESULT, OUTBOX, alias, 1, gas, 0, sender, told.encode()))
-    return asking, results
+        outcome = Outcome(request.identity(parameters.receipt_form), True, b"\1" * parameters.callback_data_max)
+        results.append(CrossShardReceipt(1, 0, count + i, ReceiptKind.RESULT, OUTBOX, alias, 1, gas, 0, sender, outcome.encode()))
+    return requests, results
 
 
 def deliver(
@@ -380,11 +359,11 @@ def deliver(
         root = done.state_root
     gc.collect()
     without_pushes.cache_clear()
-    began = time.process_time()
+    started = time.process_time()
     block = engine.begin(root, context)
     for receipt in receipts:
         block.deliver(receipt)
-    return block.finish().gas_used, time.process_time() - began
+    return block.finish().gas_used, time.process_time() - started
 
 
 def seconds_per_million(program: Program) -> float:
@@ -412,9 +391,9 @@ def measure_inbound_worst() -> list[Figure]:
     blocks += [(f"{len(small)} calls that do not run", small, {}), (f"{len(large)} unknown kinds with 4 KiB", large, {})]
     for name, receipts, contracts in blocks:
         figures.append(Figure("inbound-worst", f"a block: {name}", deliver(receipts, contracts, rules)[1], "s", BLOCK_SECONDS_MAX))
-    asking, results = with_callback(rules.inbound_call_gas_max // CREDIT_GAS, rules)
+    requests, results = with_callback(rules.inbound_call_gas_max // CREDIT_GAS, rules)
     for name, receipts, before in (
-        (f"{len(results)} results with 1 KiB", results, asking),
+        (f"{len(results)} results with 1 KiB", results, requests),
         (f"{len(results)} calls with a callback that do not run", filling(len(results), ReceiptKind.CALL_WITH_CALLBACK), ()),
     ):
         figures.append(Figure("inbound-worst", f"a block: {name}", deliver(receipts, {}, rules, before)[1], "s", BLOCK_SECONDS_MAX))

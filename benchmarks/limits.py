@@ -14,7 +14,7 @@ from shard.inbound import CREDIT_GAS
 
 
 @dataclass(frozen=True, slots=True)
-class Filling:
+class BlockContents:
     """The gas and transfer counts of one shard block."""
 
     gas_used: int
@@ -43,7 +43,7 @@ class Costs:
     """Fraction of all chains' views that ended without a block, because a proposal or votes came too late."""
 
 
-def uses(blocks: Sequence[Filling], costs: Costs, parameters: Parameters, cores: int) -> dict[str, float]:
+def uses(blocks: Sequence[BlockContents], costs: Costs, parameters: Parameters, cores: int) -> dict[str, float]:
     """Return the used fraction of each limit, by name. Per-shard limits refer to the busiest shard."""
     found = {
         "gas limit": max((b.gas_used for b in blocks), default=0) / parameters.gas_limit,
@@ -67,7 +67,7 @@ def _busy_seconds() -> float:
 
 
 @dataclass(slots=True)
-class Moment:
+class UsageSnapshot:
     """A snapshot of all nodes' metrics and of the machine's CPU time."""
 
     at: float
@@ -75,7 +75,7 @@ class Moment:
     scrapes: list[dict[tuple[str, str], float]]
 
     @classmethod
-    def now(cls, cluster: Cluster) -> Moment:
+    def now(cls, cluster: Cluster) -> UsageSnapshot:
         """Take a snapshot by scraping the metrics of every node."""
         return cls(time.monotonic(), _busy_seconds(), [cluster.metrics(node) for node in range(cluster.nodes)])
 
@@ -84,7 +84,7 @@ class Moment:
         return sum(value for scrape in self.scrapes for (found, of), value in scrape.items() if found == name and shard in (None, of))
 
 
-def costs_between(before: Moment, after: Moment, shards: int) -> Costs:
+def costs_between(before: UsageSnapshot, after: UsageSnapshot, shards: int) -> Costs:
     """Return the resources that a network used between two snapshots."""
 
     def grown(name: str, shard: str | None = None) -> float:

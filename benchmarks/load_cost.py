@@ -60,11 +60,11 @@ class Stopwatch:
         """Wrap `work` so that its CPU time is added up. Clock reads cost as much as a short call, so they are counted separately."""
 
         def run(*arguments: object) -> object:
-            began = time.process_time()
+            started = time.process_time()
             result = work(*arguments)
             ended = time.process_time()
             reading = time.process_time() - ended
-            self.seconds += ended - began - reading
+            self.seconds += ended - started - reading
             self.own_seconds += 3 * reading
             return result
 
@@ -100,11 +100,11 @@ class Chain:
         with ExitStack() as patches:
             for owner, name in MEASURING:
                 patches.enter_context(mock.patch.object(owner, name, watch.timed(getattr(owner, name))))
-            began = time.process_time()
+            started = time.process_time()
             built = executor.build(parent.hash, context, candidates, 60_000)
             assert built is not None
             executor.finalize(built.result.hash)
-            rest = time.process_time() - began - watch.seconds - watch.own_seconds
+            rest = time.process_time() - started - watch.seconds - watch.own_seconds
         # The store encoded the load record together with other data, so time its encoding separately.
         watch.timed(msgspec.msgpack.encode)(executor.store.load(built.result.hash))
         assert sum(one.status for one in executor.store.transactions(built.result.hash)) == len(candidates), "all succeed"

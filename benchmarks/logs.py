@@ -87,18 +87,18 @@ def make_chain(path: Path, blocks: int, hits: int) -> ShardReader:
 def _median(work: Callable[[], object]) -> float:
     taken = []
     for _ in range(RUNS):
-        began = time.monotonic()
+        started = time.monotonic()
         work()
-        taken.append(time.monotonic() - began)
+        taken.append(time.monotonic() - started)
     return percentile(taken, 0.5)
 
 
 def measure_logs() -> list[Figure]:
     """Time log queries over the whole chain and single receipt lookups, including JSON rendering."""
     with tempfile.TemporaryDirectory(prefix="shardnet-bench-") as folder:
-        began = time.monotonic()
+        started = time.monotonic()
         reader = make_chain(Path(folder) / "shard", BLOCKS, HITS)
-        built = time.monotonic() - began
+        built = time.monotonic() - started
         last = BLOCKS
         filters = {
             "one address": LogFilter(1, last, addresses=(TOKEN,)),
@@ -106,8 +106,8 @@ def measure_logs() -> list[Figure]:
             "one account's transfers": LogFilter(1, last, topics=((TOPIC,), (_account(77).rjust(32, b"\0"),))),
         }
 
-        def logs(wanted: LogFilter) -> None:
-            trio.run(render_logs, reader.logs(wanted, lambda: None))
+        def logs(log_filter: LogFilter) -> None:
+            trio.run(render_logs, reader.logs(log_filter, lambda: None))
 
         names = [keccak256(b"transaction %d" % height) for height in range(1, BLOCKS, BLOCKS // RECEIPTS)][:RECEIPTS]
 
@@ -118,8 +118,8 @@ def measure_logs() -> list[Figure]:
 
         assert len(reader.logs(filters["one address"], lambda: None)) == HITS
         figures = [
-            Figure(NAME, f"eth_getLogs over {BLOCKS:,} blocks, {name}", 1000 * _median(partial(logs, wanted)), "ms", LOGS_MS_MAX)
-            for name, wanted in filters.items()
+            Figure(NAME, f"eth_getLogs over {BLOCKS:,} blocks, {name}", 1000 * _median(partial(logs, log_filter)), "ms", LOGS_MS_MAX)
+            for name, log_filter in filters.items()
         ]
         figures.append(Figure(NAME, f"{RECEIPTS} receipts", 1000 * _median(receipts), "ms", RECEIPTS_MS_MAX))
         size = sum(file.stat().st_size for file in Path(folder).rglob("*") if file.is_file())

@@ -33,12 +33,12 @@ def measure_latency(cluster: Cluster) -> list[Figure]:
     sender, included, finalized = AccountSigner(rpc, 0, 0), [], []
     for _ in range(SAMPLES):
         time.sleep(rng.uniform(0.2, 1.2))
-        began = time.monotonic()
+        started = time.monotonic()
         sent = rpc.call("eth_sendRawTransaction", sender.sign(rng.randbytes(20), 1))
         included_at = wait_until(partial(rpc.call, "eth_getTransactionReceipt", sent))
         number = int(rpc.call("eth_getTransactionReceipt", sent)["blockNumber"], 16)
         finalized_at = wait_until(partial(_is_finalized, rpc, number))
-        included.append(included_at - began)
+        included.append(included_at - started)
         finalized.append(finalized_at - included_at)
     return [
         Figure("latency", "transfer until latest, p50", percentile(included, 0.5), "s", BLOCK_SECONDS + 0.6),
@@ -87,9 +87,9 @@ def measure_idle(cluster: Cluster) -> list[Figure]:
     """Measure the CPU and memory use of all processes of an idle network."""
     time.sleep(IDLE_BEFORE_SECONDS)
     processes = cluster.process_ids()
-    before, began = sum(map(_cpu_ticks, processes)), time.monotonic()
+    before, started = sum(map(_cpu_ticks, processes)), time.monotonic()
     time.sleep(IDLE_SECONDS)
-    used = (sum(map(_cpu_ticks, processes)) - before) / 100 / (time.monotonic() - began)
+    used = (sum(map(_cpu_ticks, processes)) - before) / 100 / (time.monotonic() - started)
     memory = sum(map(_pss_bytes, processes)) / 1e9
     return [
         Figure("idle", "processor, all processes, over 60 s", used * 100, "% of one core", 35.0),
@@ -112,11 +112,11 @@ def measure_throughput(cluster: Cluster) -> list[Figure]:
     rpc = cluster.rpc(0)
     sender = AccountSigner(rpc, 0, 2)
     signed = [sender.sign(b"\x99" * 20, 1) for _ in range(THROUGHPUT_TRANSACTIONS)]
-    began, last = time.monotonic(), None
+    started, last = time.monotonic(), None
     for first in range(0, len(signed), BATCH):
         last = rpc.batch([("eth_sendRawTransaction", [raw]) for raw in signed[first : first + BATCH]])[-1]
-    accepted = time.monotonic() - began
-    mined = wait_until(partial(rpc.call, "eth_getTransactionReceipt", last)) - began
+    accepted = time.monotonic() - started
+    mined = wait_until(partial(rpc.call, "eth_getTransactionReceipt", last)) - started
     return [
         Figure("throughput", "transfers accepted", len(signed) / accepted, "1/s"),
         Figure("throughput", "transfers in blocks", len(signed) / mined, "1/s"),

@@ -23,7 +23,7 @@ CREATED_AT = 10_000
 """Creator's nonce from which the address of the genesis contract is derived."""
 SOURCE, TARGET = 0, 1
 EPOCH_LENGTH = 10
-SECONDS_MAX = 1800.0
+TIMEOUT_SECONDS = 1800.0
 REQUEST_GAS = 2_000_000
 
 
@@ -49,7 +49,7 @@ def measure_moving(slots: int = SLOTS, nodes: int = NODES) -> list[Figure]:
 def _send(cluster: Cluster, shard: int, value: int, data: bytes) -> dict[str, object]:
     rpc = cluster.rpc(shard)
     name = rpc.call("eth_sendRawTransaction", AccountSigner(rpc, shard, 0).sign(MOVER, value, data, REQUEST_GAS))
-    wait_until(lambda: rpc.call("eth_getTransactionReceipt", name), SECONDS_MAX)
+    wait_until(lambda: rpc.call("eth_getTransactionReceipt", name), TIMEOUT_SECONDS)
     receipt: dict[str, object] = rpc.call("eth_getTransactionReceipt", name)
     assert receipt["status"] == "0x1", "Mover takes it"
     return receipt
@@ -59,8 +59,8 @@ def _move(cluster: Cluster, contract: bytes, slots: int) -> list[Figure]:
     _send(cluster, TARGET, 0, MOVER_CONTRACT.encode_call("invite", contract, SOURCE, b"\0" + CREATED_AT.to_bytes(8, "big")))
     requested = _send(cluster, SOURCE, 10**18, MOVER_CONTRACT.encode_call("request", [contract], [], TARGET))
     move_id = requested["logs"][-1]["topics"][1]  # type: ignore[index]
-    client = Client(cluster.url(0, SOURCE), SECONDS_MAX)
-    steps = ContractMove(client, TEST_ACCOUNTS[0].key, SECONDS_MAX).follow(move_id, "")
+    client = Client(cluster.url(0, SOURCE), TIMEOUT_SECONDS)
+    steps = ContractMove(client, TEST_ACCOUNTS[0].key, TIMEOUT_SECONDS).follow(move_id, "")
     times = {step.name: step.details.get("timestamp") for step in steps}
     client.close()
     closed, opened = times["closed"], times["opened"]

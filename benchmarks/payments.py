@@ -38,10 +38,10 @@ def measure_payments(payments: int = PAYMENTS) -> list[Figure]:
         thread = threading.Thread(target=server.serve_forever)
         thread.start()
         try:
-            began, processor = time.monotonic(), time.process_time()
+            started, processor = time.monotonic(), time.process_time()
             for _ in parties[0].pay(terms.id, 1, payments):
                 pass
-            seconds, processor = time.monotonic() - began, time.process_time() - processor
+            seconds, processor = time.monotonic() - started, time.process_time() - processor
             assert parties[1].store.channel(terms.id).newest(0).total == payments, "all have arrived"
         finally:
             server.shutdown()

@@ -26,7 +26,7 @@ from shardnet.client.rpc import Client
 SHARDS, EPOCH_LENGTH = 4, 10
 TRANSACTIONS = 576
 """Transactions per burst. Three quarters cross shards, and the outbox accepts at most 434 such messages per block."""
-SECONDS_MAX = 300.0
+TIMEOUT_SECONDS = 300.0
 OWNER = coincurve.PrivateKey(bytes.fromhex(FAUCET_ACCOUNT.key.removeprefix("0x")))
 
 
@@ -47,21 +47,21 @@ def measure_placement() -> list[Figure]:
         cluster = Cluster.make(Path(folder), SHARDS, options=("--epoch-length", str(EPOCH_LENGTH)))
         with cluster.running():
             target = running_network(cluster.url(0, HOME), CHAIN_ID_BASE, SHARDS)
-            with closing(Client(target.url(HOME), SECONDS_MAX)) as home, closing(Client(target.url(AWAY), SECONDS_MAX)) as away:
+            with closing(Client(target.url(HOME), TIMEOUT_SECONDS)) as home, closing(Client(target.url(AWAY), TIMEOUT_SECONDS)) as away:
                 stage, _ = set_up(target, [home, away], OWNER)
                 before = _burst(stage, home, away)
-                with closing(Client(cluster.url(0, HOME), SECONDS_MAX)) as node:
-                    began = time.monotonic()
+                with closing(Client(cluster.url(0, HOME), TIMEOUT_SECONDS)) as node:
+                    started = time.monotonic()
                     moves = node.call("shard_advisePlacement")["moves"]
-                    advice_ms = 1000 * (time.monotonic() - began)
-                    promised = _apply_first(node, moves)
+                    advice_ms = 1000 * (time.monotonic() - started)
+                    predicted = _apply_first(node, moves)
                 after = _burst(stage, home, away)
     return [
         Figure("placement", "most swaps from another shard in a block", before.delivered_max, "swaps"),
         Figure("placement", "time for advice", advice_ms, "ms", 250.0),
         Figure("placement", "crossing before the move", before.crossing_percent, "%"),
         Figure("placement", "crossing after the move", after.crossing_percent, "%"),
-        Figure("placement", "its distance from the advice", abs(after.crossing_percent - promised), "points", 5.0),
+        Figure("placement", "its distance from the advice", abs(after.crossing_percent - predicted), "points", 5.0),
         Figure("placement", f"{TRANSACTIONS} transactions before the move", before.blocks, "blocks"),
         Figure("placement", "the same after the move", after.blocks, "blocks", 2 * before.blocks // 3),
     ]
@@ -73,7 +73,7 @@ def _apply_first(node: Client, moves: list[Any]) -> float:
         raise UserError("the node advises no move for this load: run the benchmark again on an idle machine")
     move = moves[0]
     group = [end["address"] for end in move["contracts"]]
-    list(ContractMove(node, FAUCET_ACCOUNT.key, SECONDS_MAX).steps(group, int(move["target"], 16), []))
+    list(ContractMove(node, FAUCET_ACCOUNT.key, TIMEOUT_SECONDS).steps(group, int(move["target"], 16), []))
     return 100 * int(move["after"]["crossing"], 16) / int(move["after"]["transactions"], 16)
 
 
@@ -81,10 +81,10 @@ def _burst(stage: Stage, home: Client, away: Client) -> Burst:
     first, first_away = (int(client.call("eth_blockNumber"), 16) + 1 for client in (home, away))
     send_burst(Profile.DEFI, stage, Account(home, CHAIN_ID_BASE, OWNER), TRANSACTIONS)
     sent = _heights(home, first, OUTBOX, OUTBOX_CONTRACT.topics["Sent"])
-    deadline = time.monotonic() + SECONDS_MAX
+    deadline = time.monotonic() + TIMEOUT_SECONDS
     while len(answered := _heights(home, first, stage.orders)) < len(sent):
         if time.monotonic() > deadline:
-            raise UserError(f"orders have no answer after {SECONDS_MAX:g} s: run the benchmark again on an idle machine")
+            raise UserError(f"orders have no answer after {TIMEOUT_SECONDS:g} s: run the benchmark again on an idle machine")
         time.sleep(POLL_SECONDS)
     local = _heights(home, first, stage.pool_home) + _heights(home, first, stage.pool_away)
     delivered = _heights(away, first_away, stage.pool_away)
@@ -98,5 +98,5 @@ def _heights(client: Client, first: int, contract: bytes, *topics: bytes) -> lis
     last = int(client.call("eth_blockNumber"), 16)
     if last < first:
         return []
-    wanted = {"address": "0x" + contract.hex(), "topics": ["0x" + topic.hex() for topic in topics], "fromBlock": hex(first)}
-    return [int(log["blockNumber"], 16) for log in client.call("eth_getLogs", wanted)]
+    log_filter = {"address": "0x" + contract.hex(), "topics": ["0x" + topic.hex() for topic in topics], "fromBlock": hex(first)}
+    return [int(log["blockNumber"], 16) for log in client.call("eth_getLogs", log_filter)]

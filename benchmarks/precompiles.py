@@ -81,8 +81,8 @@ def _library_call(number: int, data: bytes) -> Callable[[], bytes]:
 
 def _seconds(call: Callable[[], bytes]) -> float:
     """Return the average CPU seconds of one call."""
-    count, began = 0, time.process_time()
-    while (taken := time.process_time() - began) < SECONDS_MIN:
+    count, started = 0, time.process_time()
+    while (taken := time.process_time() - started) < SECONDS_MIN:
         call()
         count += 1
     return taken / count

@@ -68,9 +68,9 @@ def seconds_to_judge(program: Program, gas: int) -> float | None:
     witness = encode_witness(parent.encode(), reader.found)
     gc.collect()
     without_pushes.cache_clear()
-    began = time.process_time()
+    started = time.process_time()
     replay(CHAIN_ID, gas, before, block, witness)
-    return time.process_time() - began
+    return time.process_time() - started
 
 
 def measure_replay_worst() -> list[Figure]:

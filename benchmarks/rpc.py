@@ -57,10 +57,10 @@ def measure_rpc(cluster: Cluster) -> list[Figure]:
 
 def _rate(port: int, request: bytes, calls: int) -> float:
     connection = RawConnection(f"http://127.0.0.1:{port}")
-    answer = connection.exchange(request).body
-    assert b'"error"' not in answer, answer[:200]
-    began, count = time.monotonic(), 0
-    while (took := time.monotonic() - began) < RATE_SECONDS:
+    response = connection.exchange(request).body
+    assert b'"error"' not in response, response[:200]
+    started, count = time.monotonic(), 0
+    while (took := time.monotonic() - started) < RATE_SECONDS:
         connection.exchange(request)
         count += calls
     return count / took
@@ -112,11 +112,11 @@ def _transfers(rng: random.Random, rpc: ShardClient, sender: AccountSigner) -> l
     times = []
     for _ in range(PAIR_TRANSFERS):
         time.sleep(rng.uniform(0.2, 1.2))
-        began = time.monotonic()
+        started = time.monotonic()
         sent = rpc.call("eth_sendRawTransaction", sender.sign(rng.randbytes(20), 1))
         wait_until(partial(rpc.call, "eth_getTransactionReceipt", sent))
         number = int(rpc.call("eth_getTransactionReceipt", sent)["blockNumber"], 16)
-        times.append(wait_until(partial(_is_finalized, rpc, number)) - began)
+        times.append(wait_until(partial(_is_finalized, rpc, number)) - started)
     return times
 
 

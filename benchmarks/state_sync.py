@@ -24,12 +24,12 @@ from shardnet.cluster.layout import Layout
 ACCOUNTS = 1_000_000
 ACCOUNTS_PER_TRANSACTION = 25
 """Accounts created per transaction. Few enough to stay far below a transaction's time limit, even at a million accounts."""
-ACCOUNTS_PER_WORD = 10_000
+ACCOUNTS_PER_REPORT = 10_000
 """Number of accounts created between progress messages."""
 GAS_PER_ACCOUNT = 37_500
-UNDER_WAY_MAX = 512
+PENDING_MAX = 512
 """Maximum number of sent but unmined transactions."""
-JOIN_SECONDS_MAX = 1200.0
+JOIN_TIMEOUT_SECONDS = 1200.0
 POLL_SECONDS = 0.5
 SPAWNER = bytes.fromhex("5f356020358101905b805f525f5f5f5f600160205f205ff15060010180821160085700")
 """Contract code that sends 1 wei to each of n new accounts. Its arguments are a start number and n."""
@@ -44,19 +44,19 @@ def measure_state_sync(accounts: int = ACCOUNTS) -> list[Figure]:
             spawner = _Spawner(rpc)
             while spawner.made < accounts:
                 spawner.spawn()
-                if spawner.made % ACCOUNTS_PER_WORD == 0:
+                if spawner.made % ACCOUNTS_PER_REPORT == 0:
                     click.echo(f"\r  {spawner.made:,} accounts", nl=False, err=True)
             spawner.settle()
             click.echo(err=True)
             size = sum(file.stat().st_size for file in (cluster.folder / "node-0" / "shard-0").iterdir())
             with _observer(cluster, Path(folder) / "observer") as port:
-                began, before = time.monotonic(), int(rpc.call("eth_blockNumber"), 16)
+                started, before = time.monotonic(), int(rpc.call("eth_blockNumber"), 16)
                 while not _is_ready(port):
-                    if time.monotonic() - began > JOIN_SECONDS_MAX:
-                        raise UserError(f"the observer has not caught up in {JOIN_SECONDS_MAX:g} s: see that the machine is not busy")
+                    if time.monotonic() - started > JOIN_TIMEOUT_SECONDS:
+                        raise UserError(f"the observer has not caught up in {JOIN_TIMEOUT_SECONDS:g} s: check that the machine is not busy")
                     spawner.spawn()
                     time.sleep(POLL_SECONDS)
-                seconds = time.monotonic() - began
+                seconds = time.monotonic() - started
             blocks = int(rpc.call("eth_blockNumber"), 16) - before
     return [
         Figure("state-sync", f"observer of {spawner.made:,} accounts, until ready", seconds, "s", 300.0),
@@ -86,11 +86,11 @@ class _Spawner:
         raw = self._sender.sign(self._address, ACCOUNTS_PER_TRANSACTION, data, GAS_PER_ACCOUNT * ACCOUNTS_PER_TRANSACTION)
         self._open.append(self._rpc.call("eth_sendRawTransaction", raw))
         self.made += ACCOUNTS_PER_TRANSACTION
-        self.settle(UNDER_WAY_MAX)
+        self.settle(PENDING_MAX)
 
-    def settle(self, under_way: int = 0) -> None:
+    def settle(self, pending_max: int = 0) -> None:
         """Wait until at most `pending_max` transactions are unmined."""
-        while len(self._open) > under_way:
+        while len(self._open) > pending_max:
             oldest = self._open.pop(0)
             wait_until(lambda: self._rpc.call("eth_getTransactionReceipt", oldest))  # noqa: B023
             receipt = self._rpc.call("eth_getTransactionReceipt", oldest)
@@ -117,7 +117,7 @@ def _observer(cluster: Cluster, folder: Path) -> Iterator[int]:
 
 def _is_ready(port: int) -> bool:
     try:
-        with urllib.request.urlopen(f"http://127.0.0.1:{port}/ready", timeout=5) as answer:
-            return bool(answer.status == 200)
+        with urllib.request.urlopen(f"http://127.0.0.1:{port}/ready", timeout=5) as response:
+            return bool(response.status == 200)
     except (URLError, OSError):
         return False

@@ -71,9 +71,9 @@ def seconds_of(code: bytes, config: TraceConfig) -> float:
     items = [(_transaction(parameters), SENDER)]
     taken = []
     for _ in range(RUNS):
-        began = time.process_time()
+        started = time.process_time()
         (trace,) = engine.trace_block(genesis.state_root, context, items, range(1), config, lambda: None)
-        taken.append(time.process_time() - began)
+        taken.append(time.process_time() - started)
         assert b'"error"' not in trace, "every frame runs as it should"
         assert b'"failed":true' not in trace, "it runs as it should"
     return min(taken)

@@ -8,7 +8,7 @@ if ! command -v npm >/dev/null; then
     exit 0
 fi
 read -ra install < <(grep -m 1 '^npm install --no-save ' docs/guide/wallets.md)
-# for the tests of bridges, in the version of cast
+# The bridge tests need anvil, in the same version as cast.
 install+=("$(printf '%s\n' "${install[@]}" | sed -n 's|^@foundry-rs/cast|@foundry-rs/anvil|p')")
 "${install[@]}" --no-audit --no-fund --loglevel error
 npm install --prefix docs/wallets/hardhat --no-package-lock --no-audit --no-fund --loglevel error

@@ -47,7 +47,7 @@ def _others() -> Iterator[SimulationReport]:
         yield broken
 
 
-def _told(report: SimulationReport) -> list[object]:
+def _summary(report: SimulationReport) -> list[object]:
     return [report.replay, report.digest, report.blocks, report.violations, report.simulated_seconds]
 
 
@@ -61,7 +61,7 @@ def main(folder: str, suffix: str) -> None:
     started = time.process_time()
     timed = [run_drawn(seed, views=_TIMED_VIEWS) for seed in _TIMED_SEEDS]
     seconds = time.process_time() - started
-    print(json.dumps({"seconds": seconds, "runs": [_told(report) for report in (*timed, *_others())]}))
+    print(json.dumps({"seconds": seconds, "runs": [_summary(report) for report in (*timed, *_others())]}))
 
 
 if __name__ == "__main__":

@@ -75,8 +75,8 @@ def _runs(folder: Path, suffix: str) -> tuple[list[Any], float]:
     command = [sys.executable, str(ROOT / "tools" / "compared.py"), str(folder), suffix]
     environment = {**os.environ, "PYTHONPATH": str(folder)}
     done = subprocess.run(command, cwd=folder, env=environment, check=True, stdout=subprocess.PIPE, text=True)
-    told = json.loads(done.stdout)
-    return told["runs"], told["seconds"]
+    output = json.loads(done.stdout)
+    return output["runs"], output["seconds"]
 
 
 def _build(folder: Path) -> None:
@@ -97,7 +97,7 @@ def main() -> None:
     """Compile the rules and the simulator, and compare some runs."""
     made_from, new = stamp(ROOT), TARGET.with_suffix(".new")
     if (TARGET / STAMP).exists() and (TARGET / STAMP).read_text() == made_from:
-        click.echo(f"{TARGET} is of these sources")
+        click.echo(f"{TARGET} is up to date")
         return
     if new.exists():
         shutil.rmtree(new)
@@ -106,13 +106,13 @@ def main() -> None:
     (plain, slow), (compiled, quick) = _runs(ROOT, ".py"), _runs(new, ".so")
     for one, other in zip(plain, compiled, strict=True):
         if one != other:
-            raise click.ClickException(f"the compiled rules are not the rules: {other}, not {one}")
+            raise click.ClickException(f"the compiled code gives a different result: {other} instead of {one}")
     (new / STAMP).write_text(made_from)
     if TARGET.exists():
         shutil.rmtree(TARGET)
     new.rename(TARGET)
     click.echo(
-        f"{len(plain)} runs came to the same; seconds for three: {slow:.1f} as they are, {quick:.1f} compiled ({slow / quick:.2f} x)"
+        f"{len(plain)} runs gave identical results; seconds for three: {slow:.1f} interpreted, {quick:.1f} compiled ({slow / quick:.2f} x)"
     )
 
 

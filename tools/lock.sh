@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Rewrites the lock files from the requirements*.in files. Run it by hand (`make lock`) when a pin has to move.
-# The lock files hold names, versions and hashes only: where packages come from is the reader's own choice.
+# The lock files hold names, versions and hashes only: users choose their own package index.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 if [ ! -x .venv-lock/bin/pip-compile ]; then

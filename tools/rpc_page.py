@@ -19,7 +19,7 @@ FAMILIES = {
     "Otterscan": ("ots", "erigon"),
 }
 """The title of each method table, with the method name prefixes that belong in it."""
-USUAL = frozenset(
+STANDARD = frozenset(
     """
     eth_blockNumber eth_chainId eth_createAccessList eth_feeHistory eth_gasPrice eth_getBalance eth_getBlockByHash eth_getBlockByNumber
     eth_getBlockReceipts eth_getBlockTransactionCountByHash eth_getBlockTransactionCountByNumber eth_getCode eth_getFilterLogs eth_getProof
@@ -33,7 +33,7 @@ USUAL = frozenset(
     """.split()
 )
 """Methods that behave as in geth, so the page only lists their names."""
-USUAL_CONTROLS = frozenset(
+STANDARD_CONTROLS = frozenset(
     """
     dev_autoImpersonateAccount dev_dropTransaction dev_dumpState dev_getAutomine dev_getIntervalMining dev_impersonateAccount dev_mine
     dev_reset dev_revert dev_setBalance dev_setCode dev_setCoinbase dev_setNextBlockBaseFeePerGas dev_setPrevRandao dev_setStorageAt
@@ -58,9 +58,9 @@ def _rows(names: list[str], sections: set[str]) -> Iterator[str]:
     calls: dict[str, list[str]] = {}
     for name in names:
         aliases = ", ".join(f"`{alias}`" for alias, meant in sorted(ALIASES.items()) if meant == name)
-        told = summary(name, SHARD[name]) + (f" Also {aliases}." if aliases else "")
-        calls.setdefault(told, []).append(_call(name, sections))
-    yield from (f"|{', '.join(same)}|{told}|" for told, same in calls.items())
+        text = summary(name, SHARD[name]) + (f" Also {aliases}." if aliases else "")
+        calls.setdefault(text, []).append(_call(name, sections))
+    yield from (f"|{', '.join(same)}|{text}|" for text, same in calls.items())
 
 
 def _list(title: str, names: list[str]) -> str:
@@ -68,10 +68,10 @@ def _list(title: str, names: list[str]) -> str:
 
 
 def _tables(sections: set[str]) -> Iterator[str]:
-    yield _list("As in geth", sorted(USUAL))
-    aliases = [alias for alias, known in ALIASES.items() if known in USUAL_CONTROLS]
-    yield _list("As in anvil and hardhat, on development networks", sorted([*USUAL_CONTROLS, *aliases]))
-    names = sorted(name for name in SHARD if name not in ALIASES and name not in USUAL | USUAL_CONTROLS)
+    yield _list("As in geth", sorted(STANDARD))
+    aliases = [alias for alias, known in ALIASES.items() if known in STANDARD_CONTROLS]
+    yield _list("As in anvil and hardhat, on development networks", sorted([*STANDARD_CONTROLS, *aliases]))
+    names = sorted(name for name in SHARD if name not in ALIASES and name not in STANDARD | STANDARD_CONTROLS)
     groups = {title: [name for name in names if name not in DEVELOPMENT and _family(name) in of] for title, of in FAMILIES.items()}
     groups["Development networks"] = [name for name in names if name in DEVELOPMENT]
     for title, members in groups.items():

@@ -1,13 +1,13 @@
 #!/usr/bin/env bash
-# Makes .venv, from which everything else runs. A second run with unchanged lock files returns at once.
+# Creates .venv, from which everything else runs. A second run with unchanged lock files returns at once.
 #
-#   tools/setup.sh          what the daemon, the tests and the checks need from Python
+#   tools/setup.sh          the Python packages for the daemon, the tests and the checks
 #   tools/setup.sh checks   also the contract compiler (.venv-vyper), docker-compose and Chromium, for make check and make test
-#   tools/setup.sh docker   also a Docker engine and what builds images without a registry, for make test-docker as root
+#   tools/setup.sh docker   also a Docker engine and tools to build images without a registry, for make test-docker as root
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-# make hands on a SECONDS of its own
+# Reset the timer, because make may pass in its own SECONDS variable.
 SECONDS=0
 mode=${1:-base}
 python=${PYTHON:-python3.11}
@@ -15,21 +15,21 @@ log=.venv-setup.log
 
 say() { printf 'setup: %s\n' "$*"; }
 
-# Only one setup at a time: make targets may be started side by side.
+# Only one setup at a time: make targets may run in parallel.
 exec 9>.venv-setup.lock
 flock 9
 
-# The part of pyproject.toml that the installed package depends on.
+# Print the part of pyproject.toml that the installed package depends on.
 packaging() { sed -n '1,/^# ---/p' pyproject.toml; }
 
 key_of() { { cat "$@"; packaging; "$python" -VV; pwd -P; } | sha256sum | cut -d' ' -f1; }
 
 is_fresh() { [ -f "$1" ] && [ "$(cat "$1")" = "$2" ]; }
 
-# Every five seconds, the newest line of what a command prints.
+# Show the latest line of a command's output every five seconds.
 show_progress() {
     local line newest="" next=$((SECONDS + 5))
-    # a status above 128 means that nothing came for a second
+    # A status above 128 means that the read timed out.
     while read -r -t 1 line || [ $? -gt 128 ]; do
         newest=${line:-$newest}
         [ "$SECONDS" -ge "$next" ] || continue
@@ -46,7 +46,7 @@ run() {
     fi
 }
 
-# The Debian packages that are missing for what "$mode" needs, one a line.
+# Print the missing Debian packages that "$mode" needs, one per line.
 missing_packages() {
     command -v "$python" >/dev/null || { printf '%s\n' python3.11 python3.11-venv python3.11-dev gcc libc6-dev libgmp-dev; return; }
     command -v gcc >/dev/null || echo gcc
@@ -58,14 +58,14 @@ missing_packages() {
     # fastecdsa, which libp2p needs, exists as source only and is built against GMP.
     echo '#include <gmp.h>' | gcc -E - >/dev/null 2>&1 || echo libgmp-dev
     [ "$mode" = base ] || command -v docker-compose >/dev/null || echo docker-compose
-    # With which networks of namespaces are made.
+    # The network tests create namespaces with it.
     [ "$mode" = base ] || command -v ip >/dev/null || echo iproute2
     if [ "$mode" = docker ] && [ "$(id -u)" = 0 ]; then
         command -v dockerd >/dev/null || echo docker.io
         command -v mmdebstrap >/dev/null || echo mmdebstrap
         command -v iptables >/dev/null || echo iptables
     fi
-    # In which the explorer is tested.
+    # The explorer tests run in it.
     [ "$mode" = base ] || [ "$mode" = docker ] || command -v chromium >/dev/null || echo chromium
 }
 

@@ -18,8 +18,8 @@ from primitives.errors import UserError
 from shardnet.client.rpc import Client, Unreachable
 
 PACKAGE = "@foundry-rs/anvil"
-START_SECONDS_MAX = 60.0
-STOP_SECONDS_MAX = 10.0
+START_TIMEOUT_SECONDS = 60.0
+STOP_TIMEOUT_SECONDS = 10.0
 POLL_SECONDS = 0.1
 
 
@@ -61,7 +61,7 @@ def running_anvil(program: str, chain_id: int, block_seconds: float, gas_limit: 
 
 
 def _wait_ready(process: subprocess.Popen[bytes], url: str, log: Path) -> None:
-    deadline = time.monotonic() + START_SECONDS_MAX
+    deadline = time.monotonic() + START_TIMEOUT_SECONDS
     while True:
         client = Client(url)
         try:
@@ -69,8 +69,8 @@ def _wait_ready(process: subprocess.Popen[bytes], url: str, log: Path) -> None:
             return
         except Unreachable as error:
             if process.poll() is not None or time.monotonic() > deadline:
-                told = log.read_text(errors="replace").strip().splitlines() or ["it printed nothing"]
-                raise UserError(f"anvil does not start: {told[-1]}") from error
+                lines = log.read_text(errors="replace").strip().splitlines() or ["it printed nothing"]
+                raise UserError(f"anvil does not start: {lines[-1]}") from error
         finally:
             client.close()
         time.sleep(POLL_SECONDS)
@@ -81,7 +81,7 @@ def _stop(process: subprocess.Popen[bytes]) -> None:
     for number in (signal.SIGTERM, signal.SIGKILL):
         try:
             os.killpg(process.pid, number)
-            process.wait(STOP_SECONDS_MAX)
+            process.wait(STOP_TIMEOUT_SECONDS)
         except ProcessLookupError:
             break
         except subprocess.TimeoutExpired:

@@ -63,7 +63,7 @@ class Percent(click.ParamType[int]):
     epilog="Example: shardnet bench load --kind mix --shards 2 --cross 10%   (or: shardnet bench load --against anvil)",
     context_settings=CONTEXT_SETTINGS,
 )
-@click.option("--kind", type=click.Choice([kind.value for kind in Kind]), default="transfer", show_default=True, help="What is sent.")
+@click.option("--kind", type=click.Choice([kind.value for kind in Kind]), default="transfer", show_default=True, help="Transaction type.")
 @click.option(
     "--profile",
     type=click.Choice([*(profile.value for profile in Profile), *OF_CONTRACTS]),
@@ -82,7 +82,12 @@ class Percent(click.ParamType[int]):
 @click.option("--shards", type=click.IntRange(1, SHARDS_MAX), show_default="1, or 2 with --cross", help="Shards that are loaded.")
 @click.option("--cross", type=Percent(), default="0%", show_default=True, help="Share of the transactions that go to another shard.")
 @click.option(
-    "--block-time", type=click.FloatRange(0.1, 600), default=1.0, show_default=True, metavar="SECONDS", help="Of the fresh network."
+    "--block-time",
+    type=click.FloatRange(0.1, 600),
+    default=1.0,
+    show_default=True,
+    metavar="SECONDS",
+    help="Block time of the fresh network.",
 )
 @click.option("--gas-limit", type=int, default=1_000_000_000, show_default=True, help="Gas limit of a block of the fresh network.")
 @click.option(
@@ -107,7 +112,7 @@ class Percent(click.ParamType[int]):
     help="Account that pays the senders: faucet, the number of a test account, or a secret key.",
 )
 @click.option("--against", type=click.Choice(["anvil"]), help="Send the same transactions to a fresh network and a fresh anvil in turn.")
-@click.option("--pairs", type=click.IntRange(1, PAIRS_MAX), default=3, show_default=True, help="Number of such pairs.")
+@click.option("--pairs", type=click.IntRange(1, PAIRS_MAX), default=3, show_default=True, help="With --against: number of pairs of runs.")
 @as_json
 @click.pass_context
 def load(context: click.Context, /, as_json: bool, **values: Any) -> None:
@@ -130,9 +135,11 @@ def load(context: click.Context, /, as_json: bool, **values: Any) -> None:
 def _play(values: Mapping[str, Any], given: Collection[str], *, as_json: bool) -> None:
     """Send the load that --profile names to a running network."""
     if values["rpc"] is None:
-        raise InvalidConfig("--profile", "this is a load to look at: start a network with shardnet up, and name its address with --rpc")
+        raise InvalidConfig(
+            "--profile", "a profile needs a running network: start a network with shardnet up, and name its address with --rpc"
+        )
     for name in sorted(set(given) - PROFILE_OPTIONS):
-        raise InvalidConfig(flag(name), "a profile has its own: leave it out, or leave out --profile")
+        raise InvalidConfig(flag(name), "a profile sets this itself: leave it out, or leave out --profile")
     transactions = values["transactions"] if "transactions" in given else PROFILE_TRANSACTIONS
     target = running_network(values["rpc"], values["chain_id"], 1)
     if values["profile"] in OF_CONTRACTS:
@@ -141,7 +148,7 @@ def _play(values: Mapping[str, Any], given: Collection[str], *, as_json: bool) -
     target = running_network(values["rpc"], values["chain_id"], 2) if target.is_shardnet else target
     payer = coincurve.PrivateKey(bytes.fromhex(values["payer"].removeprefix("0x")))
     with Display.showing(transactions) as display:
-        play(Profile(values["profile"]), target, payer, transactions, values["rate"] or PER_SECOND, partial(display.tell, "sending"))
+        play(Profile(values["profile"]), target, payer, transactions, values["rate"] or PER_SECOND, partial(display.update, "sending"))
     if as_json:
         click.echo(json.dumps({"profile": values["profile"], "transactions": transactions}))
     else:
@@ -151,17 +158,17 @@ def _play(values: Mapping[str, Any], given: Collection[str], *, as_json: bool) -
 def _play_scenario(values: Mapping[str, Any], given: Collection[str], target: Target, *, as_json: bool) -> None:
     """Play a scenario several times concurrently. Raise `UserError` if its balances do not add up."""
     for name in sorted({"transactions", "rate"} & set(given)):
-        raise InvalidConfig(flag(name), "a scenario sends what its story needs: leave it out")
+        raise InvalidConfig(flag(name), "a scenario decides its own transactions: leave it out")
     target.require_chain_ids()
-    began = time.monotonic()
-    wanted = PlayOptions(values["profile"], values["payer"], load=SCENARIO_PLAYS)
-    outcome = perform(lambda: Client(values["rpc"]), wanted, partial(click.echo, err=True))
-    seconds = time.monotonic() - began
+    started = time.monotonic()
+    options = PlayOptions(values["profile"], values["payer"], load=SCENARIO_PLAYS)
+    outcome = perform(lambda: Client(values["rpc"]), options, partial(click.echo, err=True))
+    seconds = time.monotonic() - started
     if not outcome.adds_up:
         raise UserError(f"the money of this load does not add up: see shardnet scenario run {outcome.name}")
     if as_json:
-        told = {"profile": outcome.name, "plays": outcome.plays, "transactions": outcome.transactions, "seconds": round(seconds, 1)}
-        click.echo(json.dumps(told))
+        summary = {"profile": outcome.name, "plays": outcome.plays, "transactions": outcome.transactions, "seconds": round(seconds, 1)}
+        click.echo(json.dumps(summary))
     else:
         click.echo(f"{outcome.plays} plays sent {outcome.transactions:,} transactions in {seconds:.0f} s, and the money adds up")
 
@@ -171,16 +178,16 @@ def measure(request: Request, anvil: str | None, pairs: int) -> Outcome | Compar
     running = None if request.rpc is None else running_network(request.rpc, request.workload.chain_id, request.workload.shards)
     lanes = make_lanes(request.workload.shards, request.connections)
     with Display.showing(request.workload.transactions) as display, Fleet.signing(request.workload, lanes, request.batch_size) as fleet:
-        places = index_places(fleet.hashes(partial(display.tell, "signing")))
+        places = index_places(fleet.hashes(partial(display.update, "signing")))
         pace = default_pace(fleet, request.per_second)
 
         def on(name: str, network: AbstractContextManager[Target]) -> Outcome:
-            display.tell(f"{name}: starting", None)
+            display.update(f"{name}: starting", None)
             with network as target:
-                return run(fleet, target, places, pace, request.payer, display.tell)
+                return run(fleet, target, places, pace, request.payer, display.update)
 
         if running is not None:
-            return run(fleet, running, places, pace, request.payer, display.tell)
+            return run(fleet, running, places, pace, request.payer, display.update)
         if anvil is None:
             return on("shardnet", fresh_shardnet(request.settings))
         return compare(

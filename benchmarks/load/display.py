@@ -34,7 +34,7 @@ class Display:
         with progress:
             yield cls(progress, transactions)
 
-    def tell(self, step: str, done: int | None) -> None:
+    def update(self, step: str, done: int | None) -> None:
         """Show the current step and the number of transactions that have completed it."""
         if step != self._step or self._task is None:
             if self._task is not None:
@@ -49,14 +49,14 @@ def _span(p50: float | None, p95: float | None) -> str | None:
 
 def _rows(outcome: Outcome) -> dict[str, str | None]:
     """Return the text of each row of the result table by label. Rows without data are None."""
-    unhappy = {
+    unsuccessful = {
         "failed in a block": outcome.failed_transactions, "refused": outcome.refused_transactions, "lost": outcome.lost_transactions,
     }  # fmt: skip
     crossing = f"{outcome.credited_transactions:,} of {outcome.crossing_transactions:,}" if outcome.crossing_transactions else None
     return {
         "mined per second": f"{outcome.mined_per_second:,.0f}",
         "mined": f"{outcome.mined_transactions:,} of {outcome.transactions:,}",
-        **{label: f"{count:,}" for label, count in unhappy.items()},
+        **{label: f"{count:,}" for label, count in unsuccessful.items()},
         "first sent to last mined": f"{outcome.seconds_to_last_mined:.2f} s",
         "sent to latest, p50 and p95": _span(outcome.latest_p50_seconds, outcome.latest_p95_seconds),
         "sent to finalized, p50 and p95": _span(outcome.finalized_p50_seconds, outcome.finalized_p95_seconds),

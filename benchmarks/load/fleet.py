@@ -22,11 +22,11 @@ from benchmarks.load.workload import Workload
 
 PROCESSES_MAX = 8
 HASH_BYTES = 32
-STOP_SECONDS_MAX = 5.0
+STOP_TIMEOUT_SECONDS = 5.0
 
 
 @dataclass(frozen=True, slots=True)
-class Order:
+class SendCommand:
     """A command that tells a worker process to send its signed transactions once."""
 
     urls: tuple[str, ...]
@@ -96,7 +96,7 @@ class Fleet:
         for number in range(len(self.lanes)):
             self._shared.accepted[number] = self._shared.mined[number] = 0
         for _, pipe, _ in self._workers:
-            pipe.send(Order(tuple(urls), pace))
+            pipe.send(SendCommand(tuple(urls), pace))
 
     def count_mined(self, lane: int, count: int) -> None:
         """Record that `count` more transactions of a lane were mined, which lets it send more."""
@@ -127,7 +127,7 @@ class Fleet:
         self._shared.is_stopped.value = True
         for _, pipe, _ in self._workers:
             pipe.close()
-        deadline = time.monotonic() + STOP_SECONDS_MAX
+        deadline = time.monotonic() + STOP_TIMEOUT_SECONDS
         for process, _, _ in self._workers:
             process.join(max(0.0, deadline - time.monotonic()))
             process.kill()
@@ -152,17 +152,17 @@ def _work(pipe: Connection, workload: Workload, lanes: dict[int, Lane], batch_si
             signed[number] = sign_lane(workload, lane, batch_size)
             pipe.send_bytes(b"".join(signed[number].hashes))
         while True:
-            order: Order = pipe.recv()
+            command: SendCommand = pipe.recv()
             cpu = time.process_time()
             with ThreadPoolExecutor(len(lanes)) as threads:
-                sent = list(threads.map(partial(_send, signed, order, shared), lanes))
+                sent = list(threads.map(partial(_send, signed, command, shared), lanes))
             pipe.send((sent, time.process_time() - cpu))
     except (EOFError, BrokenPipeError, ConnectionResetError):
         return  # The parent has closed the pipe.
 
 
-def _send(signed: dict[int, Signed], order: Order, shared: _Shared, lane: int) -> Sent:
-    def told(accepted: int) -> None:
+def _send(signed: dict[int, Signed], command: SendCommand, shared: _Shared, lane: int) -> Sent:
+    def progress(accepted: int) -> None:
         shared.accepted[lane] = accepted
 
-    return send_lane(order.urls[lane], signed[lane], order.pace, lambda: shared.mined[lane], told, lambda: shared.is_stopped.value)
+    return send_lane(command.urls[lane], signed[lane], command.pace, lambda: shared.mined[lane], progress, lambda: shared.is_stopped.value)

@@ -16,7 +16,7 @@ from shardnet.client.format import show_coins
 from shardnet.client.rpc import Client
 
 BATCH_CALLS = 100
-SECONDS_MAX = 120.0
+TIMEOUT_SECONDS = 120.0
 """Time allowed for funding the accounts of one shard."""
 POLL_SECONDS = 0.1
 DEPLOY_GAS = 3_000_000
@@ -28,7 +28,7 @@ def fund(workload: Workload, target: Target, payer: coincurve.PrivateKey) -> Non
     """Fund the senders on every shard, deploying the token if needed. Raise `UserError` on insufficient funds or timeout."""
     target.require_chain_ids()
     for shard in range(workload.shards):
-        client = Client(target.url(shard), SECONDS_MAX)
+        client = Client(target.url(shard), TIMEOUT_SECONDS)
         try:
             _Funding(workload, client, shard).run(payer)
         finally:
@@ -38,7 +38,7 @@ def fund(workload: Workload, target: Target, payer: coincurve.PrivateKey) -> Non
 class _Funding:
     def __init__(self, workload: Workload, client: Client, shard: int) -> None:
         self._workload, self._client, self._shard = workload, client, shard
-        self._chain_id, self._deadline = workload.chain_id + shard, time.monotonic() + SECONDS_MAX
+        self._chain_id, self._deadline = workload.chain_id + shard, time.monotonic() + TIMEOUT_SECONDS
 
     def run(self, payer: coincurve.PrivateKey) -> None:
         keys = [self._workload.key(sender) for sender in range(self._workload.senders)]
@@ -55,11 +55,11 @@ class _Funding:
 
     def _needed_wei(self, sender: int) -> int:
         """Return the wei that a sender needs for all its transactions at their maximum fee."""
-        dearest = max(
+        most_gas = max(
             Action.CROSSING.value if self._workload.cross_percent else 0,
             Action.TRANSFER.value if self._workload.kind is Kind.TRANSFER else Action.ERC20.value,
         )
-        return self._workload.count_of(sender, self._shard) * (dearest * MAX_FEE_WEI + VALUE_WEI)
+        return self._workload.count_of(sender, self._shard) * (most_gas * MAX_FEE_WEI + VALUE_WEI)
 
     def _require_coins(self, payer: coincurve.PrivateKey, wei: int) -> None:
         address = "0x" + address_of(payer).hex()
@@ -91,5 +91,5 @@ class _Funding:
             self._client.batch([("eth_sendRawTransaction", (raw,)) for raw in signed[first : first + BATCH_CALLS]])
         while int(self._client.call("eth_getTransactionCount", address, "latest"), 16) < nonce + len(signed):
             if time.monotonic() > self._deadline:
-                raise UserError(f"the senders were not paid within {SECONDS_MAX:g} s: check that {self._client.url} makes blocks")
+                raise UserError(f"the senders were not paid within {TIMEOUT_SECONDS:g} s: check that {self._client.url} makes blocks")
             time.sleep(POLL_SECONDS)

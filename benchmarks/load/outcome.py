@@ -7,7 +7,7 @@ from dataclasses import asdict, dataclass
 
 from benchmarks.load.receipts import Receipts
 from benchmarks.load.sending import Sent
-from benchmarks.load.watching import Place, Seen
+from benchmarks.load.watching import Position, ShardObservations
 from benchmarks.load.workload import Workload
 from benchmarks.statistics import percentile
 
@@ -50,8 +50,8 @@ class Outcome:
 
 
 def summarize(
-    workload: Workload, batch_size: int, places: Mapping[str, Place], sent: Sequence[Sent], shards: Sequence[Seen], receipts: Receipts,
-    cpu_seconds: float,
+    workload: Workload, batch_size: int, places: Mapping[str, Position], sent: Sequence[Sent], shards: Sequence[ShardObservations],
+    receipts: Receipts, cpu_seconds: float,
 ) -> Outcome:  # fmt: skip
     """Compute the throughput, latencies and transaction counts of a load run."""
 
@@ -67,8 +67,8 @@ def summarize(
     ]  # fmt: skip
     others = {name: block.at for shard in shards for block in shard.blocks for name in block.others}
     credited = [others[delivery] - sent_at(name) for delivery, name in receipts.deliveries.items() if delivery in others]
-    began = min((at for lane in sent for at in lane.batches_at[:1]), default=0.0)
-    seconds = max((at for _, at in mined), default=began) - began
+    started = min((at for lane in sent for at in lane.batches_at[:1]), default=0.0)
+    seconds = max((at for _, at in mined), default=started) - started
     sizes = [len(block.ours) for shard in shards for block in shard.blocks if block.ours]
     refusals = [lane.refusal for lane in sent if lane.refusal is not None]
     return Outcome(

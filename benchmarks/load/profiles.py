@@ -11,7 +11,7 @@ from itertools import islice
 
 import coincurve
 
-from benchmarks.load.stage import AWAY, HOME, LOCAL_GAS, SECONDS_MAX, Account, Stage, call, set_up
+from benchmarks.load.stage import AWAY, HOME, LOCAL_GAS, TIMEOUT_SECONDS, Account, Stage, call, set_up
 from benchmarks.load.target import Target
 from benchmarks.load.workload import MAX_FEE_WEI
 from primitives.errors import UserError
@@ -53,7 +53,7 @@ TURNS = {Profile.DEFI: (Use.ORDER, Use.SWAP, Use.ORDER, Use.ORDER), Profile.GAME
 """The sequence of calls that each user repeats, by profile."""
 
 
-def _has_come(client: Client, pool: bytes) -> bool:
+def _has_moved(client: Client, pool: bytes) -> bool:
     """Return whether the pool has moved to the users' shard. The placeholder at its address before or after that rejects calls."""
     try:
         return str(client.call("eth_call", {"to": "0x" + pool.hex(), "data": "0x" + call("token()").hex()}, "latest")) != "0x"
@@ -65,7 +65,7 @@ def _uses(profile: Profile, stage: Stage, users: Sequence[Account]) -> Iterator[
     """Yield the profile's transactions forever, as (account, gas limit, receiver, value, data)."""
     outbox, turn, client = OUTBOX_CONTRACT, 0, users[0].client
     while True:
-        use, has_come = TURNS[profile][turn % len(TURNS[profile])], _has_come(client, stage.pool_away)
+        use, has_moved = TURNS[profile][turn % len(TURNS[profile])], _has_moved(client, stage.pool_away)
         turn += 1
         # The unused part of the fee is refunded.
         fee = 4 * (SWAP_GAS + CALLBACK_GAS) * int(client.call("eth_gasPrice"), 16)
@@ -73,12 +73,12 @@ def _uses(profile: Profile, stage: Stage, users: Sequence[Account]) -> Iterator[
             swap = call("swap(uint256,address)", 0, user.address)
             if use is Use.SWAP:
                 yield user, LOCAL_GAS, stage.pool_home, COINS, swap
-            elif use is Use.ORDER and has_come:
+            elif use is Use.ORDER and has_moved:
                 yield user, 2 * LOCAL_GAS, stage.orders, COINS, call("orderHere(address,bytes)", stage.pool_away, swap)
             elif use is Use.ORDER:
                 data = call("order(uint32,address,uint64,bytes)", AWAY, stage.pool_away, SWAP_GAS, swap)
                 yield user, MESSAGE_GAS, stage.orders, fee, data
-            elif has_come:
+            elif has_moved:
                 yield user, LOCAL_GAS, stage.pool_away, COINS, swap
             else:
                 data = outbox.encode_call("send", AWAY, stage.pool_away, COINS, SWAP_GAS, user.address, swap)
@@ -86,7 +86,7 @@ def _uses(profile: Profile, stage: Stage, users: Sequence[Account]) -> Iterator[
 
 
 def play(
-    profile: Profile, target: Target, payer: coincurve.PrivateKey, transactions: int, per_second: float, told: Callable[[int], None]
+    profile: Profile, target: Target, payer: coincurve.PrivateKey, transactions: int, per_second: float, progress: Callable[[int], None]
 ) -> Stage:
     """Deploy a profile's contracts, send its load, and return the contracts. `progress` receives the number sent.
 
@@ -96,21 +96,21 @@ def play(
         raise UserError("a profile needs contracts on the wrong shard: start a network with --shards 2 or more")
     target.require_chain_ids()
     with ExitStack() as stack:
-        clients = [stack.enter_context(closing(Client(target.url(shard), SECONDS_MAX))) for shard in (HOME, AWAY)]
+        clients = [stack.enter_context(closing(Client(target.url(shard), TIMEOUT_SECONDS))) for shard in (HOME, AWAY)]
         stage, bank = set_up(target, clients, payer)
-        send_load(profile, stage, bank, transactions, per_second, told)
+        send_load(profile, stage, bank, transactions, per_second, progress)
     return stage
 
 
-def send_load(profile: Profile, stage: Stage, bank: Account, transactions: int, per_second: float, told: Callable[[int], None]) -> None:
+def send_load(profile: Profile, stage: Stage, bank: Account, transactions: int, per_second: float, progress: Callable[[int], None]) -> None:
     """Send a profile's load from new users funded by `bank`. They call the pool locally once it has moved to their shard."""
     users = _new_users(bank, transactions)
-    began, sent = time.monotonic(), list[str]()
+    started, sent = time.monotonic(), list[str]()
     for user, gas, to, value, data in islice(_uses(profile, stage, users), transactions):
-        due = began + len(sent) / per_second
+        due = started + len(sent) / per_second
         time.sleep(max(0.0, due - time.monotonic()))
         sent.append(user.send(gas, to, value, data))
-        told(len(sent))
+        progress(len(sent))
     users[0].finish(sent[-USERS:], may_fail=True)  # A pool that is moving rejects calls.
 
 

@@ -6,7 +6,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
-from benchmarks.load.watching import CALL_SECONDS_MAX, Seen, SeenBlock
+from benchmarks.load.watching import CALL_TIMEOUT_SECONDS, ObservedBlock, ShardObservations
 from shard.contracts import OUTBOX, OUTBOX_CONTRACT
 from shardnet.client.rpc import Client
 
@@ -40,11 +40,11 @@ class Receipts:
                     self.deliveries[log["topics"][1]] = name
 
 
-def read_receipts(shards: Sequence[Seen], *, is_anvil: bool = False) -> Receipts:
+def read_receipts(shards: Sequence[ShardObservations], *, is_anvil: bool = False) -> Receipts:
     """Read the receipts of all mined transactions of a run, or only a sample of them from anvil."""
     found = Receipts()
     for seen in shards:
-        client = Client(seen.url, CALL_SECONDS_MAX)
+        client = Client(seen.url, CALL_TIMEOUT_SECONDS)
         for block in seen.blocks:
             if block.ours:
                 found.add(_receipts_of(client, block, is_anvil))
@@ -52,7 +52,7 @@ def read_receipts(shards: Sequence[Seen], *, is_anvil: bool = False) -> Receipts
     return found
 
 
-def _receipts_of(client: Client, block: SeenBlock, is_anvil: bool) -> Iterator[dict[str, Any]]:
+def _receipts_of(client: Client, block: ObservedBlock, is_anvil: bool) -> Iterator[dict[str, Any]]:
     """Yield the receipts of the run's transactions in one block."""
     if is_anvil:
         yield from client.batch([("eth_getTransactionReceipt", (name,)) for name in block.ours[:: 1 + len(block.ours) // ANVIL_SAMPLE]])

@@ -16,7 +16,7 @@ from shardnet.cluster.layout import flag
 
 BATCHES_PER_SECOND = 10
 """Requests per second on a rate-limited connection. Small batches spread the load evenly."""
-OF_FRESH = ("nodes", "block_time", "gas_limit", "against", "pairs")
+FRESH_ONLY_OPTIONS = ("nodes", "block_time", "gas_limit", "against", "pairs")
 """Options that apply only to a fresh network, and so conflict with --rpc."""
 
 
@@ -55,7 +55,7 @@ def make_request(values: Mapping[str, Any], given: Collection[str]) -> Request:
     rpc, cross_percent = values["rpc"], values["cross"]
     shards = values["shards"] or (2 if cross_percent else 1)
     if rpc is not None:
-        for name in OF_FRESH:
+        for name in FRESH_ONLY_OPTIONS:
             if name in given:
                 raise InvalidConfig(flag(name), "this is for a fresh network: leave it out, or leave out --rpc")
     if cross_percent and shards == 1:

@@ -15,43 +15,43 @@ from benchmarks.load.outcome import Outcome, summarize
 from benchmarks.load.receipts import Receipts, read_receipts
 from benchmarks.load.sending import Pace
 from benchmarks.load.target import Target
-from benchmarks.load.watching import POLL_SECONDS as LOOK_SECONDS
-from benchmarks.load.watching import Place, Seen, Watch
+from benchmarks.load.watching import POLL_SECONDS as WATCH_POLL_SECONDS
+from benchmarks.load.watching import Position, ShardObservations, ShardWatcher
 
 POOL_SHARE = 50_000
 """Maximum number of pending transactions per shard. The pool holds 65,536."""
 SENDER_SHARE = 2_000
 """Maximum number of pending transactions per sender. The pool holds 2,048 per sender."""
-STALL_SECONDS_MAX = 30.0
+STALL_TIMEOUT_SECONDS = 30.0
 """Time without progress after which a run ends and counts the remaining transactions as lost."""
 POLL_SECONDS = 0.05
 
 
-Told = Callable[[str, int | None], None]
+ProgressCallback = Callable[[str, int | None], None]
 """Callback that receives a run's current step and how many transactions have completed it, or None if they are not counted."""
 
 
-def index_places(hashes: Sequence[Sequence[str]]) -> dict[str, Place]:
+def index_places(hashes: Sequence[Sequence[str]]) -> dict[str, Position]:
     """Map each transaction hash to its lane and its index in that lane."""
-    return {name: Place(lane, index) for lane, names in enumerate(hashes) for index, name in enumerate(names)}
+    return {name: Position(lane, index) for lane, names in enumerate(hashes) for index, name in enumerate(names)}
 
 
 def default_pace(fleet: Fleet, per_second: float | None = None) -> Pace:
     """Return a per-lane pace that stays within the pool's total and per-sender limits. `per_second` is the total of all lanes."""
     connections, senders = fleet.lanes[0].connections, fleet.workload.senders
-    waiting_max = min(POOL_SHARE // connections, SENDER_SHARE * (senders // connections))
-    return Pace(waiting_max, None if per_second is None else per_second / len(fleet.lanes))
+    pending_max = min(POOL_SHARE // connections, SENDER_SHARE * (senders // connections))
+    return Pace(pending_max, None if per_second is None else per_second / len(fleet.lanes))
 
 
 @contextmanager
 def sending(
-    fleet: Fleet, target: Target, places: Mapping[str, Place], pace: Pace, look_seconds: float = LOOK_SECONDS
-) -> Iterator[list[Watch]]:
+    fleet: Fleet, target: Target, places: Mapping[str, Position], pace: Pace, poll_seconds: float = WATCH_POLL_SECONDS
+) -> Iterator[list[ShardWatcher]]:
     """Start sending, and watch every shard for the duration of the `with` block. Call `Fleet.stop` inside the block."""
-    watches: list[Watch] = []
+    watches: list[ShardWatcher] = []
     try:
         for shard in range(fleet.workload.shards):
-            watches.append(Watch(target.url(shard), places, fleet.count_mined, target.is_shardnet, look_seconds))
+            watches.append(ShardWatcher(target.url(shard), places, fleet.count_mined, target.is_shardnet, poll_seconds))
         fleet.start([target.url(lane.shard, lane.connection) for lane in fleet.lanes], pace)
         yield watches
     finally:
@@ -59,47 +59,49 @@ def sending(
             watch.stop()
 
 
-def run(fleet: Fleet, target: Target, places: Mapping[str, Place], pace: Pace, payer: coincurve.PrivateKey, told: Told) -> Outcome:
+def run(
+    fleet: Fleet, target: Target, places: Mapping[str, Position], pace: Pace, payer: coincurve.PrivateKey, report_progress: ProgressCallback
+) -> Outcome:
     """Run a fleet's workload on a network that has not seen it. Raise `UserError` if funding fails or the network goes down."""
-    told(f"{target.name}: paying the senders", None)
+    report_progress(f"{target.name}: paying the senders", None)
     fund(fleet.workload, target, payer)
     cpu = time.process_time()
     with sending(fleet, target, places, pace) as watches:
         shards = [watch.seen for watch in watches]
-        _wait(watches, lambda: _mined(fleet, shards, partial(told, f"{target.name}: mined")))
+        _wait(watches, lambda: _mined(fleet, shards, partial(report_progress, f"{target.name}: mined")))
         cpu_seconds = time.process_time() - cpu
         sent, sent_cpu_seconds = fleet.stop()
-        told(f"{target.name}: reading receipts", None)
+        report_progress(f"{target.name}: reading receipts", None)
         receipts = read_receipts(shards, is_anvil=not target.is_shardnet)
         if target.is_shardnet:
             _wait(watches, lambda: _settled(shards, receipts))
     return summarize(fleet.workload, fleet.batch_size, places, sent, shards, receipts, cpu_seconds + sent_cpu_seconds)
 
 
-def _wait(watches: Sequence[Watch], look: Callable[[], tuple[bool, int]]) -> None:
+def _wait(watches: Sequence[ShardWatcher], check: Callable[[], tuple[bool, int]]) -> None:
     """Call `check`, which returns (done, progress), until it is done or its progress stalls."""
-    best, deadline = None, time.monotonic() + STALL_SECONDS_MAX
+    best, deadline = None, time.monotonic() + STALL_TIMEOUT_SECONDS
     while True:
-        is_done, progress = look()
+        is_done, progress = check()
         for watch in watches:
             if watch.error is not None:
                 raise watch.error
         if is_done or time.monotonic() > deadline:
             return
         if best is None or progress > best:
-            best, deadline = progress, time.monotonic() + STALL_SECONDS_MAX
+            best, deadline = progress, time.monotonic() + STALL_TIMEOUT_SECONDS
         time.sleep(POLL_SECONDS)
 
 
-def _mined(fleet: Fleet, shards: Sequence[Seen], told: Callable[[int], None]) -> tuple[bool, int]:
+def _mined(fleet: Fleet, shards: Sequence[ShardObservations], report_progress: Callable[[int], None]) -> tuple[bool, int]:
     """Return whether all transactions are sent and all accepted ones are mined, and a progress counter."""
     is_sent = fleet.is_done()  # Read this before the counts.
     accepted, mined = fleet.accepted, sum(len(block.ours) for seen in shards for block in seen.blocks)
-    told(mined)
+    report_progress(mined)
     return is_sent and mined >= accepted, accepted + mined
 
 
-def _settled(shards: Sequence[Seen], receipts: Receipts) -> tuple[bool, int]:
+def _settled(shards: Sequence[ShardObservations], receipts: Receipts) -> tuple[bool, int]:
     """Return whether all blocks of the run are finalized and all cross-shard transfers credited, and a progress counter."""
     others = {name for seen in shards for block in seen.blocks for name in block.others}
     lacking = len(receipts.deliveries.keys() - others) + sum(max(0, seen.last_number - seen.finalized_number) for seen in shards)

@@ -8,7 +8,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Any
 
-from benchmarks.connection import Answer, ConnectionFailed, RawConnection
+from benchmarks.connection import ConnectionFailed, RawConnection, Response
 from benchmarks.load.signing import Signed
 
 BUSY = -32005
@@ -23,7 +23,7 @@ PAUSE_SECONDS = 0.005
 class Pace:
     """The limits on how fast one connection may send."""
 
-    waiting_max: int
+    pending_max: int
     """Number of accepted but unmined transactions above which sending pauses."""
     per_second: float | None = None
     """Transactions to send per second, or None to send as fast as they are accepted."""
@@ -48,18 +48,18 @@ class Sent:
 
 
 def send_lane(
-    url: str, signed: Signed, pace: Pace, mined: Callable[[], int], told: Callable[[int], None], is_stopped: Callable[[], bool]
+    url: str, signed: Signed, pace: Pace, mined: Callable[[], int], progress: Callable[[int], None], is_stopped: Callable[[], bool]
 ) -> Sent:
     """Send all batches of a lane to `url` at the given pace, until done or `is_stopped` returns True.
 
     `mined` returns how many of the lane's transactions are mined. `progress` receives the number accepted after each batch.
     """
-    sent, size, began = Sent(), len(signed.hashes), time.monotonic()
+    sent, size, started = Sent(), len(signed.hashes), time.monotonic()
     try:
         connection = RawConnection(url)
         for batch in signed.batches:
-            due = began if pace.per_second is None else began + (sent.accepted + sent.refused) / pace.per_second
-            while time.monotonic() < due or sent.accepted - mined() > pace.waiting_max:
+            due = started if pace.per_second is None else started + (sent.accepted + sent.refused) / pace.per_second
+            while time.monotonic() < due or sent.accepted - mined() > pace.pending_max:
                 if is_stopped():
                     return sent
                 time.sleep(PAUSE_SECONDS)
@@ -67,7 +67,7 @@ def send_lane(
                 return sent
             sent.batches_at.append(time.monotonic())
             _submit(connection, batch, sent)
-            told(sent.accepted)
+            progress(sent.accepted)
         connection.close()
     except (OSError, ConnectionFailed) as error:
         sent.refuse(size - sent.accepted - sent.refused, f"{url}: {str(error) or type(error).__name__}")
@@ -77,12 +77,12 @@ def send_lane(
 def _submit(connection: RawConnection, batch: bytes, sent: Sent) -> None:
     """Send one batch, and retry the calls that the server rejects as busy."""
     for last in (*[False] * (TRIES_MAX - 1), True):
-        answer = connection.exchange(batch)
+        response = connection.exchange(batch)
         calls = batch.count(b'"id":')
-        if answer.status == 200 and b'"error"' not in answer.body:
+        if response.status == 200 and b'"error"' not in response.body:
             sent.accepted += calls
             return
-        errors = _errors(answer, batch)
+        errors = _errors(response, batch)
         sent.accepted += calls - len(errors)
         again = set() if last else {number for number, (code, _) in errors.items() if code == BUSY}
         for number, (_, reason) in errors.items():
@@ -94,15 +94,15 @@ def _submit(connection: RawConnection, batch: bytes, sent: Sent) -> None:
         time.sleep(RETRY_SECONDS)
 
 
-def _errors(answer: Answer, batch: bytes) -> dict[int, tuple[int, str]]:
+def _errors(response: Response, batch: bytes) -> dict[int, tuple[int, str]]:
     """Return the code and message of each rejected call, by id. An error without an id applies to the whole batch."""
     try:
-        entries: Any = json.loads(answer.body)
+        entries: Any = json.loads(response.body)
         if isinstance(entries, list):
             return {int(entry["id"]): _error(entry) for entry in entries if entry.get("error")}
         whole = _error(entries)
     except (ValueError, TypeError, KeyError, AttributeError):
-        whole = BUSY if answer.status == 429 else 0, f"HTTP {answer.status}"
+        whole = BUSY if response.status == 429 else 0, f"HTTP {response.status}"
     return {call["id"]: whole for call in json.loads(batch)}
 
 

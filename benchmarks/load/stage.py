@@ -28,7 +28,7 @@ HOME, AWAY = 0, 1
 """The users' shard, and the shard of the contract that they call."""
 SUPPLY, RESERVE = 10**24, 10**18
 LOCAL_GAS, DEPLOY_GAS = 150_000, 2_500_000
-SECONDS_MAX = 120.0
+TIMEOUT_SECONDS = 120.0
 POLL_SECONDS = 0.2
 
 
@@ -51,11 +51,13 @@ class Account:
 
     def finish(self, hashes: Sequence[str], *, may_fail: bool = False) -> None:
         """Wait until the transactions are mined. Raise `UserError` on timeout, or if one reverts and `may_fail` is false."""
-        deadline = time.monotonic() + SECONDS_MAX
+        deadline = time.monotonic() + TIMEOUT_SECONDS
         for name in hashes:
             while (receipt := self.client.call("eth_getTransactionReceipt", name)) is None:
                 if time.monotonic() > deadline:
-                    raise UserError(f"{self.client.url} has not included a transaction in {SECONDS_MAX:g} s: check that it makes blocks")
+                    raise UserError(
+                        f"{self.client.url} has not included a transaction in {TIMEOUT_SECONDS:g} s: check that it makes blocks"
+                    )
                 time.sleep(POLL_SECONDS)
             if receipt["status"] != "0x1" and not may_fail:
                 raise UserError(f"transaction {name} failed: the account that pays may have too few coins; name another one with --from")
@@ -97,7 +99,7 @@ def _token(client: Client, first_chain: int, payer: coincurve.PrivateKey, shard:
     shards = len(client.call("shard_getNetwork")["shards"])
     creation = artefact("token").creation(("Load", "LOAD", SUPPLY, address_of(payer), shard, first_chain))
     try:
-        steps = list(deploy_everywhere(client, "0x" + payer.secret.hex(), creation, shards, SECONDS_MAX))
+        steps = list(deploy_everywhere(client, "0x" + payer.secret.hex(), creation, shards, TIMEOUT_SECONDS))
     except NotCompleted as error:
         raise UserError(f"the token of the profile was not deployed: {error}") from error
     return bytes.fromhex(str(steps[-1].details["address"])[2:])

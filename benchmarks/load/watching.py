@@ -12,12 +12,12 @@ from primitives.errors import UserError
 from shardnet.client.rpc import BUSY_CODES, CallRefused, Client
 
 POLL_SECONDS = 0.05
-CALL_SECONDS_MAX = 60.0
+CALL_TIMEOUT_SECONDS = 60.0
 """Timeout of one JSON-RPC call. It is long because the server is under full load."""
 
 
 @dataclass(frozen=True, slots=True)
-class Place:
+class Position:
     """The position of a transaction in a load run."""
 
     lane: int
@@ -26,7 +26,7 @@ class Place:
 
 
 @dataclass(frozen=True, slots=True)
-class SeenBlock:
+class ObservedBlock:
     """A block observed during a load run."""
 
     number: int
@@ -40,11 +40,11 @@ class SeenBlock:
 
 
 @dataclass(slots=True)
-class Seen:
+class ShardObservations:
     """The blocks and finality observed on one shard during a load run."""
 
     url: str
-    blocks: list[SeenBlock] = field(default_factory=list)
+    blocks: list[ObservedBlock] = field(default_factory=list)
     finalized: list[tuple[float, int]] = field(default_factory=list)
     """The time and block number of each observed advance of finality."""
 
@@ -58,7 +58,7 @@ class Seen:
         """The number of the last block with transactions of the run, or -1 if there is none."""
         return max((block.number for block in self.blocks if block.ours), default=-1)
 
-    def finalized_blocks(self) -> Iterator[tuple[SeenBlock, float]]:
+    def finalized_blocks(self) -> Iterator[tuple[ObservedBlock, float]]:
         """Yield each finalized block with the time at which its finality was first seen."""
         for block in self.blocks:
             at = next((at for at, number in self.finalized if number >= block.number), None)
@@ -66,11 +66,11 @@ class Seen:
                 yield block, at
 
 
-class Watch:
+class ShardWatcher:
     """Polls one shard for new blocks in a background thread."""
 
     def __init__(
-        self, url: str, places: Mapping[str, Place], count_mined: Callable[[int, int], None], has_finality: bool,
+        self, url: str, places: Mapping[str, Position], count_mined: Callable[[int, int], None], has_finality: bool,
         poll_seconds: float = POLL_SECONDS,
     ) -> None:  # fmt: skip
         """Start watching the shard at `url` from its current head.
@@ -78,10 +78,10 @@ class Watch:
         `places` locates the run's transactions by hash. `count_mined` receives a lane and its number of newly mined transactions.
         `has_finality` enables polling the finalized block too. Each poll adds a little load to the node.
         """
-        self.seen = Seen(url)
+        self.seen = ShardObservations(url)
         self.error: UserError | None = None
         self._places, self._count_mined, self._has_finality, self._poll_seconds = places, count_mined, has_finality, poll_seconds
-        self._client, self._stop = Client(url, CALL_SECONDS_MAX), threading.Event()
+        self._client, self._stop = Client(url, CALL_TIMEOUT_SECONDS), threading.Event()
         self._next = int(self._client.call("eth_blockNumber"), 16) + 1
         self._thread = threading.Thread(target=self._run, daemon=True)
         self._thread.start()
@@ -95,13 +95,13 @@ class Watch:
     def _run(self) -> None:
         while not self._stop.wait(self._poll_seconds):
             try:
-                self._look()
+                self._poll()
             except UserError as error:
                 if not (isinstance(error, CallRefused) and error.code in BUSY_CODES):
                     self.error = error  # The measuring thread raises it.
                     return
 
-    def _look(self) -> None:
+    def _poll(self) -> None:
         calls: list[tuple[str, tuple[object, ...]]] = [("eth_blockNumber", ())]
         if self._has_finality:
             # This response is small, however many transactions the block has.
@@ -118,7 +118,7 @@ class Watch:
     def _read(self, block: dict[str, Any], at: float) -> None:
         ours = tuple(name for name in block["transactions"] if name in self._places)
         others = tuple(name for name in block["transactions"] if name not in self._places)
-        self.seen.blocks.append(SeenBlock(int(block["number"], 16), at, int(block["gasUsed"], 16), ours, others))
+        self.seen.blocks.append(ObservedBlock(int(block["number"], 16), at, int(block["gasUsed"], 16), ours, others))
         lanes = [self._places[name].lane for name in ours]
         for lane in set(lanes):
             self._count_mined(lane, lanes.count(lane))

@@ -11,10 +11,10 @@ import click
 from rich.console import Console
 from rich.table import Table
 
-from benchmarks.scaling.comparison import COST_MOST, GROWTH_LEAST, Row, compare
+from benchmarks.scaling.comparison import COST_MAX, GROWTH_MIN, Row, compare
 from benchmarks.scaling.measure import FULL_LENGTH_FACTOR, Plan, Result, measure
 from benchmarks.scaling.network import Setup, cores, require_memory, running
-from benchmarks.scaling.shares import SHARE_LEAST, Shares
+from benchmarks.scaling.shares import SHARE_MIN, Shares
 from primitives.errors import InvalidConfig
 from shardnet.cli.main import CONTEXT_SETTINGS
 from shardnet.cli.options import as_json
@@ -32,7 +32,7 @@ DELTA_BLOCK_SHARE = 4
     "--up-to", type=click.Choice([str(nodes) for nodes in SETUPS]), default="16", show_default=True, help="Nodes of the largest network."
 )
 @click.option(
-    "--share", type=click.FloatRange(SHARE_LEAST, 1), default=0.1, show_default=True, help="Share of one processor that each node gets."
+    "--share", type=click.FloatRange(SHARE_MIN, 1), default=0.1, show_default=True, help="Share of one processor that each node gets."
 )
 @click.option("--block-time", type=click.FloatRange(4, 60), default=8.0, show_default=True, metavar="SECONDS", help="Time between blocks.")
 @click.option(
@@ -102,9 +102,9 @@ def make_table(rows: Sequence[Row], plan: Plan) -> Table:
     for row in rows:
         table.add_row(
             str(row.nodes), str(row.shards), "" if row.per_second is None else f"{row.per_second:,.0f}",
-            _aimed(row.growth, GROWTH_LEAST, at_least=True),
+            _aimed(row.growth, GROWTH_MIN, at_least=True),
             f"{row.sampled_seconds:.2f} s", "" if row.everyone_seconds is None else f"{row.everyone_seconds:.2f} s",
-            _aimed(row.cost, COST_MOST.get(row.nodes), at_least=False) if row.is_load_met else "load not met: choose a lower --rate",
+            _aimed(row.cost, COST_MAX.get(row.nodes), at_least=False) if row.is_load_met else "load not met: choose a lower --rate",
         )  # fmt: skip
     return table
 

@@ -7,9 +7,9 @@ from dataclasses import dataclass
 
 from benchmarks.scaling.measure import Result
 
-GROWTH_LEAST = 1.7
+GROWTH_MIN = 1.7
 """Target for the factor by which throughput grows when nodes and shards double."""
-COST_MOST = {8: 0.6, 16: 0.35}
+COST_MAX = {8: 0.6, 16: 0.35}
 """Target, by number of nodes, for CPU time per node with sampled committees relative to all validators on all shards."""
 
 
@@ -48,7 +48,7 @@ def _rounded(value: float | None, digits: int) -> float | None:
     return None if value is None else round(value, digits)
 
 
-LOAD_MET_LEAST = 0.9
+LOAD_MET_MIN = 0.9
 """Fraction of the comparison load that a network must mine to count as keeping up. Counting ends between two blocks."""
 
 
@@ -66,7 +66,7 @@ def compare(results: Sequence[Result], equal_rate: float) -> list[Row]:
             Row(
                 setup.nodes, setup.shards, result.per_second, growth, result.used_share,
                 result.node_seconds, None if other is None else other.node_seconds,
-                all(each.mined_at_equal_load >= LOAD_MET_LEAST * equal_rate for each in (result, other) if each is not None),
+                all(each.mined_at_equal_load >= LOAD_MET_MIN * equal_rate for each in (result, other) if each is not None),
             )
         )  # fmt: skip
     return rows

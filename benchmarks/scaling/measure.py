@@ -16,14 +16,14 @@ from benchmarks.load.fleet import Fleet, make_lanes
 from benchmarks.load.funding import fund
 from benchmarks.load.run import POOL_SHARE, index_places, sending
 from benchmarks.load.sending import Pace
-from benchmarks.load.watching import Seen, Watch
+from benchmarks.load.watching import ShardObservations, ShardWatcher
 from benchmarks.load.workload import Kind, Workload
-from benchmarks.scaling.network import Running, Setup
+from benchmarks.scaling.network import RunningNetwork, Setup
 from benchmarks.scaling.shares import Shares
 from primitives.dev_accounts import FAUCET_ACCOUNT
 
 SENDERS, CONNECTIONS, BATCH = 100, 4, 25
-LOOK_SECONDS = 0.5
+WATCH_POLL_SECONDS = 0.5
 """Interval between polls for new blocks. Polling more often would use up the CPU share of the polled node."""
 FULL_RAMP_BLOCKS, EQUAL_RAMP_BLOCKS = 5, 2
 """Warm-up in block times before counting starts, at full load and at the comparison load. By then block sizes are steady."""
@@ -69,7 +69,7 @@ class Result:
         return f"{equal}; {self.per_second:,.0f} per second at full load, with {self.used_share:.1%} of a processor per node"
 
 
-def rate_of(shards: Sequence[Seen], begin: float, end: float) -> float:
+def rate_of(shards: Sequence[ShardObservations], begin: float, end: float) -> float:
     """Return the transfers mined per second on all shards, counting only whole block intervals between `begin` and `end`."""
     rate = 0.0
     for seen in shards:
@@ -79,7 +79,7 @@ def rate_of(shards: Sequence[Seen], begin: float, end: float) -> float:
     return rate
 
 
-def measure(network: Running, shares: Shares | None, plan: Plan) -> Result:
+def measure(network: RunningNetwork, shares: Shares | None, plan: Plan) -> Result:
     """Measure a network's CPU time at the comparison load and, if `shares` is given, its throughput with CPU-limited nodes."""
     # Measure CPU time first: the full load leaves transfers in the pools, which would inflate it.
     lanes = CONNECTIONS * network.setup.shards
@@ -96,7 +96,7 @@ def measure(network: Running, shares: Shares | None, plan: Plan) -> Result:
     return Result(network.setup, per_second, used, equal, mined)
 
 
-def _load(network: Running, plan: Plan, ramp_blocks: int, per_second: float, pace: Pace) -> tuple[float, float]:
+def _load(network: RunningNetwork, plan: Plan, ramp_blocks: int, per_second: float, pace: Pace) -> tuple[float, float]:
     """Send up to `per_second` transfers per second. Return the rate that was mined and the average node's CPU seconds."""
     ramp_seconds = ramp_blocks * plan.block_seconds
     with _sending(network, int(per_second * (ramp_seconds + plan.seconds)), pace) as watches:
@@ -112,13 +112,13 @@ def _load(network: Running, plan: Plan, ramp_blocks: int, per_second: float, pac
 
 
 @contextmanager
-def _sending(network: Running, count: int, pace: Pace) -> Iterator[list[Watch]]:
+def _sending(network: RunningNetwork, count: int, pace: Pace) -> Iterator[list[ShardWatcher]]:
     shards = network.setup.shards
     workload = Workload(Kind.TRANSFER, count, shards, SENDERS, 0, CHAIN_ID_BASE, secrets.token_bytes(16))
     batch = BATCH if pace.per_second is None else max(1, min(BATCH, int(pace.per_second)))
     with Fleet.signing(workload, make_lanes(shards, CONNECTIONS), batch) as fleet:
         places = index_places(fleet.hashes(lambda _: None))
         fund(workload, network.target, coincurve.PrivateKey(bytes.fromhex(FAUCET_ACCOUNT.key[2:])))
-        with sending(fleet, network.target, places, pace, LOOK_SECONDS) as watches:
+        with sending(fleet, network.target, places, pace, WATCH_POLL_SECONDS) as watches:
             yield watches
             fleet.stop()

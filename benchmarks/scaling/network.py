@@ -46,7 +46,7 @@ class Setup:
 
 
 @dataclass(frozen=True, slots=True)
-class Running:
+class RunningNetwork:
     """A running network of the scaling benchmark."""
 
     setup: Setup
@@ -86,7 +86,7 @@ def require_memory(setups: Sequence[Setup]) -> None:
 
 
 @contextmanager
-def running(setup: Setup, block_seconds: float, delta_ms: int) -> Iterator[Running]:
+def running(setup: Setup, block_seconds: float, delta_ms: int) -> Iterator[RunningNetwork]:
     """Run a fresh network for the duration of the `with` block. Each node runs only the shards on which it has a seat."""
     with tempfile.TemporaryDirectory(prefix="shardnet-bench-") as folder:
         cluster = Cluster.make(Path(folder), setup.shards, setup.nodes)
@@ -99,7 +99,7 @@ def running(setup: Setup, block_seconds: float, delta_ms: int) -> Iterator[Runni
         write_network(cluster.folder, options, delta_ms=delta_ms, has_spare=False)
         with cluster.running():
             layout = Layout(cluster.folder)
-            yield Running(setup, layout, require_options(layout), _target(cluster))
+            yield RunningNetwork(setup, layout, require_options(layout), _target(cluster))
 
 
 def _target(cluster: Cluster) -> Target:

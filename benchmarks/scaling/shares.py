@@ -13,7 +13,7 @@ from primitives.errors import UserError
 
 PERIOD_US = 20_000
 """Period of the CPU quota. A group that exhausts its quota waits for the next, so a short period resembles a slow CPU."""
-SHARE_LEAST = 0.05
+SHARE_MIN = 0.05
 """Smallest possible CPU share, because the kernel accepts no quota below 1,000 us per period."""
 WEIGHT_V1, WEIGHT_V2 = 262_144, 10_000
 """The highest scheduling weights that cgroup versions 1 and 2 accept, so that other programs hardly delay the nodes."""
@@ -23,7 +23,7 @@ _OWN_LEAF = "shardnet-bench"
 
 
 @dataclass(frozen=True, slots=True)
-class Place:
+class ControlGroup:
     """A control group in which child groups can be created."""
 
     folder: Path
@@ -58,7 +58,7 @@ class Place:
             (group / "cpu.cfs_quota_us").write_text(str(quota))
 
 
-def find_places(mounts: str, groups: str, own_process: int) -> Iterator[Place]:
+def find_control_groups(mounts: str, groups: str, own_process: int) -> Iterator[ControlGroup]:
     """Yield the control groups in which CPU-limited groups could be created, best first.
 
     `mounts` and `groups` are the contents of /proc/self/mounts and /proc/self/cgroup. `own_process` is this process's id.
@@ -68,13 +68,13 @@ def find_places(mounts: str, groups: str, own_process: int) -> Iterator[Place]:
         _, at, kind, options = line.split()[:4]
         root = Path(at)
         if kind == "cgroup" and "cpu" in options.split(","):
-            yield Place(root, is_version_2=False)
-            yield Place(root / own.get("cpu", "/").lstrip("/"), is_version_2=False)
+            yield ControlGroup(root, is_version_2=False)
+            yield ControlGroup(root / own.get("cpu", "/").lstrip("/"), is_version_2=False)
         elif kind == "cgroup2" and "cpu" in _words(root / "cgroup.controllers"):
-            yield Place(root, is_version_2=True)
+            yield ControlGroup(root, is_version_2=True)
             mine = root / own.get("", "/").lstrip("/")
             if "cpu" in _words(mine / "cgroup.controllers") and _words(mine / "cgroup.procs") == [str(own_process)]:
-                yield Place(mine, is_version_2=True, is_own=True)
+                yield ControlGroup(mine, is_version_2=True, is_own=True)
 
 
 def _words(path: Path) -> list[str]:
@@ -91,7 +91,7 @@ def _members(group: Path) -> list[int]:
 class Shares:
     """Limits several groups of processes to the same CPU share each."""
 
-    def __init__(self, place: Place, group: Path, share: float) -> None:
+    def __init__(self, place: ControlGroup, group: Path, share: float) -> None:
         self._place, self._group, self._share = place, group, share
 
     @classmethod
@@ -118,17 +118,17 @@ class Shares:
     def lift(self) -> None:
         """Remove all CPU limits."""
         for group in [path for path in self._group.iterdir() if path.is_dir()]:
-            _move(partial(_members, group), self._place.folder / self._refuge)
+            _move(partial(_members, group), self._place.folder / self._fallback_group)
             with suppress(OSError):
                 group.rmdir()
 
     @property
-    def _refuge(self) -> str:
+    def _fallback_group(self) -> str:
         return _OWN_LEAF if self._place.is_own and self._place.is_version_2 else "."
 
 
-def _make_group(name: str) -> tuple[Place, Path]:
-    for place in find_places(Path("/proc/self/mounts").read_text(), Path("/proc/self/cgroup").read_text(), os.getpid()):
+def _make_group(name: str) -> tuple[ControlGroup, Path]:
+    for place in find_control_groups(Path("/proc/self/mounts").read_text(), Path("/proc/self/cgroup").read_text(), os.getpid()):
         with suppress(OSError):
             return place, place.make(name)
     raise UserError(

@@ -2,9 +2,9 @@
 
 import pytest
 
-from benchmarks.cross_shard import cells, crossing_times, fillings, percent_of
-from benchmarks.limits import Costs, Filling, bottleneck, uses
-from benchmarks.load.watching import Seen, SeenBlock
+from benchmarks.cross_shard import block_contents, cells, crossing_times, percent_of
+from benchmarks.limits import BlockContents, Costs, bottleneck, uses
+from benchmarks.load.watching import ObservedBlock, ShardObservations
 from primitives.parameters import Parameters
 
 PARAMETERS = Parameters()
@@ -21,15 +21,17 @@ def test_a_uniform_share_sends_as_much_to_each_shard(share: str, shards: int, pe
 
 
 SHARDS = (
-    Seen("", [SeenBlock(1, 1.0, 21_000, ("local", "crossing"), ())]),
-    Seen("", [SeenBlock(1, 2.0, 42_000, ("other",), ("delivery",)), SeenBlock(2, 9.0, 42_000, ("late",), ("from before",))]),
+    ShardObservations("", [ObservedBlock(1, 1.0, 21_000, ("local", "crossing"), ())]),
+    ShardObservations(
+        "", [ObservedBlock(1, 2.0, 42_000, ("other",), ("delivery",)), ObservedBlock(2, 9.0, 42_000, ("late",), ("from before",))]
+    ),
 )
 
 
 def test_blocks_between_two_moments_count() -> None:
     crossing = {"crossing", "late"}
-    assert fillings(SHARDS, crossing, 0, 9.0) == [Filling(21_000, 1, 1, 0), Filling(42_000, 1, 0, 1)]
-    assert fillings(SHARDS, crossing, 2.0, 9.5) == [Filling(42_000, 1, 0, 1), Filling(42_000, 0, 1, 1)]
+    assert block_contents(SHARDS, crossing, 0, 9.0) == [BlockContents(21_000, 1, 1, 0), BlockContents(42_000, 1, 0, 1)]
+    assert block_contents(SHARDS, crossing, 2.0, 9.5) == [BlockContents(42_000, 1, 0, 1), BlockContents(42_000, 0, 1, 1)]
 
 
 def test_the_time_of_a_crossing_is_from_inclusion_to_credit() -> None:
@@ -39,15 +41,15 @@ def test_the_time_of_a_crossing_is_from_inclusion_to_credit() -> None:
 @pytest.mark.parametrize(
     ("block", "costs", "name", "used"),
     [
-        (Filling(29_700_000, 0, 0, 0), IDLE, "gas limit", 0.99),
-        (Filling(0, 0, 0, 714), IDLE, "inbound share", 714 * 21_000 / 15_000_000),
-        (Filling(0, 0, 500, 0), IDLE, "receipts cap", 1.0),
-        (Filling(0, 0, 0, 0), Costs(10, 1, 2, 4, 2.4, 10, 0), "builder time", 0.96),
-        (Filling(0, 0, 0, 0), Costs(10, 9, 8, 19, 0.5, 10, 0), "processor, most of it executor time", 0.95),
-        (Filling(0, 0, 0, 0), Costs(10, 8, 9, 19, 0.5, 10, 0), "processor, most of it node time", 0.95),
+        (BlockContents(29_700_000, 0, 0, 0), IDLE, "gas limit", 0.99),
+        (BlockContents(0, 0, 0, 714), IDLE, "inbound share", 714 * 21_000 / 15_000_000),
+        (BlockContents(0, 0, 500, 0), IDLE, "receipts cap", 1.0),
+        (BlockContents(0, 0, 0, 0), Costs(10, 1, 2, 4, 2.4, 10, 0), "builder time", 0.96),
+        (BlockContents(0, 0, 0, 0), Costs(10, 9, 8, 19, 0.5, 10, 0), "processor, most of it executor time", 0.95),
+        (BlockContents(0, 0, 0, 0), Costs(10, 8, 9, 19, 0.5, 10, 0), "processor, most of it node time", 0.95),
     ],
 )
-def test_the_bottleneck_is_the_limit_that_was_used_most(block: Filling, costs: Costs, name: str, used: float) -> None:
+def test_the_bottleneck_is_the_limit_that_was_used_most(block: BlockContents, costs: Costs, name: str, used: float) -> None:
     found = uses([block], costs, PARAMETERS, cores=2)
     assert bottleneck(found) == (name, pytest.approx(used))
 

@@ -10,7 +10,7 @@ from benchmarks.load.outcome import Outcome, summarize
 from benchmarks.load.receipts import Receipts
 from benchmarks.load.run import index_places
 from benchmarks.load.sending import Sent
-from benchmarks.load.watching import Seen, SeenBlock
+from benchmarks.load.watching import ObservedBlock, ShardObservations
 from benchmarks.load.workload import Kind, Workload
 from shard.contracts import OUTBOX, OUTBOX_CONTRACT
 
@@ -21,8 +21,10 @@ SENT = [Sent([10.0, 11.0], accepted=4), Sent([10.5, 11.5], accepted=3, refused=1
 
 
 def summary(receipts: Receipts) -> Outcome:
-    first = Seen("", [SeenBlock(5, 12.0, 0, ("a", "b"), ("x",)), SeenBlock(6, 14.0, 0, ("c",), ())], [(11.0, 4), (15.0, 6)])
-    second = Seen("", [SeenBlock(2, 13.0, 0, ("e", "f"), ()), SeenBlock(3, 16.0, 0, (), ("delivery",))], [(14.5, 2)])
+    first = ShardObservations(
+        "", [ObservedBlock(5, 12.0, 0, ("a", "b"), ("x",)), ObservedBlock(6, 14.0, 0, ("c",), ())], [(11.0, 4), (15.0, 6)]
+    )
+    second = ShardObservations("", [ObservedBlock(2, 13.0, 0, ("e", "f"), ()), ObservedBlock(3, 16.0, 0, (), ("delivery",))], [(14.5, 2)])
     return summarize(WORKLOAD, 2, PLACES, SENT, [first, second], receipts, cpu_seconds=0.001)
 
 
@@ -50,7 +52,7 @@ def test_a_crossing_counts_when_its_delivery_is_in_a_block() -> None:
 
 
 def test_a_run_without_any_block_has_no_latency() -> None:
-    outcome = summarize(WORKLOAD, 2, PLACES, [Sent(refused=8, refusal="closed")], [Seen("")], Receipts(), 0.0)
+    outcome = summarize(WORKLOAD, 2, PLACES, [Sent(refused=8, refusal="closed")], [ShardObservations("")], Receipts(), 0.0)
     assert (outcome.mined_per_second, outcome.latest_p50_seconds, outcome.refused_transactions) == (0.0, None, 8)
 
 
@@ -92,14 +94,14 @@ def receipt_of(name: str) -> dict[str, object]:
 def test_receipts_of_large_blocks_are_read_one_by_one(at_once_max: int, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(receipts, "Client", Node)
     monkeypatch.setattr(receipts, "BLOCK_RECEIPTS_MAX", at_once_max)
-    seen = Seen("", [SeenBlock(4, 1.0, 0, (), ("x",)), SeenBlock(5, 2.0, 0, ("a", "b"), ("stranger",))])
+    seen = ShardObservations("", [ObservedBlock(4, 1.0, 0, (), ("x",)), ObservedBlock(5, 2.0, 0, ("a", "b"), ("stranger",))])
     assert receipts.read_receipts([seen]) == Receipts(failed={"b"})
 
 
 def test_of_anvil_a_sample_of_receipts_is_read(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(receipts, "Client", Node)
     monkeypatch.setattr(receipts, "ANVIL_SAMPLE", 2)
-    seen = Seen("", [SeenBlock(4, 1.0, 0, ("a", "b", "c", "d"), ())])
+    seen = ShardObservations("", [ObservedBlock(4, 1.0, 0, ("a", "b", "c", "d"), ())])
     assert receipts.read_receipts([seen], is_anvil=True) == Receipts(failed={"d"})
 
 

@@ -6,30 +6,30 @@ from typing import Any
 
 import pytest
 
-from benchmarks.connection import Answer, ConnectionFailed
+from benchmarks.connection import ConnectionFailed, Response
 from benchmarks.load import sending
 from benchmarks.load.sending import BUSY, Pace, Sent, send_lane
 from benchmarks.load.signing import Signed
 
-Reply = Callable[[list[dict[str, Any]]], Answer]
+Reply = Callable[[list[dict[str, Any]]], Response]
 
 
-def accept(calls: list[dict[str, Any]]) -> Answer:
-    return Answer(200, json.dumps([{"id": call["id"], "result": "0x"} for call in calls]).encode())
+def accept(calls: list[dict[str, Any]]) -> Response:
+    return Response(200, json.dumps([{"id": call["id"], "result": "0x"} for call in calls]).encode())
 
 
 def refuse(number: int, code: int) -> Reply:
     """Refuses one call of a request."""
 
-    def reply(calls: list[dict[str, Any]]) -> Answer:
+    def reply(calls: list[dict[str, Any]]) -> Response:
         error, result = {"error": {"code": code, "message": "no room"}}, {"result": "0x"}
-        return Answer(200, json.dumps([{"id": call["id"]} | (error if call["id"] == number else result) for call in calls]).encode())
+        return Response(200, json.dumps([{"id": call["id"]} | (error if call["id"] == number else result) for call in calls]).encode())
 
     return reply
 
 
 def refuse_all(status: int, body: bytes) -> Reply:
-    return lambda calls: Answer(status, body)
+    return lambda calls: Response(status, body)
 
 
 class Server:
@@ -39,7 +39,7 @@ class Server:
         self.replies = list(replies)
         self.received: list[list[int]] = []
 
-    def exchange(self, body: bytes) -> Answer:
+    def exchange(self, body: bytes) -> Response:
         calls = json.loads(body)
         self.received.append([call["id"] for call in calls])
         return (self.replies.pop(0) if self.replies else accept)(calls)
@@ -51,7 +51,7 @@ class Server:
 def send(
     monkeypatch: pytest.MonkeyPatch,
     *replies: Reply,
-    waiting_max: int = 1_000,
+    pending_max: int = 1_000,
     per_second: float | None = None,
     mined: Callable[[], int] = lambda: 0,
 ) -> tuple[Sent, Server]:
@@ -60,7 +60,7 @@ def send(
     monkeypatch.setattr(sending, "RawConnection", lambda url: server)
     monkeypatch.setattr(sending, "RETRY_SECONDS", 0.0)
     batches = [b"[" + b",".join(b'{"id":%d}' % (first + i) for i in range(3)) + b"]" for first in (1, 4)]
-    signed, pace = Signed([b""] * 6, batches), Pace(waiting_max, per_second)
+    signed, pace = Signed([b""] * 6, batches), Pace(pending_max, per_second)
     return send_lane("http://there", signed, pace, mined, lambda accepted: None, lambda: False), server
 
 
@@ -101,7 +101,7 @@ def test_a_request_that_is_refused_as_a_whole(monkeypatch: pytest.MonkeyPatch) -
 
 
 def test_what_a_broken_connection_did_not_take_is_refused(monkeypatch: pytest.MonkeyPatch) -> None:
-    def end(calls: list[dict[str, Any]]) -> Answer:
+    def end(calls: list[dict[str, Any]]) -> Response:
         raise ConnectionFailed("the server closed the connection")
 
     sent, _ = send(monkeypatch, accept, end)
@@ -111,7 +111,7 @@ def test_what_a_broken_connection_did_not_take_is_refused(monkeypatch: pytest.Mo
 
 def test_no_more_wait_for_a_block_than_the_pace_allows(monkeypatch: pytest.MonkeyPatch) -> None:
     looks = iter([0, 0, 0, 3])
-    sent, _ = send(monkeypatch, waiting_max=2, mined=lambda: next(looks))
+    sent, _ = send(monkeypatch, pending_max=2, mined=lambda: next(looks))
     assert sent.accepted == 6
     assert next(looks, None) is None, "the second batch waited until the first one was mined"
 

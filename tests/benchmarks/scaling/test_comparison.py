@@ -2,19 +2,19 @@
 
 import pytest
 
-from benchmarks.load.watching import Seen, SeenBlock
+from benchmarks.load.watching import ObservedBlock, ShardObservations
 from benchmarks.scaling.comparison import compare
 from benchmarks.scaling.measure import Result, rate_of
 from benchmarks.scaling.network import Setup
 
 
-def block(number: int, at: float, transfers: int) -> SeenBlock:
-    return SeenBlock(number, at, 0, tuple(f"{number}.{i}" for i in range(transfers)), ())
+def block(number: int, at: float, transfers: int) -> ObservedBlock:
+    return ObservedBlock(number, at, 0, tuple(f"{number}.{i}" for i in range(transfers)), ())
 
 
 def test_the_rate_counts_whole_block_times_of_each_shard() -> None:
-    first = Seen("", [block(1, 2.0, 1000), block(2, 10.0, 70), block(3, 18.0, 80), block(4, 28.0, 100), block(5, 40.0, 1000)])
-    second = Seen("", [block(1, 12.0, 999), block(2, 22.0, 50)])
+    first = ShardObservations("", [block(1, 2.0, 1000), block(2, 10.0, 70), block(3, 18.0, 80), block(4, 28.0, 100), block(5, 40.0, 1000)])
+    second = ShardObservations("", [block(1, 12.0, 999), block(2, 22.0, 50)])
     assert rate_of([first, second], 5.0, 30.0) == pytest.approx(180 / 18 + 50 / 10)
     assert rate_of([second], 15.0, 30.0) == 0, "one block is no block time"
 

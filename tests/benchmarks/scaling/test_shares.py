@@ -8,15 +8,15 @@ from pathlib import Path
 import psutil
 import pytest
 
-from benchmarks.scaling.shares import PERIOD_US, Place, Shares, find_places
+from benchmarks.scaling.shares import PERIOD_US, ControlGroup, Shares, find_control_groups
 from primitives.errors import UserError
 
 
 def test_version_1_is_found_by_its_controller() -> None:
     mounts = "cgroup /sys/fs/cgroup/memory cgroup rw,memory 0 0\ncgroup /sys/fs/cgroup/cpu,cpuacct cgroup rw,cpu,cpuacct 0 0\n"
     root = Path("/sys/fs/cgroup/cpu,cpuacct")
-    found = list(find_places(mounts, "9:memory:/other\n4:cpu,cpuacct:/mine\n0::/\n", 7))
-    assert found == [Place(root, is_version_2=False), Place(root / "mine", is_version_2=False)]
+    found = list(find_control_groups(mounts, "9:memory:/other\n4:cpu,cpuacct:/mine\n0::/\n", 7))
+    assert found == [ControlGroup(root, is_version_2=False), ControlGroup(root / "mine", is_version_2=False)]
 
 
 def test_version_2_offers_the_own_group_only_to_a_process_that_is_alone_in_it(tmp_path: Path) -> None:
@@ -26,15 +26,15 @@ def test_version_2_offers_the_own_group_only_to_a_process_that_is_alone_in_it(tm
         (folder / "cgroup.controllers").write_text("cpu memory\n")
     (mine / "cgroup.procs").write_text("7\n")
     mounts, groups = f"cgroup2 {tmp_path} cgroup2 rw 0 0\n", "0::/user/run-1.scope\n"
-    root = Place(tmp_path, is_version_2=True)
-    assert list(find_places(mounts, groups, 7)) == [root, Place(mine, is_version_2=True, is_own=True)]
-    assert list(find_places(mounts, groups, 8)) == [root]
+    root = ControlGroup(tmp_path, is_version_2=True)
+    assert list(find_control_groups(mounts, groups, 7)) == [root, ControlGroup(mine, is_version_2=True, is_own=True)]
+    assert list(find_control_groups(mounts, groups, 8)) == [root]
     (tmp_path / "cgroup.controllers").write_text("memory\n")
-    assert list(find_places(mounts, "0::/\n", 8)) == []
+    assert list(find_control_groups(mounts, "0::/\n", 8)) == []
 
 
 def test_version_2_gets_its_quota_in_one_file(tmp_path: Path) -> None:
-    place = Place(tmp_path, is_version_2=True)
+    place = ControlGroup(tmp_path, is_version_2=True)
     group = place.make("bench")
     place.limit(group, 0.1)
     assert (group / "cpu.max").read_text() == f"{PERIOD_US // 10} {PERIOD_US}"

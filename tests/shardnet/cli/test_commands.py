@@ -78,7 +78,8 @@ def test_what_cannot_be_done_with_a_token_is_refused_first(arguments: tuple[str,
 
 
 def test_the_command_starts_without_the_heavy_libraries() -> None:
-    code = "import sys, shardnet.cli.up, shardnet.cluster.supervisor; print([n for n in ('pydantic', 'libp2p', 'eth', 'trio') if n in sys.modules])"
+    code = "import sys, shardnet.cli.up, shardnet.cluster.supervisor; "
+    code += "print([n for n in ('pydantic', 'libp2p', 'eth', 'trio') if n in sys.modules])"
     done = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=True)
     assert done.stdout.strip() == "[]"
 

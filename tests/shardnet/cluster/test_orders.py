@@ -103,7 +103,7 @@ def test_a_node_that_does_not_obey_is_named_and_nothing_of_the_order_is_left(lay
     monkeypatch.setattr(orders, "ORDER_TIMEOUT_SECONDS", 0.1)
     processes(0, OBEDIENT)
     deaf = processes(1, DEAF)
-    told = rf"the node did not accept the order: node 1 \(process {deaf.pid}\) does not answer, .* logs --node 1 .*; the fault was removed from the other nodes"
+    told = rf"did not accept the order: node 1 \(process {deaf.pid}\) does not answer, .* logs --node 1 .*; .* removed from the other nodes"
     with pytest.raises(UserError, match=told):
         Partition(layout, OPTIONS, [[0], [1]]).inject(1.0)
     assert [order["refuse_seconds"] for order in taken(layout, 0)] == [1.0, 0.0]
