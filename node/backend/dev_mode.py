@@ -1,4 +1,4 @@
-"""What a network grants a developer who has it alone (docs/decisions/0015)."""
+"""Access check for the development controls (docs/decisions/0015-developer-controls.md)."""
 
 from __future__ import annotations
 
@@ -7,11 +7,7 @@ from primitives.errors import ControlReason, InvalidControl
 
 
 def require_dev_mode(core: Core) -> None:
-    """Whether there are such controls on this network, and here.
-
-    Raises:
-        InvalidControl: NOT_GRANTED, NOT_ALONE.
-    """
+    """Raise `InvalidControl` unless the network has development controls (NOT_GRANTED) and this node runs all validators (NOT_ALONE)."""
     context = core.context
     if not context.parameters.developer_controls:
         raise InvalidControl(

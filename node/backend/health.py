@@ -1,4 +1,4 @@
-"""Whether a node's chains go on and somebody is connected: what health and readiness say beyond what the chains say of themselves."""
+"""Health checks that need history: stalled chains, missing peers and a slow clock."""
 
 from __future__ import annotations
 
@@ -12,22 +12,25 @@ from node.core.effects import Now
 from primitives.parameters import Parameters
 
 STALL_VIEWS = 8
-"""Views in a row that may end without a block: with less than a third of the leaders away, more of them are one in thousands."""
+"""Consecutive views without a block that count as a stall.
+
+With under a third of the leaders offline, chance exceeds it once in thousands.
+"""
 NO_PEERS_TIMEOUT_MS = 10_000
-"""How long a node that needs others may be without a peer: a dial and its handshake take as long at worst."""
+"""Time without peers after which a node that needs them is unhealthy. It covers the slowest dial and handshake."""
 
 CLOCK_BEHIND_MS_MAX = 1_000
-"""Times of blocks are in seconds."""
+"""Minimum lag of the local clock behind the newest block that is reported, because block timestamps are whole seconds."""
 
 
 def stall_timeout_ms(parameters: Parameters) -> int:
-    """How long a chain may finalize nothing, in ms: the idle pace, and `STILL_VIEWS` that time out (PROTOCOL 2, Pacing)."""
+    """Return how long a chain may finalize nothing before it counts as stalled: the idle block time plus `STALL_VIEWS` view timeouts."""
     views = (ADVANCE_TIMER_DELTAS * delta_ms(parameters, ended) + parameters.execution_budget_ms for ended in range(STALL_VIEWS))
     return parameters.idle_block_time_ms + sum(views)
 
 
 def _stall_cause(chain: Chain[Any]) -> str:
-    """What the votes that are here say of a chain that stands still; empty while they say nothing."""
+    """Return a message suffix that explains a stall from the votes received, or an empty string if they show no cause."""
     silent, delta = chain.engine.silent, chain.engine.delta_ms
     if silent:
         return f"; no vote has come from validator {', '.join(map(str, silent))}"
@@ -37,17 +40,17 @@ def _stall_cause(chain: Chain[Any]) -> str:
 
 
 class HealthMonitor:
-    """Remembers since when nothing has happened; looks after each turn."""
+    """Detects stalled chains, missing peers and a slow clock."""
 
     def __init__(self, core: Core, now: Now) -> None:
-        """Counts from `now` on: a start is not held against a node."""
+        """Start all timers at `now`, so that startup time does not count as a stall."""
         self._core = core
         self._heads: dict[int, tuple[bytes, int]] = {}
         self._peerless_since_ms: int | None = None
         self.update(now)
 
     def update(self, now: Now) -> None:
-        """Notes which heads have moved, and whether somebody is connected."""
+        """Record which final heads have advanced and whether any peer is connected. Called after each turn."""
         for chain in self._core.chains:
             root = chain.tree.head.info.root
             if chain.number not in self._heads or self._heads[chain.number][0] != root:
@@ -58,18 +61,18 @@ class HealthMonitor:
             self._peerless_since_ms = now.monotonic_ms
 
     def is_isolated(self, now: Now) -> bool:
-        """Whether it needs others and has been without any for `PEERLESS_MS_MAX`."""
+        """Return whether the node needs peers and has had none for `NO_PEERS_TIMEOUT_MS`."""
         self.update(now)
         return self._peerless_since_ms is not None and now.monotonic_ms - self._peerless_since_ms >= NO_PEERS_TIMEOUT_MS
 
     def problems(self, now: Now) -> list[str]:
-        """A sentence for each thing that is wrong; none while all is well."""
+        """Return one sentence per detected problem, or an empty list if the node is healthy."""
         found = [self._lack_of_peers()] if self.is_isolated(now) else []
         found += self._late_clock(now)
         limit_ms = stall_timeout_ms(self._core.context.parameters)
         for chain in self._core.chains:
             stalled_ms = now.monotonic_ms - self._heads[chain.number][1]
-            # one that is behind is busy with what the others have, and makes the node not ready
+            # a syncing chain is not stalled, and already makes the node report that it is not ready
             if stalled_ms < limit_ms or chain.halted or chain.is_behind:
                 continue
             has_work = isinstance(chain, ShardChain) and chain.pool.counts()[0] > 0
@@ -84,9 +87,9 @@ class HealthMonitor:
         return "no peers: this node is cut off; its log tells why dials fail"
 
     def _late_clock(self, now: Now) -> list[str]:
-        """Blocks are never older than their parents, so the newest final ones show what time it is elsewhere, or was here.
+        """Return a problem if the local clock is behind the newest final block. Skipped where developers can set timestamps.
 
-        Developers set the time of blocks as they like.
+        Timestamps never decrease, so that block shows the time on other nodes, or on this one before its clock was set back.
         """
         if self._core.context.parameters.developer_controls:
             return []

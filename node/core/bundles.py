@@ -1,4 +1,4 @@
-"""Receipts on their way to all chains that a core follows."""
+"""Routing of receipt bundles to the chains that this node follows."""
 
 from __future__ import annotations
 
@@ -14,10 +14,10 @@ from primitives.receipts import Bundle
 
 
 class BundleRouter:
-    """Takes receipts in from wherever they come."""
+    """Passes receipt bundles from peers and local executors to the inbound channels of their destination chain."""
 
     def __init__(self, context: Context, shards: Mapping[int, ShardChain], beacon: BeaconChain) -> None:
-        """`shards` has those that the core follows at any time."""
+        """`shards` is the core's live mapping of hosted shards."""
         state = beacon.final_state
         self._shards, self._beacon = shards, beacon
         self.inbox = BeaconInbound(context, shards, state)
@@ -28,12 +28,12 @@ class BundleRouter:
         return [*(shard.inbound for shard in self._shards.values()), self.inbox]
 
     def add(self, peer: Peer | None, bundle: Bundle) -> bool:
-        """A page from gossip or a peer. Returns whether some of it is proven now."""
+        """Add a bundle from gossip or a peer's response. Return whether it proved new receipts."""
         inbound = self._channels_to(bundle.destination)
         return inbound is not None and self._wake_if_new(bundle.destination, inbound.offer(peer, bundle))
 
     def read(self, event: OutgoingRead) -> None:
-        """What an own executor had."""
+        """Add a bundle that a local executor has read from the source shard."""
         inbound = self._channels_to(event.destination)
         if inbound is not None:
             self._wake_if_new(event.destination, inbound.read(event.source, event.bundle))
@@ -50,15 +50,15 @@ class BundleRouter:
         return is_new
 
     def fetch(self) -> None:
-        """Asks again for what is missing."""
+        """Request the missing receipts of every channel again."""
         for inbound in self._channels:
             inbound.fetch()
 
     @property
     def is_waiting(self) -> bool:
-        """Whether a page is missing."""
+        """True if any channel lacks receipts that the beacon chain has recorded."""
         return any([inbound.is_waiting for inbound in self._channels])
 
     def missing(self, now_ms: int) -> list[MissingReceipts]:
-        """What lacks, by channel; `now_ms` is monotonic."""
+        """Return the missing receipts of each channel. `now_ms` is monotonic."""
         return [missing for inbound in self._channels for missing in inbound.missing(now_ms)]

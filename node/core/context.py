@@ -1,4 +1,4 @@
-"""What the chains of one core share: who we are, what time it is, and the effects of the current turn."""
+"""State shared by all chains of a core: the node's identity, the time and the effects of the current turn."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ from primitives.votes import Certificate, Proposal, Vote, Wake
 
 
 class Transition(Protocol):
-    """The beacon chain's state transition (`consensus.beacon.transition.process_block`)."""
+    """Signature of the beacon state transition, `consensus.beacon.transition.process_block`."""
 
     def __call__(
         self,
@@ -38,7 +38,7 @@ class Transition(Protocol):
         scheme: SignatureScheme,
         verified: VerifiedCache | None = None,
     ) -> BeaconState:
-        """The state after a block; raises InvalidBlock."""
+        """Return the state after `block`. Raise `InvalidBlock` if the block is invalid."""
         ...
 
 
@@ -47,69 +47,72 @@ ConsensusMessage = Proposal | Vote | Certificate | Wake | Evidence
 
 @dataclass
 class Context:
-    """Shared by the chains of one core; `effects` and `said` are drained after each turn."""
+    """State shared by all chains of a core. `effects` and `broadcasts` are drained after each turn."""
 
     genesis: Genesis
     scheme: SignatureScheme
     local: tuple[ValidatorIndex, ...]
-    """Registry indexes of the validators whose keys this node holds."""
+    """Registry indexes of the validators whose keys this node has."""
     read: Callable[[bytes], bytes | None]
-    """A record of the node's store, as of the last finished turn."""
+    """Function that reads a record from the node's store, as of the last completed turn."""
     scan: Callable[[bytes], Mapping[bytes, bytes]]
-    """Records whose key starts with a prefix."""
+    """Function that returns all stored records whose key starts with a prefix."""
     now: Now
     transition: Transition = process_block
-    """What beacon blocks do to the state; a driver of many cores may work each out once."""
+    """Beacon state transition. A driver that runs many cores can pass a cached one."""
     automine: bool = False
-    """Blocks with work are made at once, whatever the pace (a developer's order)."""
+    """True if a developer wants blocks built as soon as there is work, regardless of the block time."""
     interval_ms: int | None = None
-    """Time between blocks of shards, with work or without (likewise); None: the network's pace. See `HELD_MS`."""
+    """Interval between shard blocks, empty or not, set by a developer. None means the network's block time."""
     incarnation: int = 0
-    """How often a developer has taken the past back here; 0 on every network that more than one node decides."""
+    """Number of times that a developer has reverted the chains to a snapshot. Always 0 if validators run on several nodes."""
     replay_blocks_max: int | None = None
-    """Longest shard chain that is executed from genesis when it is new here; None: any."""
+    """Maximum length of a newly hosted shard chain that is replayed from genesis instead of state-synced. None means no limit."""
     verified: VerifiedCache = field(default_factory=VerifiedCache)
     fetcher: Fetcher = field(default_factory=Fetcher)
     timings: MessageTimings = field(default_factory=MessageTimings)
     effects: list[Effect] = field(default_factory=list)
     broadcasts: dict[int, list[ConsensusMessage]] = field(default_factory=dict)
-    """Consensus messages of this turn, by chain."""
+    """Consensus messages to gossip at the end of this turn, by chain."""
     new_evidence: list[Evidence] = field(default_factory=list)
-    """Evidence that the engines found in this turn."""
+    """Slashing evidence that the consensus engines found in this turn."""
     imbalance: str = ""
-    """What does not add up here (node/core/chains/soundness.py), as a sentence; empty while all does. Only a restart empties it."""
+    """Description of the first failed supply check, or an empty string if none has failed. Only a restart clears it."""
     on_imbalance: Callable[[], None] = lambda: None
-    """Has every engine abstain."""
+    """Callback that stops all consensus engines from voting when a supply check fails."""
 
     def __post_init__(self) -> None:
         self.vote_recovery = VoteRecovery(self.genesis, self.local, self.read, self.persist, self.fetcher.peers)
 
     @property
     def parameters(self) -> Parameters:
-        """The genesis parameters."""
+        """Network parameters from the genesis file."""
         return self.genesis.parameters
 
     @property
     def verifier(self) -> Verifier:
-        """Checks signatures of this network."""
+        """Signature verifier for this network."""
         return Verifier(self.scheme, self.genesis.root, self.parameters.fork_version, self.verified)
 
     @property
     def is_dev_node(self) -> bool:
-        """Whether a developer has the network alone at this node: nobody has what it lacks then, but perhaps a past that it took back."""
+        """True if development controls are enabled and this node runs every validator.
+
+        Peers can then be ahead only with reverted blocks.
+        """
         return self.parameters.developer_controls and len(self.local) == len(self.genesis.validators)
 
     @property
     def first_view(self) -> int:
-        """Lowest view of this incarnation: no view has been voted in in an earlier one."""
+        """Lowest view number since the last snapshot revert. It is above every view that was voted in before the revert."""
         return (self.incarnation << INCARNATION_VIEW_BITS) + 1
 
     def emit(self, effect: Effect) -> None:
-        """One more effect of this turn."""
+        """Add an effect to the current turn."""
         self.effects.append(effect)
 
     def persist(self, key: bytes, value: bytes | None, durable: bool = True) -> None:
-        """A record of this turn."""
+        """Write a record to the node's store in this turn's batch. A value of None deletes the key."""
         self.effects.append(Persist(key, value, durable))
 
     def broadcast(self, chain: int, message: ConsensusMessage) -> None:
@@ -117,22 +120,22 @@ class Context:
         self.broadcasts.setdefault(chain, []).append(message)
 
     def report_imbalance(self, problem: str) -> None:
-        """Takes a complaint of `node.core.chains.soundness`, if it is one: from the first on, this node casts no vote on any chain."""
+        """Stop voting on all chains until restart if `problem`, the result of a supply check, is not empty."""
         if problem and not self.imbalance:
             self.imbalance = problem
             self.observe("unsound", why=problem)
             self.on_imbalance()
 
     def request(self, need: tuple[object, ...], request: Request, prefer: Peer | None = None, interval_ms: int | None = None) -> None:
-        """Ask a peer for something, again only after two network delays unless told otherwise."""
+        """Send a request for `need` to a peer, at most once per `interval_ms` (default: twice `delta_ms`)."""
         interval = 2 * self.parameters.delta_ms if interval_ms is None else interval_ms
         self.effects.extend(self.fetcher.request(need, request, self.now.monotonic_ms, interval, prefer))
 
     def penalize(self, peer: Peer | None, reason: Reason) -> None:
-        """A peer's doing; None where it was our own."""
+        """Penalize a peer for misbehaviour. Do nothing if `peer` is None, which stands for this node."""
         if peer is not None:
             self.effects.append(Penalize(peer, reason))
 
     def observe(self, name: str, /, **labels: str) -> None:
-        """Something for the metrics."""
+        """Emit a metric or log event with the given labels."""
         self.effects.append(Observe(name, labels))

@@ -1,7 +1,4 @@
-"""A node's core: chains, agreement, receipts and pools behind one machine, from an event to effects.
-
-It holds no clock, socket, disk or randomness; the daemon (node/daemon.py) and the simulator (shardnet/simulator/) drive it.
-"""
+"""The node's state machine, which combines chains, consensus, receipts and pools. The daemon and the simulator both drive it."""
 
 from __future__ import annotations
 
@@ -76,7 +73,7 @@ from shard.results import HeadInfo
 
 
 class Core:
-    """Everything a node decides."""
+    """Pure state machine that makes all of a node's decisions. It takes events and returns effects."""
 
     def __init__(
         self,
@@ -102,7 +99,7 @@ class Core:
         self.reset(heads, pools, now)
 
     def reset(self, heads: Mapping[int, HeadInfo], pools: Mapping[int, Pool], now: Now) -> None:
-        """Makes everything anew from what the store and the executors hold: `start` follows."""
+        """Rebuild all in-memory state from the store and the executors' heads. Call `start` afterwards."""
         self.context = self._make_context(now=now)
         self.context.automine, self.context.interval_ms = self._mining.automine, self._mining.interval_ms
         stored = self.context.read(INCARNATION_KEY)
@@ -125,17 +122,17 @@ class Core:
             self._abstain()
         self._next_status_ms = now.monotonic_ms
         self._has_peer_status = False
-        """A peer has told how far it is."""
+        """True once a peer of this network has responded to a status request."""
         self._retry_ms: int | None = None
         self._batcher = TransactionBatcher()
 
     def _index_chains(self) -> None:
         self.chains: tuple[Chain[Any], ...] = (*(self.shards[shard] for shard in sorted(self.shards)), self.beacon)
-        """Followed chains, shards first."""
+        """All chains that this node follows: the shards in order, then the beacon chain."""
         self._by_number = {chain.number: chain for chain in self.chains}
 
     def host(self, shard: int, head: HeadInfo, pool: Pool, now: Now) -> list[Effect]:
-        """Takes up a shard: its executor has started, and stands where it stood last, or at genesis."""
+        """Start following a shard whose executor has just started at `head`, and return the turn's effects."""
         self.context.now = now
         state = self.beacon.final_state
         chain = self.shards[shard] = ShardChain(self.context, shard, self.beacon, head, pool, self.shards)
@@ -145,9 +142,9 @@ class Core:
         return self._finish_turn()
 
     def release(self, shard: int, now: Now, *, is_resync: bool = False) -> list[Effect]:
-        """Gives a shard up. Later answers about it are forgotten.
+        """Stop following a shard and delete its records. Later events for it are ignored.
 
-        The instances with this node's votes are closed, so their records go. Not so if the node only `begins_anew` with a later state.
+        Its vote records go too, because their instances are closed. With `is_resync` they stay: the node will return with a newer state.
         """
         self.context.now = now
         del self.shards[shard]
@@ -157,12 +154,12 @@ class Core:
         return self._finish_turn()
 
     def chain(self, number: int) -> Chain[Any] | None:
-        """A followed chain by number."""
+        """Return the followed chain with this number, or None."""
         return self._by_number.get(number)
 
     @property
     def pools(self) -> dict[int, Pool]:
-        """The pool of each shard here."""
+        """Transaction pool of each hosted shard."""
         return {number: shard.pool for number, shard in self.shards.items()}
 
     @property
@@ -172,9 +169,9 @@ class Core:
         return committee.has_quorum([position for index in self.context.local if (position := committee.position(index)) is not None])
 
     def has_caught_up(self, shards: Container[int]) -> bool:
-        """Whether none of some shards, nor the beacon chain, is far behind what a peer tells of, or a final beacon block records.
+        """Return whether the beacon chain and the given shards are close to the heights that peers report and crosslinks record.
 
-        Alone, nobody need tell.
+        This requires a status from at least one peer, unless the local validators form a quorum.
         """
         if not self._has_peer_status and not self.has_local_quorum:
             return False
@@ -184,7 +181,7 @@ class Core:
         )
 
     def start(self) -> list[Effect]:
-        """Starts every chain from what the store holds."""
+        """Start every chain from its stored state, and return the turn's effects."""
         state = self.beacon.final_state
         for chain in self.chains:
             chain.start()
@@ -194,11 +191,11 @@ class Core:
         return self._finish_turn()
 
     def handle(self, event: Event, now: Now) -> list[Effect]:
-        """What to do about `event`; effects are performed as node/core/effects.py says."""
+        """Process one event as a turn, and return the effects for the driver to perform."""
         return self.handle_all((event,), now)
 
     def handle_all(self, events: Iterable[Event], now: Now) -> list[Effect]:
-        """What to do about events that came together, in their order: one turn."""
+        """Process several events in order as one turn, and return the effects for the driver to perform."""
         self.context.now = now
         self.beacon.start_turn()
         for event in events:
@@ -208,7 +205,7 @@ class Core:
     def _handle(self, event: Event) -> None:
         shard = getattr(event, "shard", None)
         if shard is not None and shard not in self.shards:
-            return  # it was given up meanwhile
+            return  # the shard has been released since
         match event:
             case Tick():
                 self._tick()
@@ -261,17 +258,10 @@ class Core:
     def submit(
         self, shard: int, root: bytes, submissions: Iterable[Submission], now: Now
     ) -> tuple[list[Added | InvalidTransaction], list[Effect]]:
-        """Takes checked user transactions into a pool, in one turn. Those of our own users are gossiped.
+        """Add validated transactions to a shard's pool in one turn, and gossip those from local clients.
 
-        Args:
-            shard: whose pool.
-            root: of the block at which the senders' accounts were read: the final head of now. The pool takes an account as what the
-                chain says last, so an older one would take the sender back to nonces that are used.
-            submissions: the transactions.
-            now: the clocks.
-
-        Returns:
-            For each transaction, in order, what its addition changed, or why the pool refuses it; and the effects of the turn.
+        `root` is the block at which the senders' accounts were read. It must be the current final head: the pool trusts these accounts, so
+        stale ones would reset senders to used nonces. Return each transaction's pool result or rejection, and the turn's effects.
         """
         self.context.now = now
         chain = self.shards[shard]
@@ -296,21 +286,21 @@ class Core:
         return results, self._finish_turn()
 
     def submit_instruction(self, instruction: Instruction, now: Now) -> list[Effect]:
-        """Takes an instruction of a client in; raises as `Instructions.submit` does."""
+        """Pool and gossip a validator instruction from a client. Raise `InvalidBlock` if it is invalid."""
         self.context.now = now
         self.instructions.submit(instruction)
         self.beacon.post(simplex.ChainChanged())
         return self._finish_turn()
 
     def submit_evidence(self, evidence: Evidence, now: Now) -> list[Effect]:
-        """Takes evidence of a client in; raises as `BeaconChain.take_evidence` does."""
+        """Pool and gossip slashing evidence from a client. Raise `InvalidBlock` if it is invalid, or `Busy` above the rate limit."""
         self.context.now = now
         self.beacon.add_evidence(evidence, CLIENT)
         return self._finish_turn()
 
     @property
     def deadline_ms(self) -> int:
-        """When the next `Tick` is due, monotonic."""
+        """Monotonic time at which the driver must deliver the next `Tick`."""
         if self.beacon.has_more and not self.beacon.halted:
             return self.context.now.monotonic_ms
         own = (self._next_status_ms, self._retry_ms, self._batcher.due_ms)
@@ -318,7 +308,7 @@ class Core:
         return min([due for due in (*own, *chains) if due is not None])
 
     def status(self) -> Status:
-        """How far this node is on each chain it follows."""
+        """Return this node's status message: its epoch, view and final head on each followed chain."""
         rows = tuple(
             ChainStatus(c.number, c.instance.epoch, c.engine.view, c.tree.head.info.height, c.tree.head.info.root)
             for c in sorted(self.chains, key=lambda chain: chain.number)
@@ -326,7 +316,7 @@ class Core:
         return Status(self.context.genesis.root, rows)
 
     def on_status(self, peer: str, genesis_root: bytes, rows: tuple[ChainStatus, ...]) -> None:
-        """A peer tells which network it is of and which chains it follows, asking or answering."""
+        """Record a peer's status, from a request or a response. A peer with a different genesis gets no further requests."""
         if genesis_root == self.context.genesis.root:
             self.context.fetcher.set_heights(peer, {row.chain: row.height for row in rows})
             self.context.vote_recovery.on_peer_status(peer, rows)
@@ -425,7 +415,7 @@ class Core:
                 self.context.emit(Publish(Topic(TopicKind.RECEIPTS, event.destination), event.bundle))
 
     def _proposed_head(self, source: int) -> bool:
-        """Whether this node proposed the source's newest final block: then it is the one that pushes its bundles."""
+        """Return whether a local validator proposed the shard's newest final block. That node gossips the block's bundles and head."""
         return source in self.shards and self.shards[source].tree.head.info.proposer in self.context.local
 
     # -- between the chains
@@ -435,7 +425,7 @@ class Core:
         return [link for link in links.values() if link is not None]
 
     def _publish_head(self, shard: int) -> None:
-        """Whoever proposed a final block tells those of it that do not run its shard."""
+        """Gossip a shard's final head for nodes that do not host the shard, if a local validator proposed it."""
         if self.context.parameters.committees is not Committees.EVERYONE and self._proposed_head(shard):
             head = self.shards[shard].newest_final
             if head is not None:
@@ -446,7 +436,7 @@ class Core:
             if number in self.shards:
                 self.shards[number].open_next(opening)
             else:
-                # a node that runs the shard one day begins there
+                # needed if this node hosts the shard later
                 self.context.persist(instance_key(number, opening.members.epoch), opening.encode())
         self.readiness.follow(state)
         self.instructions.follow(state)
@@ -455,7 +445,7 @@ class Core:
             shard.follow_beacon(state)
 
     def _announce_readiness(self) -> bool:
-        """Says which shards are ready here. Returns whether that gives the beacon chain something to do."""
+        """Announce the shards that local validators are ready to serve. Return whether that gives the beacon chain work."""
         has_announced = self.readiness.announce(self.shards)
         if has_announced:
             self.beacon.post(simplex.ChainChanged())
@@ -466,7 +456,7 @@ class Core:
             chain.engine.abstain()
 
     def _is_waiting(self) -> bool:
-        """Whether something is open on some chain, or a page of receipts missing, that may need asking for again."""
+        """Return whether any chain or channel is waiting for data, so that requests may need retrying."""
         return any([chain.is_waiting for chain in self.chains]) or self.bundles.is_waiting
 
     def _recover_votes(self) -> None:
@@ -494,7 +484,7 @@ class Core:
         broadcasts, self.context.broadcasts = self.context.broadcasts, {}
         for number, messages in broadcasts.items():
             if self.context.imbalance:
-                # what was cast in this very turn is not to be heard either
+                # also suppress votes cast earlier in this turn
                 messages = [message for message in messages if not isinstance(message, Vote | Proposal | Wake)]
             for batch in consensus_batches(messages):
                 self.context.emit(Publish(Topic(TopicKind.CONSENSUS, number), batch))

@@ -1,7 +1,7 @@
-"""Events that reach a node's core, and the effects it answers with (design page ARCHITECTURE, Pure core).
+"""Events that the core receives and effects that it returns (docs/contributing/architecture.md#core-and-driver).
 
-The driver performs the effects of one turn in this order: all `Persist` in one batch, synced when any is durable; then
-the rest in the order given. What a vote or a finalization says therefore never leaves before it is on disk.
+The driver first writes all of a turn's `Persist` effects in one batch, synced if any is durable. It then performs the other effects in
+order. So no vote or finalization leaves the node before it is on disk.
 """
 
 from __future__ import annotations
@@ -20,43 +20,43 @@ from shard.results import BlockResult, BuildContext, BuiltBlock, FillProgress, F
 from shard.transactions import Transaction
 
 Peer = str
-"""A peer's id as text."""
+"""A peer ID in text form."""
 
 
 @dataclass(frozen=True, slots=True)
 class Now:
-    """The driver's two clocks at an event."""
+    """Readings of the driver's two clocks at the time of an event."""
 
     monotonic_ms: int
-    """For all waiting; never goes back."""
+    """Monotonic time in milliseconds, used for all timeouts."""
     wall_ms: int
-    """Milliseconds since 1970; for timestamps only."""
+    """Unix time in milliseconds, used only for timestamps."""
 
 
 class Submission(NamedTuple):
-    """A user transaction past `check_stateless` and `check_against_account`, with its sender's account at the final head."""
+    """A user transaction that has passed admission checks, with its sender's account at the final head."""
 
     transaction: Transaction
     sender: Address
-    """Recovered from the signature."""
+    """Sender's address, recovered from the signature."""
     nonce: int
-    """The sender's next one."""
+    """Sender's next nonce."""
     balance: int
-    """The sender's, in wei."""
+    """Sender's balance in wei."""
     is_local: bool
-    """Whether one of our own users sent it, so that it is to be gossiped."""
+    """True if a client of this node sent the transaction, so it must be gossiped."""
     is_delegated: bool = False
-    """Whether the sender has an EIP-7702 delegation."""
+    """True if the sender has an EIP-7702 delegation."""
 
 
 @dataclass(frozen=True, slots=True)
 class Tick:
-    """The core's deadline has come."""
+    """Event: the time given by `Core.deadline_ms` has been reached."""
 
 
 @dataclass(frozen=True, slots=True)
 class GossipReceived:
-    """A message on a subscribed topic, written and signed by `peer` (who need not have delivered it)."""
+    """Event: a gossip message arrived. `peer` is its author and signer, not necessarily the peer that relayed it."""
 
     peer: Peer
     topic: Topic
@@ -65,21 +65,21 @@ class GossipReceived:
 
 @dataclass(frozen=True, slots=True)
 class PeerConnected:
-    """A peer may be asked from now on."""
+    """Event: a peer has connected and can receive requests."""
 
     peer: Peer
 
 
 @dataclass(frozen=True, slots=True)
 class PeerDisconnected:
-    """A peer is gone."""
+    """Event: a peer has disconnected."""
 
     peer: Peer
 
 
 @dataclass(frozen=True, slots=True)
 class ResponseReceived:
-    """The end of a request: None where the peer had nothing or the request failed or timed out."""
+    """Event: a request to a peer has completed. `response` is None if the peer had nothing, or the request failed or timed out."""
 
     request_id: int
     response: Response | None
@@ -87,7 +87,7 @@ class ResponseReceived:
 
 @dataclass(frozen=True, slots=True)
 class BlockExecuted:
-    """Answer to `Execute`; None where the executor was lost meanwhile."""
+    """Event: an `Execute` job has finished. `result` is None if the executor was lost."""
 
     shard: int
     root: bytes
@@ -96,17 +96,17 @@ class BlockExecuted:
 
 @dataclass(frozen=True, slots=True)
 class ExecutionWithdrawn:
-    """Answer to `Execute` where `Withdraw` came before the end: nothing is known of the block."""
+    """Event: an `Execute` job was cancelled before it reached a verdict on the block."""
 
     shard: int
     root: bytes
     lacks_storage: bool = False
-    """Not withdrawn: it opens a contract whose storage is not here yet."""
+    """True if the execution stopped because the block needs a moved contract's storage that has not arrived yet."""
 
 
 @dataclass(frozen=True, slots=True)
 class BlockFilled:
-    """Answer to `Build` where the block takes more; None where it was lost."""
+    """Event: a `Build` step has finished without sealing the block. `filled` is None if the partial block was lost."""
 
     shard: int
     parent: bytes
@@ -116,7 +116,7 @@ class BlockFilled:
 
 @dataclass(frozen=True, slots=True)
 class BlockBuilt:
-    """Answer to `Build` where the block is sealed; None where that failed."""
+    """Event: the `Build` step that seals a block has finished. `built` is None if it failed."""
 
     shard: int
     parent: bytes
@@ -126,7 +126,7 @@ class BlockBuilt:
 
 @dataclass(frozen=True, slots=True)
 class ShardFinalized:
-    """Answer to `Finalize`: the blocks made final, in order, are synced; None where the executor was lost."""
+    """Event: a `Finalize` job has synced `blocks`, in order, to disk. `blocks` is None if the executor was lost."""
 
     shard: int
     root: bytes
@@ -135,7 +135,7 @@ class ShardFinalized:
 
 @dataclass(frozen=True, slots=True)
 class OutgoingRead:
-    """Answer to `ReadOutgoing`; None where the receipts are not there yet."""
+    """Event: a `ReadOutgoing` job has finished. `bundle` is None if the executor does not have the receipts yet."""
 
     source: int
     destination: int
@@ -144,60 +144,60 @@ class OutgoingRead:
 
 @dataclass(frozen=True, slots=True)
 class ShardTruncated:
-    """Answer to `Truncate`, synced; `result` is None where the executor was lost."""
+    """Event: a `Truncate` job has rolled a shard back and synced it to disk."""
 
     shard: int
     root: bytes
     result: BlockResult | None
-    """Of the block that is the newest now."""
+    """Execution result of the new head block, or None if the executor was lost."""
     accounts: Mapping[bytes, tuple[int, int]]
-    """(nonce, balance) after that block, of each account that an undone one's `BlockResult.senders` names."""
+    """Nonce and balance at the new head of each account in the `BlockResult.senders` of a removed block."""
     transactions: tuple[bytes, ...]
-    """User transactions of the undone blocks, signed bytes."""
+    """Raw signed user transactions of the removed blocks."""
 
 
 @dataclass(frozen=True, slots=True)
 class Mine:
-    """A developer wants blocks of a chain made at once, one after another, up to a height (docs/decisions/0015)."""
+    """Event: a developer requests blocks mined back to back up to a height (docs/decisions/0015-developer-controls.md)."""
 
     chain: int
     until: int
-    """Height of the last one."""
+    """Height of the last block to mine."""
     interval_s: int
-    """From the time of each block to that of the next, on a shard; the first is by the clock."""
+    """Seconds between the timestamps of consecutive mined shard blocks. The first block uses the clock."""
     is_operation: bool = False
-    """They are for an operation: while transactions are held, only the developer account's go into them."""
+    """True if the blocks are for a development operation. In manual mining they then take only the developer account's transactions."""
 
 
 @dataclass(frozen=True, slots=True)
 class SetTimestamp:
-    """A developer wants the next block of a shard to have a time that is above its parent's (docs/decisions/0015)."""
+    """Event: a developer sets the timestamp of a shard's next block, which must be later than its parent's."""
 
     shard: int
     timestamp: int
-    """Seconds since 1970."""
+    """Unix time in seconds."""
 
 
 @dataclass(frozen=True, slots=True)
 class SetMining:
-    """A developer says when blocks are made (docs/decisions/0015)."""
+    """Event: a developer changes when blocks are produced."""
 
     automine: bool
-    """At once where there is work, on all chains."""
+    """True to build a block on any chain as soon as it has work."""
     interval_ms: int | None = None
-    """So long after one another on shards, with work or without; None: at the network's pace."""
+    """Fixed interval between shard blocks, empty or not. None means the network's block time."""
 
 
 @dataclass(frozen=True, slots=True)
 class AwaitWork:
-    """A developer wants no block of a shard on top of its newest one before there is work."""
+    """Event: a developer requests that a shard build no block on its current head until there is work."""
 
     shard: int
 
 
 @dataclass(frozen=True, slots=True)
 class DropTransaction:
-    """A developer wants a transaction out of a shard's pool."""
+    """Event: a developer removes a transaction from a shard's pool."""
 
     shard: int
     hash: bytes
@@ -226,7 +226,7 @@ Event = (
 
 @dataclass(frozen=True, slots=True)
 class Persist:
-    """A record of the node's store; None deletes. Durable: synced before the turn's other effects."""
+    """Effect: write a record to the node's store, or delete it if `value` is None. A durable write is synced before other effects run."""
 
     key: bytes
     value: bytes | None
@@ -235,7 +235,7 @@ class Persist:
 
 @dataclass(frozen=True, slots=True)
 class Publish:
-    """Something to be gossiped; a driver with a wire encodes it."""
+    """Effect: gossip a message on a topic. The driver encodes it if needed."""
 
     topic: Topic
     message: GossipPayload
@@ -243,7 +243,7 @@ class Publish:
 
 @dataclass(frozen=True, slots=True)
 class Notify:
-    """Something for one connected peer, which it does not answer; lost when the peer is gone."""
+    """Effect: send a one-way message to a connected peer. It is lost if the peer has disconnected."""
 
     peer: Peer
     message: Finality
@@ -251,7 +251,7 @@ class Notify:
 
 @dataclass(frozen=True, slots=True)
 class SendRequest:
-    """A request to one peer; ends in exactly one `ResponseReceived`."""
+    """Effect: send a request to one peer. Exactly one `ResponseReceived` follows."""
 
     request_id: int
     peer: Peer
@@ -260,7 +260,7 @@ class SendRequest:
 
 @dataclass(frozen=True, slots=True)
 class Execute:
-    """Check and execute a shard block on its parent."""
+    """Effect: validate and execute a shard block on its parent."""
 
     shard: int
     root: bytes
@@ -268,12 +268,12 @@ class Execute:
     reference: ShardReference
     coinbase: bytes
     certified: bool = False
-    """It is final, and is never withdrawn."""
+    """True if the block is already final, so its execution is never cancelled."""
 
 
 @dataclass(frozen=True, slots=True)
 class Withdraw:
-    """Nobody needs the block that is being executed any more; ends in `ExecutionWithdrawn`, or in `BlockExecuted` where that was faster."""
+    """Effect: cancel the running execution of a block. `ExecutionWithdrawn` follows, or `BlockExecuted` if it finished first."""
 
     shard: int
     root: bytes
@@ -281,21 +281,21 @@ class Withdraw:
 
 @dataclass(frozen=True, slots=True)
 class Build:
-    """Work on the shard block that is being put together; ends in `BlockBuilt` where it is sealed, else in `BlockFilled`."""
+    """Effect: run one step of building a shard block. `BlockBuilt` follows if the step seals it, otherwise `BlockFilled`."""
 
     shard: int
     parent: bytes
     context: BuildContext
     candidates: tuple[tuple[bytes, bytes], ...]
-    """(signed bytes, sender) of more transactions, in the order to try."""
+    """Further transactions to try, in order, as (raw signed bytes, sender) pairs."""
     budget_ms: int
-    """Wall-clock time for transactions."""
+    """Wall-clock time allowed for executing transactions in this step."""
     is_sealed: bool
 
 
 @dataclass(frozen=True, slots=True)
 class Finalize:
-    """Make a shard block and its ancestors canonical, synced."""
+    """Effect: make a shard block and its ancestors canonical, and sync them to disk."""
 
     shard: int
     root: bytes
@@ -303,7 +303,7 @@ class Finalize:
 
 @dataclass(frozen=True, slots=True)
 class Truncate:
-    """End a shard's canonical chain in a block below its head: what follows is void (PROTOCOL 3, forced close)."""
+    """Effect: roll a shard's canonical chain back to the block `root`, after a forced close or a fork."""
 
     shard: int
     root: bytes
@@ -311,7 +311,7 @@ class Truncate:
 
 @dataclass(frozen=True, slots=True)
 class MarkCrosslinked:
-    """A shard's `finalized` tag has moved; and how far other chains have taken its receipts in, by destination."""
+    """Effect: move a shard's `finalized` tag to `height`. `taken` counts the shard's receipts that each destination has processed."""
 
     shard: int
     height: int
@@ -320,7 +320,7 @@ class MarkCrosslinked:
 
 @dataclass(frozen=True, slots=True)
 class ReadOutgoing:
-    """Receipts [first_nonce, end_nonce) of a channel whose source this node hosts."""
+    """Effect: read receipts [first_nonce, end_nonce) of a channel from the local executor of its source shard."""
 
     source: int
     destination: int
@@ -330,9 +330,9 @@ class ReadOutgoing:
 
 @dataclass(frozen=True, slots=True)
 class Admit:
-    """User transactions of undone blocks, or of a peer: check them outside the loop, then hand them to `Core.submit`.
+    """Effect: validate transactions from rolled-back blocks or from a peer outside the core loop, then pass them to `Core.submit`.
 
-    The driver makes one for each batch of transactions that a peer gossips: they do not pass through the core.
+    The driver creates one itself for each gossiped batch of transactions, which bypasses the core.
     """
 
     shard: int
@@ -342,7 +342,7 @@ class Admit:
 
 @dataclass(frozen=True, slots=True)
 class Penalize:
-    """A peer did something it could have known better than; the shell scores it."""
+    """Effect: lower a peer's score for misbehaviour."""
 
     peer: Peer
     reason: Reason
@@ -350,7 +350,7 @@ class Penalize:
 
 @dataclass(frozen=True, slots=True)
 class Observe:
-    """Something worth a metric or a log line; names are fields of `node.monitoring.metrics`."""
+    """Effect: record a metric or log event. `node.monitoring.metrics` defines the names."""
 
     name: str
     labels: Mapping[str, str] = field(default_factory=dict)

@@ -1,4 +1,4 @@
-"""What a node says in one turn, packed into as few gossip messages as their bounds allow."""
+"""Packing of outgoing consensus messages and transactions into as few gossip messages as the size limits allow."""
 
 from __future__ import annotations
 
@@ -12,12 +12,12 @@ from primitives.votes import Certificate, Proposal, Vote, Wake
 
 _CERTIFICATES_MAX, _PROPOSALS_MAX, _VOTES_MAX, _WAKES_MAX = 64, 1, 512, 16
 TRANSACTION_BATCH_DELAY_MS = 20
-"""How long a user's transaction waits for others to be gossiped with."""
+"""Time that a local transaction waits so that it can be gossiped in a batch with others."""
 _ROOM_BYTES = GOSSIP_BYTES_MAX - 16 * 1024
 
 
 def consensus_batches(messages: Iterable[Proposal | Vote | Certificate | Wake | Evidence]) -> Iterator[ConsensusBatch]:
-    """The messages of one chain, each once, in batches; a block too large to gossip is left out of its proposal."""
+    """Yield one chain's consensus messages in batches, without duplicates. A block too large for gossip is left out of its proposal."""
     certificates: list[Certificate] = []
     proposals: list[Proposal] = []
     votes: list[Vote] = []
@@ -63,7 +63,7 @@ def consensus_batches(messages: Iterable[Proposal | Vote | Certificate | Wake | 
 
 
 def transaction_batches(raws: Iterable[bytes]) -> Iterator[TransactionBatch]:
-    """User transactions in batches."""
+    """Yield raw transactions in batches that each fit into one gossip message."""
     group: list[bytes] = []
     size = 0
     for raw in raws:
@@ -77,21 +77,21 @@ def transaction_batches(raws: Iterable[bytes]) -> Iterator[TransactionBatch]:
 
 
 class TransactionBatcher:
-    """Transactions of this node's users that wait to be gossiped together."""
+    """Collects transactions from this node's clients for a short time and gossips them in batches."""
 
     def __init__(self) -> None:
         self._raws: dict[int, list[bytes]] = {}
         self.due_ms: int | None = None
-        """When they are gossiped; None while there are none."""
+        """Monotonic time at which the collected transactions are gossiped, or None if there are none."""
 
     def add(self, shard: int, raw: bytes, now_ms: int) -> None:
-        """One more."""
+        """Queue a raw transaction for the next batch."""
         self._raws.setdefault(shard, []).append(raw)
         if self.due_ms is None:
             self.due_ms = now_ms + TRANSACTION_BATCH_DELAY_MS
 
     def take(self, now_ms: int) -> Iterator[Publish]:
-        """All of them in as few messages as can be, once they are due."""
+        """Remove the queued transactions and yield `Publish` effects for them, if they are due."""
         if self.due_ms is None or self.due_ms > now_ms:
             return
         raws, self._raws, self.due_ms = self._raws, {}, None

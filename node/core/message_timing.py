@@ -1,7 +1,6 @@
-"""When messages between shards reached each step of their way, as this node saw it (docs/guide/cross-shard.md).
+"""Timing of each step of cross-shard messages, as this node observes it (docs/guide/cross-shard.md#following-a-message).
 
-All of it follows from counts: a channel's receipts before nonce n are as far as its totals say that have come to n. What a node takes
-in long after its time, because it was not there, it says nothing about.
+Steps are derived from channel counts: a count of n covers all receipts below nonce n. Blocks imported long after creation are not timed.
 """
 
 from __future__ import annotations
@@ -15,55 +14,55 @@ from node.core.effects import Now, Observe
 from primitives.receipts import Summary
 
 BLOCK_AGE_SECONDS_MAX = 60
-"""Between a block's own time and its being final here; of one that came later, this node has no times."""
+"""Maximum age of a block, when it becomes final locally, for its messages to be timed. Older blocks come from catching up."""
 HEIGHTS_REMEMBERED_MAX = 4096
-"""Final blocks of each chain whose time is known."""
+"""Number of final blocks per chain whose time of finalization is cached."""
 QUEUED_REMEMBERED_MAX = 16_384
-"""Transactions that sent messages, of all shards, whose time in the pool is known."""
+"""Number of message-sending transactions, over all shards, whose time of entering the pool is cached."""
 MARKS_MAX = 1024
-"""Blocks of each step that a channel's receipts may wait behind; beyond it the oldest are not measured."""
+"""Maximum timed nonce ranges per channel and step. Beyond it, the oldest go unmeasured."""
 
 Key = TypeVar("Key")
 STEPS = ("included", "shard_final", "crosslinked", "beacon_final", "bundle", "delivered")
-"""In order; each is measured from the one before it."""
+"""Names of a message's steps, in order. Each step is timed from the previous one."""
 PAGES_REMEMBERED_MAX = 1024
-"""Pages of each channel whose time of arrival is known, delivered or not."""
+"""Number of receipt pages per channel, delivered or not, whose arrival time is cached."""
 Run = tuple[int, int]
-"""How many receipts, and since when, monotonic milliseconds."""
+"""A number of receipts, and the monotonic time in ms at which they reached a step."""
 
 
 @dataclass(slots=True)
 class _Marks:
-    """Up to which nonce a channel had come at which time."""
+    """Times at which a channel's receipts reached one step, by nonce range."""
 
     end: int = 0
     marks: deque[tuple[int, int, int]] = field(default_factory=lambda: deque(maxlen=MARKS_MAX))
-    """(first, end, at), by rising nonce."""
+    """Timed ranges as (first nonce, end nonce, monotonic ms), in ascending order."""
 
     def reach(self, end: int, at_ms: int | None) -> list[Observe]:
-        """The channel has come to `end`, at a time that is known or not."""
+        """Record that all receipts below nonce `end` have reached this step. `at_ms` is None if the time is unknown."""
         first, self.end = self.end, max(self.end, end)
         return self.add(first, end, at_ms) if end > first and at_ms is not None else []
 
     def truncate(self, end: int) -> None:
-        """What was beyond `end` is void."""
+        """Discard the marks from nonce `end` on, after a rollback."""
         self.end = min(self.end, end)
         while self.marks and self.marks[-1][0] >= end:
             self.marks.pop()
 
     def runs(self, first: int, end: int) -> Iterator[Run]:
-        """Of the receipts [first, end): how many came here when, where that is known."""
+        """Yield (count, time) for each timed range that overlaps the nonces [first, end)."""
         for start, stop, at in self.marks:
             count = min(stop, end) - max(start, first)
             if count > 0:
                 yield count, at
 
     def prune(self, below: int) -> None:
-        """Receipts before `below` have gone on."""
+        """Discard the marks of receipts before nonce `below`, which have moved on to a later step."""
         self.marks = deque((mark for mark in self.marks if mark[1] > below), maxlen=MARKS_MAX)
 
     def add(self, first: int, end: int, at_ms: int) -> list[Observe]:
-        """Receipts [first, end) are here."""
+        """Record that receipts [first, end) reached this step at `at_ms`. Return a limit metric if an older mark was evicted."""
         is_full = len(self.marks) == MARKS_MAX
         self.marks.append((first, end, at_ms))
         return [Observe("limit_hits", {"limit": "message_marks_max"})] if is_full else []
@@ -76,28 +75,28 @@ class _Channel:
     proven: _Marks = field(default_factory=_Marks)
     delivered: int = 0
     arrivals: deque[tuple[int, int, int]] = field(default_factory=lambda: deque(maxlen=PAGES_REMEMBERED_MAX))
-    """Pages as [first, end), and when they were proven here by the wall clock, delivered or not."""
+    """Proven pages, delivered or not, as (first nonce, end nonce, Unix ms of arrival)."""
 
 
 class MessageTimings:
-    """The steps of messages, of all channels of one node."""
+    """Tracks when cross-shard messages reach each step, for all channels, and produces latency metrics."""
 
     def __init__(self) -> None:
         self._channels: dict[tuple[int, int], _Channel] = {}
         self._heights: dict[int, dict[int, int]] = {}
-        """By chain and height: when a block became final here, by the wall clock."""
+        """Unix time in ms at which each block became final locally, by chain and height."""
         self._queued: dict[bytes, int] = {}
-        """By hash: when a transaction was pooled, by the wall clock."""
+        """Unix time in ms at which each transaction entered the pool, by hash."""
 
     def channel(self, source: int, destination: int) -> _Channel:
-        """One channel, from its beginning if it is new."""
+        """Return the timing state of a channel, creating it on first use."""
         known = self._channels.get((source, destination))
         if known is None:
             known = self._channels[source, destination] = _Channel()
         return known
 
     def reset_shard(self, shard: int, summary: Summary, height: int) -> None:
-        """A shard is at this block, at the start or because later ones are void: nothing is known of how it got there."""
+        """Set a shard's channel counts to those of its head block, without timing them, at startup or after a rollback."""
         for other, (sent, taken) in enumerate(zip(summary.outgoing, summary.incoming, strict=True)):
             outgoing = self.channel(shard, other).final
             outgoing.truncate(sent.count)
@@ -108,7 +107,7 @@ class MessageTimings:
             del heights[void]
 
     def init_beacon(self, summaries: Mapping[int, Summary]) -> None:
-        """The beacon chain has recorded this much of the shards when the node starts."""
+        """Set the crosslinked channel counts from the beacon state at startup, without timing them."""
         for source, summary in summaries.items():
             for destination, sent in enumerate(summary.outgoing):
                 self.channel(source, destination).recorded.reach(sent.count, None)
@@ -116,12 +115,12 @@ class MessageTimings:
     # -- events
 
     def on_queued(self, transaction: bytes, arrived_ms: int, received_ms: int, now: Now) -> Observe:
-        """A transaction that called Outbox, pooled at `arrived_ms`, is in a final block whose body came at `held_ms`."""
+        """Record a finalized Outbox transaction, and return its wait from entering the pool (`arrived_ms`) to its block's arrival."""
         self._cache(self._queued, transaction, now.wall_ms - (now.monotonic_ms - arrived_ms), QUEUED_REMEMBERED_MAX)
         return _step("included", 1, received_ms - arrived_ms)
 
     def on_shard_block(self, shard: int, height: int, timestamp: int, received_ms: int, summary: Summary, now: Now) -> list[Observe]:
-        """A shard's block is final here: what it sent is a step further, and what it took in is delivered."""
+        """Return step metrics for the messages that a newly final shard block sent and delivered."""
         at = self._record_height(shard, height, timestamp, now)
         observations = []
         for other, (sent, taken) in enumerate(zip(summary.outgoing, summary.incoming, strict=True)):
@@ -142,7 +141,7 @@ class MessageTimings:
     def on_beacon_block(
         self, beacon: int, height: int, timestamp: int, received_ms: int, summaries: Mapping[int, Summary], now: Now
     ) -> list[Observe]:
-        """A beacon block is final here: what it records of the shards, whose Summaries are given, may be delivered."""
+        """Return step metrics for the messages that a newly final beacon block crosslinks, given the shards' `summaries`."""
         at = self._record_height(beacon, height, timestamp, now)
         observations = []
         for source, summary in summaries.items():
@@ -159,16 +158,16 @@ class MessageTimings:
         return observations
 
     def on_bundle(self, source: int, destination: int, first: int, end: int, now: Now) -> list[Observe]:
-        """The bodies of receipts [first, end) are here and proven; pages may come in any order."""
+        """Record that receipts [first, end) have arrived and are proven, and return their step metrics. Pages may arrive in any order."""
         channel = self.channel(source, destination)
         observations = [_step("bundle", n, now.monotonic_ms - since) for n, since in channel.recorded.runs(first, end)]
         if observations:
-            # otherwise it was recorded before this node was there, and may have come then
+            # otherwise the receipts were crosslinked before this node started, and may have arrived back then
             channel.arrivals.append((first, end, now.wall_ms))
         return observations + channel.proven.add(first, end, now.monotonic_ms)
 
     def _record_height(self, chain: int, height: int, timestamp: int, now: Now) -> int | None:
-        """The time at which a block became final here; None for one that came long after its own."""
+        """Record that a block is final now and return the monotonic time, or return None if the block is too old to be timed."""
         if now.wall_ms - timestamp * 1000 > BLOCK_AGE_SECONDS_MAX * 1000:
             return None
         self._cache(self._heights.setdefault(chain, {}), height, now.wall_ms, HEIGHTS_REMEMBERED_MAX)
@@ -180,18 +179,18 @@ class MessageTimings:
         if len(times) > limit:
             del times[next(iter(times))]
 
-    # -- questions
+    # -- queries
 
     def final_ms(self, chain: int, height: int) -> int | None:
-        """When a block became final here, milliseconds since 1970; None where that is not known."""
+        """Return the Unix time in ms at which a block became final locally, or None if unknown."""
         return self._heights.get(chain, {}).get(height)
 
     def queued_ms(self, transaction: bytes) -> int | None:
-        """When the pool took a transaction that sent messages, milliseconds since 1970; None where that is not known."""
+        """Return the Unix time in ms at which a message-sending transaction entered the pool, or None if unknown."""
         return self._queued.get(transaction)
 
     def arrived_ms(self, source: int, destination: int, nonce: int) -> int | None:
-        """When a receipt's body was here and proven, milliseconds since 1970; None where that is not known."""
+        """Return the Unix time in ms at which a receipt arrived and was proven, or None if unknown."""
         arrivals = self.channel(source, destination).arrivals
         return next((at for first, end, at in reversed(arrivals) if first <= nonce < end), None)
 

@@ -1,6 +1,6 @@
-"""How much work a shard's block may hold, so that the other validators can execute it before their timers end its view.
+"""Adaptive limit on the work in a shard block, so that other validators can execute it before the view times out.
 
-They may be busier than this node, or slower. Nobody tells, but a block that was too much is not in the chain later.
+They may be slower or busier than this node. The only feedback is that an overloaded block does not end up in the chain.
 """
 
 from __future__ import annotations
@@ -8,31 +8,31 @@ from __future__ import annotations
 from collections.abc import Collection
 
 MIN_BUDGET_DIVISOR = 32
-"""The allowance never falls below the most it can be, divided by this."""
+"""The execution budget never falls below its maximum divided by this number."""
 
 
 class ExecutionBudget:
-    """That of the blocks which this node builds for one shard."""
+    """Execution time allowed per locally built block of one shard. Grows by half after an accepted block and halves after a lost one."""
 
     def __init__(self, max_ms: int) -> None:
-        """`most_ms`: the allowance where everybody keeps up."""
+        """Start at half of `max_ms`, the budget that applies when all validators keep up."""
         self._max_ms, self._min_ms = max_ms, max(1, max_ms // MIN_BUDGET_DIVISOR)
         self.work_ms = max(1, max_ms // 2)
-        """Processor time for the transactions of one block."""
+        """CPU time allowed for the transactions of one block."""
         self._last: bytes | None = None
-        """The newest block built here, until it is known what became of it."""
+        """Hash of the last locally built block, until it is known whether the chain accepted it."""
 
     def on_built(self, block_hash: bytes) -> None:
-        """A block was built here."""
+        """Remember a locally built block, whose fate decides the next budget adjustment."""
         self._last = block_hash
 
     def on_final(self, block_hash: bytes) -> None:
-        """A block is final."""
+        """Raise the budget if the newly final block is the last one built locally."""
         if block_hash == self._last:
             self._adjust(was_accepted=True)
 
     def next(self, above_head: Collection[bytes]) -> int:
-        """The allowance of the next block, built on blocks of which these are not final yet."""
+        """Return the next block's budget in ms, adjusted by whether the last local block is among its unfinalized ancestors `above_head`."""
         if self._last is not None:
             self._adjust(was_accepted=self._last in above_head)
         return self.work_ms

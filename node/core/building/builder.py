@@ -1,4 +1,4 @@
-"""The blocks that a shard's executor puts together here: which one is open, and what it tells of transactions."""
+"""Opening and closing a shard's pending block, and removing transactions that the executor rejects from the pool."""
 
 from __future__ import annotations
 
@@ -14,11 +14,11 @@ from shard.pool import DropReason, Pool
 from shard.results import BlockResult, BuildContext, BuiltBlock, FillProgress
 
 RETRYABLE_REJECTIONS = frozenset({"nonce_too_low", "nonce_too_high", "fee_below_base"})
-"""Why a candidate may be refused on one parent and still be good: it stays in the pool."""
+"""Rejection codes that depend on the parent block. A transaction rejected with one of them stays in the pool."""
 
 
 class Builder:
-    """One shard's; at most one block is open at a time."""
+    """Block builder of one shard. At most one block is pending at a time."""
 
     def __init__(self, context: Context, shard: int, pool: Pool) -> None:
         self._context, self._shard, self._pool = context, shard, pool
@@ -28,13 +28,10 @@ class Builder:
     def start(
         self, parent: BlockResult, above_head: Sequence[BlockResult], context: BuildContext, only: Address | None = None
     ) -> PendingBlock:
-        """Begins a block, in place of the one that was open.
+        """Start a block on `parent`, replacing any pending block. If `only` is given, include only that sender's transactions.
 
-        Args:
-            parent: on which it is built.
-            above_head: the blocks from just above the final head up to the parent: what they hold is in the pool still.
-            context: what it takes from outside. How much work it may hold is added, where others have to execute it.
-            only: whose transactions it takes; None: everybody's.
+        `above_head` lists the unfinalized ancestors, whose transactions are still pooled. Except on a dev node, the execution budget
+        applies.
         """
         nonces = {Address(sender): nonce for result in above_head for sender, (nonce, _) in result.senders.items()}
         draw = self._pool.draw(int.from_bytes(parent.next_base_fee, "big"), nonces, only)
@@ -44,23 +41,23 @@ class Builder:
         return self.pending_block
 
     def expire(self, epoch: int, view: int) -> None:
-        """Ends a block of a view that has passed."""
+        """Discard the pending block if its view has passed."""
         context = None if self.pending_block is None else self.pending_block.context
         if context is not None and (context.epoch != epoch or context.view < view):
             self.close()
 
     def close(self) -> None:
-        """No block is open."""
+        """Discard the pending block and stop drawing transactions for it."""
         self.pending_block = None
         self._pool.end_draw()
 
     def drop(self, transaction_hash: bytes) -> None:
-        """Takes a transaction out of the pool, and out of the block that is open."""
+        """Remove a transaction from the pool, and discard the pending block, which may contain it."""
         if self._pool.discard(transaction_hash, DropReason.DROPPED, self._context.now.monotonic_ms):
             self.close()
 
     def drop_rejected(self, result: FillProgress | BuiltBlock) -> None:
-        """Drops the transactions that the executor found could not be in this block or any other."""
+        """Remove from the pool the transactions that the executor found permanently invalid or too slow."""
         now_ms = self._context.now.monotonic_ms
         for rejected in result.rejected:
             if rejected.code not in RETRYABLE_REJECTIONS:

@@ -1,7 +1,4 @@
-"""A shard's block while it is being put together: what its executor is to do next, until the block is sealed.
-
-The leader of a view has transactions executed as they arrive. When the block is due, little is left to do.
-"""
+"""A shard block under construction. The leader executes transactions as they arrive, so little work remains when the block is due."""
 
 from __future__ import annotations
 
@@ -10,17 +7,17 @@ from shard.pool import Draw
 from shard.results import BuildContext, FillProgress
 
 CANDIDATES_WAITING_MAX = 4096
-"""Transactions that wait at the executor; more follow as it gets on."""
+"""Maximum number of candidate transactions queued at the executor. More are sent as it progresses."""
 FILL_MS = 40
-"""How long the executor works on a block that is not due before it looks for other work."""
+"""Time slice that the executor spends on a pending block before it checks for other jobs."""
 SEAL_MS = 40
-"""How long it goes on with transactions once the block is due."""
+"""Minimum time that the executor gets for transactions in the step that seals a block."""
 RESTART_WORKED_MS_MAX = 100
-"""A block with less work in it than this is begun anew when it is due and receipts have become deliverable meanwhile."""
+"""A due block with at most this much work in it is rebuilt if more receipts have become deliverable since it was started."""
 
 
 class PendingBlock:
-    """One block."""
+    """Shard block under construction. Produces the executor's `Build` steps until the block is sealed."""
 
     def __init__(self, shard: int, parent: bytes, context: BuildContext, draw: Draw) -> None:
         self.parent, self.context = parent, context
@@ -31,24 +28,22 @@ class PendingBlock:
         self._worked_ms = 0.0
 
     def matches(self, parent: bytes, epoch: int, view: int) -> bool:
-        """Whether it is the block for a view."""
+        """Return whether this block is being built for the given parent, epoch and view."""
         return (self.parent, self.context.epoch, self.context.view) == (parent, epoch, view)
 
     @property
     def is_due(self) -> bool:
-        """Whether it is to be sealed."""
+        """True once the block has a deadline for sealing."""
         return self._seal_by_ms is not None
 
     def seal_by(self, moment_ms: int) -> None:
-        """Has it sealed: at once when no more transactions are there, and at this moment in any case."""
+        """Seal the block as soon as no transactions remain, and at monotonic time `moment_ms` at the latest."""
         self._seal_by_ms = moment_ms
 
     def is_outdated(self, fresh: BuildContext, *, is_time_ordered: bool) -> bool:
-        """Whether the block is better begun anew, now that it is due.
+        """Return whether the block, now due, should be rebuilt with the `fresh` context to get more receipts or a new timestamp.
 
-        Args:
-            fresh: what a block begun now would take from outside.
-            is_time_ordered: whether a developer may have set the time.
+        The timestamp matters only if `is_time_ordered`, which means that a developer may have set it.
         """
         if is_time_ordered and not 0 <= fresh.timestamp - self.context.timestamp <= 1:
             return True
@@ -56,11 +51,11 @@ class PendingBlock:
         return more and self._worked_ms <= RESTART_WORKED_MS_MAX
 
     def filled(self, filled: FillProgress) -> None:
-        """The executor's answer to `Build` where the block is not sealed."""
+        """Record the executor's progress after a `Build` step that did not seal the block."""
         self._waiting, self._is_full, self._worked_ms = filled.waiting, filled.is_full, filled.worked_ms
 
     def next(self, now_ms: int) -> Build | None:
-        """What the executor is to do next; None while there is nothing."""
+        """Return the executor's next build step, or None if there is nothing to do."""
         chosen = [] if self._is_full else self._draw.take(CANDIDATES_WAITING_MAX - self._waiting)
         candidates = tuple([(pooled.transaction.raw, pooled.sender) for pooled in chosen])
         if self._seal_by_ms is None:

@@ -1,8 +1,8 @@
-"""What a shard's executor is asked to build and execute: one thing at a time, and nothing that nobody waits for any more.
+"""Scheduling of a shard's executor: one job at a time, and none that consensus no longer needs.
 
-If a block takes longer than a view, an executor that did everything it was asked for would never catch up. A dishonest proposer can also
-make a block that takes minutes to execute. So an execution is withdrawn once its view is over without a certificate. This is no verdict:
-the block is executed again if it is certified later. A time limit in place of this would stop slow machines for good, whereas views grow.
+If blocks take longer than a view, an executor that ran every job would never catch up. A dishonest proposer can also build a block that
+takes minutes. So an execution is cancelled when its view ends without a certificate. That is not a verdict: the block runs again if it is
+certified later. A fixed time limit would stop slow machines for good, whereas view timeouts grow.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ from node.core.effects import Build, Execute
 
 
 class ExecutorScheduler:
-    """The work of one shard that is not given out yet: at most one execution per held block."""
+    """Queue of one shard's build and execute jobs, with at most one execution per stored block. Runs one job at a time."""
 
     def __init__(self) -> None:
         self._running: Build | Execute | None = None
@@ -22,18 +22,17 @@ class ExecutorScheduler:
         self._executions: dict[bytes, Execute] = {}
 
     def add(self, execution: Execute) -> None:
-        """Takes up an execution."""
+        """Queue a block for execution."""
         self._executions[execution.root] = execution
 
     def on_done(self) -> None:
-        """What was given out last is done, was withdrawn, or was lost."""
+        """Mark the executor as idle: its job has finished, was cancelled or was lost."""
         self._running, self._is_withdrawn = None, False
 
     def withdraw(self, needed: Callable[[], Iterable[bytes]]) -> bytes | None:
-        """The root of the execution that is out and that nobody waits for any more, once; a block that is final is never withdrawn.
+        """Return the root of the running execution if it is no longer in `needed` and should be cancelled, else None.
 
-        Args:
-            needed: as for `next`.
+        Each execution is cancelled at most once, and that of a final block never.
         """
         running = self._running
         if not isinstance(running, Execute) or running.certified or self._is_withdrawn or running.root in needed():
@@ -44,16 +43,10 @@ class ExecutorScheduler:
     def next(
         self, pending_block: PendingBlock | None, now_ms: int, needed: Callable[[], Iterable[bytes]], is_stored: Callable[[bytes], bool]
     ) -> Build | Execute | None:
-        """Gives out work: an own block that is due first, then executions by `needed`, then an own block that is not due yet.
+        """Return the executor's next job, or None if it is busy or there is nothing to do.
 
-        Args:
-            assembly: the block that is being put together for the running view.
-            now_ms: monotonic.
-            needed: roots of blocks that somebody waits for.
-            is_held: whether a block is still held.
-
-        Returns:
-            None if there is nothing to do, or the executor is at work.
+        A due `pending_block` comes first, then executions in the order of the roots in `needed`, then a pending block that is not due yet.
+        Queued executions of blocks for which `is_stored` is false are dropped. `now_ms` is monotonic.
         """
         if self._running is not None:
             return None

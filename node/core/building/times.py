@@ -1,38 +1,34 @@
-"""Which time a shard block that is built here gets: the clock's, unless a developer wants another (docs/decisions/0015)."""
+"""Timestamps of locally built shard blocks: the clock's time, unless a developer overrides it (docs/decisions/0015-developer-controls.md)."""
 
 from __future__ import annotations
 
 from dataclasses import dataclass
 
 MANUAL_MINING_INTERVAL_MS = 2**40
-"""Time between blocks, some 35 years, of a shard whose transactions are held until a block is ordered."""
+"""Block interval (about 35 years) that in effect stops a shard from producing blocks until a developer mines one."""
 
 
 @dataclass(slots=True)
 class BlockTimes:
-    """What a developer has asked for on one shard; nothing on any other network."""
+    """A developer's timestamp and mining settings for one shard. Unused on networks without development controls."""
 
     next: int | None = None
-    """Time (seconds since 1970) of the next block that is ordered or has work; it has had its effect once a block is not older."""
+    """Unix time in seconds for the next mined or non-empty block. It stops applying once a block has reached it."""
     is_operation: bool = False
-    """Whether the blocks that were ordered last are for a developer's operation."""
+    """True if the last mining request was made to include a development operation."""
     _mined_from: int = 0
-    """Height of the newest block that was begun when blocks were last ordered."""
+    """Height of the newest started block at the time of the last mining request."""
     _interval_s: int = 1
 
     def set_spacing(self, started_height: int, interval_s: int) -> None:
-        """Blocks are ordered above a height: so far apart."""
+        """Space the timestamps of the blocks mined above `started_height` by `interval_s` seconds."""
         self._mined_from, self._interval_s = started_height, interval_s
 
     def child_timestamp(self, height: int, timestamp: int, clock: int, *, is_mined: bool, has_work: bool) -> int:
-        """The time of a child.
+        """Return the timestamp for a child of the block with this `height` and `timestamp`. All times, including `clock`, are Unix seconds.
 
-        Args:
-            height: of its parent.
-            timestamp: of its parent.
-            clock: the node's, seconds since 1970.
-            is_mined: whether the child was ordered: it is at least a second younger than its parent then.
-            has_work: whether there is something for it to do; an idle block leaves the time that was asked for to the next that is not.
+        A block mined on request (`is_mined`) is at least a second later than its parent. An idle block leaves a developer's chosen
+        timestamp to the next block that is mined or has work.
         """
         if self.next is not None and timestamp < self.next:
             return self.next if is_mined or has_work else min(clock, self.next - 1)

@@ -1,4 +1,4 @@
-"""The beacon chain as a node follows it: blocks are checked by the pure transition, at once, in the core."""
+"""The beacon chain as a node follows it. The core validates its blocks synchronously with the pure state transition."""
 
 from __future__ import annotations
 
@@ -49,24 +49,20 @@ from primitives.types import Height, Root, ValidatorIndex, View
 from primitives.votes import Certificate, base_certificate, randao_signing_root
 
 CrosslinkSource = Callable[[BeaconState], list[Crosslink]]
-"""Crosslinks this node could include on top of a state, at most one a shard."""
+"""Callback that returns the crosslinks this node could include on top of a beacon state, at most one per shard."""
 
 
 BLOCKS_DECODED_MAX = 16
-"""Beacon blocks kept decoded: each is looked at several times between its arrival and its end."""
+"""Size of the cache of decoded beacon blocks. Each block is read several times between arrival and finality."""
 REFERENCES_CACHED_MAX = 64
-"""Records of final blocks for shards kept decoded, those read last: each is asked for several times by every block that names it."""
+"""Size of the LRU cache of decoded `ReferenceRecord`s. Each is read several times per shard block that references it."""
 VALIDATED_PER_TURN_MAX = 8
-"""Others' blocks checked in one turn of the loop, a few milliseconds each: a node that catches up hears its peers in between."""
+"""Maximum beacon blocks validated per turn. Each takes a few milliseconds, and a syncing node must keep serving its peers."""
 
 
 @functools.lru_cache(BLOCKS_DECODED_MAX)
 def decode_block(data: bytes) -> tuple[BeaconBlock, Root]:
-    """A beacon block and its root.
-
-    Raises:
-        InvalidEncoding: it is none.
-    """
+    """Decode a beacon block and return it with its root. Raise `InvalidEncoding` if the data is malformed."""
     block = BeaconBlock.decode(data)
     return block, block.hash_tree_root()
 
@@ -77,33 +73,32 @@ def _decode_reference(data: bytes) -> ReferenceRecord:
 
 
 class BeaconChain(Chain[BeaconState]):
-    """The coordinator's chain."""
+    """The beacon chain on this node: validates, builds and stores beacon blocks. The core sets its callbacks after creating the shards."""
 
     def __init__(self, context: Context, genesis_block: BeaconBlock, genesis_state: BeaconState) -> None:
         number = context.parameters.beacon
         record, state, block = self._load(context, number, genesis_block, genesis_state)
         self.crosslinks: CrosslinkSource = lambda state: []
-        """Set by the core once the shards are there."""
         self.chain_of: Callable[[int], Chain[Any] | None] = lambda number: None
-        """Likewise: a chain that is followed here."""
+        """Callback that returns a followed chain by its number, or None."""
         self.operations: Callable[[BeaconState], tuple[Ready, ...]] = lambda state: ()
-        """Likewise: what a block on top of a state should carry."""
+        """Callback that returns the readiness announcements to include in a block on top of a state."""
         self.pages: Callable[[BeaconState], tuple[Inbound, ...]] = lambda state: ()
-        """Likewise: receipts that it can take in."""
+        """Callback that returns the pages of receipts to include in a block on top of a state."""
         self.instructions: Callable[[BeaconState], tuple[Instruction, ...]] = lambda state: ()
-        """Likewise: those of validators."""
+        """Callback that returns the validator instructions to include in a block on top of a state."""
         self.evidence = EvidencePool(context)
         self.listener: Callable[[BeaconState, list[tuple[int, Opening]]], None] = lambda state, openings: None
-        """Told of each newly final state, and of the shard instances opened on the way there."""
+        """Callback invoked with each new final state and the shard instances opened since the previous one."""
         self.first_members = tuple(members_in(genesis_state, chain, 0) for chain in range(number + 1))
-        """By chain: of its first instance."""
+        """Members of each chain's first consensus instance, indexed by chain number."""
         self._open = tuple(shard.instance_epoch for shard in state.shards)
-        """By shard: c of the open instance as of the head."""
+        """First epoch of each shard's open instance, as of the final head."""
         self.has_more = False
-        """Blocks wait for the next turn because this one has checked, or made, enough of them."""
+        """True if blocks were deferred to the next turn because this turn has validated or built enough."""
         self._validated = 0
         self._head_references: tuple[BlockEntry[BeaconState] | None, dict[int, ReferenceRecord]] = None, {}
-        """The head, and what it says to shards that have asked."""
+        """Cache of the final head's reference records by shard, paired with the head they belong to."""
         context.report_imbalance(state_imbalance(state))
         self.outgoing = Outgoing(context, state)
         context.timings.init_beacon({shard: record.summary for shard, record in enumerate(state.shards)})
@@ -131,14 +126,14 @@ class BeaconChain(Chain[BeaconState]):
 
     @staticmethod
     def _info(block: BeaconBlock, root: Root) -> simplex.BlockInfo:
-        """Whether it is a boundary is known once it is executed."""
+        """Return a block's consensus fields. `is_boundary` stays false until the block is executed."""
         return simplex.BlockInfo(
             root, Root(block.parent_root), Height(block.height), View(block.view), block.parent_certificate.instance.epoch,
             ValidatorIndex(block.proposer), is_boundary=False,
         )  # fmt: skip
 
     def start_turn(self) -> None:
-        """A turn of the loop begins: what the last one left over is gone on with."""
+        """Reset the per-turn validation limit and resume the work that the previous turn deferred."""
         self._validated = 0
         if self.has_more:
             self.has_more = False
@@ -146,22 +141,20 @@ class BeaconChain(Chain[BeaconState]):
             self.post(simplex.ChainChanged())
 
     def mine(self, until: int) -> None:
-        """See `Chain.mine`: a block a turn, for all that one does could otherwise happen in the same one."""
+        """Mine up to height `until`, one block per turn, so that a long request cannot monopolize a single turn."""
         super().mine(until)
         self.has_more = True
 
     def wants_now(self, parent: Root) -> bool:
-        """See `Chain.wants_now`."""
         return self._validated == 0 and super().wants_now(parent)
 
-    # -- see Chain
+    # -- hooks of Chain
 
     def decode(self, data: bytes) -> simplex.BlockInfo:
-        """See `Chain.decode`; what is in the block is judged in `examine`."""
         return self._info(*decode_block(data))
 
     def validate(self, entry: BlockEntry[BeaconState], parent: BlockEntry[BeaconState]) -> None:
-        """See `Chain.examine`: the pure transition, of so many blocks a turn."""
+        """Run the state transition on a block, or defer it if this turn has reached its validation limit."""
         if self._validated >= VALIDATED_PER_TURN_MAX:
             self.has_more = True
         else:
@@ -182,20 +175,19 @@ class BeaconChain(Chain[BeaconState]):
             )
         except InvalidBlock as error:
             if error.reason is BlockReason.SUPPLY_MISMATCH:
-                # the block's doing, unless what it stands on does not add up here
+                # the block is at fault, unless the local parent state is itself out of balance
                 self.context.report_imbalance(state_imbalance(parent.outcome))
             self.blocks.set_outcome(entry, error)
         else:
             self.blocks.set_outcome(entry, state)
 
     def vote_refusal(self, entry: BlockEntry[BeaconState]) -> BlockReason | None:
-        """See `Chain.refusal`: only a clock far ahead of ours."""
+        """Return `AHEAD_OF_CLOCK` if the block's timestamp is too far in the future, else None. Beacon blocks have no other vote rule."""
         parent = self.tree.get(entry.info.parent)
         before = None if parent is None or parent.outcome is None else parent.outcome.timestamp
         return BlockReason.AHEAD_OF_CLOCK if is_ahead_of_clock(self.context, decode_block(entry.data)[0].timestamp, before) else None
 
     def build_block(self, parent: BlockEntry[BeaconState], build: simplex.Build) -> None:
-        """See `Chain.construct`."""
         state = parent.outcome
         assert state is not None
         proposer = build.leader
@@ -216,36 +208,35 @@ class BeaconChain(Chain[BeaconState]):
             parameters=parameters,
         )
         entry: BlockEntry[BeaconState] = BlockEntry(self._info(block, block.hash_tree_root()), block.encode())
-        # never put off: who has just caught up with all that a turn allows may lead the next view
+        # never deferred: a node that has just used up the turn's validation limit may lead the next view
         self._execute(entry, parent)
         self.has_more = self.has_more or self.context.automine or parent.info.height + 1 < self.pacer.mine_until
         assert entry.status is Status.VALID, "a block of our own making is valid"
         self.built(build.parent_root, build.view, entry)
 
     def _timestamp(self, state: BeaconState) -> int:
-        """Of a block made now on a state."""
+        """Return the timestamp, in seconds, for a block built now on `state`."""
         return max(state.timestamp, self.context.now.wall_ms // 1000)
 
     def _timely_crosslinks(self, state: BeaconState) -> tuple[Crosslink, ...]:
-        """Those that a block made now can carry."""
+        """Return the available crosslinks whose shard blocks are not too far in the future for a beacon block built now."""
         timestamp, parameters = self._timestamp(state), self.context.parameters
         return tuple(
             link for link in self.crosslinks(state) if not is_from_future(ShardHeader.decode(link.header).timestamp, timestamp, parameters)
         )
 
     def _with_all_votes(self, link: Crosslink) -> Crosslink:
-        """The crosslink with the votes that came after its quorum, where this node follows the shard."""
+        """Return the crosslink with late votes added to its finalization, if this node follows the shard."""
         chain = self.chain_of(link.shard)
         return link if chain is None else replace(link, finalization=chain.engine.with_all_votes(link.finalization))
 
     def commit(self, path: list[BlockEntry[BeaconState]], certificate: Certificate) -> None:
-        """See `Chain.commit`: records of the node's own store, in this turn's batch."""
+        """Write the final blocks to the node's store in this turn's batch."""
         for entry in path:
             self._persist_final(entry)
         self.committed(path, certificate)
 
     def on_final(self, path: list[BlockEntry[BeaconState]]) -> None:
-        """See `Chain.on_final`."""
         openings: list[tuple[int, Opening]] = []
         for entry in path:
             assert entry.outcome is not None
@@ -272,7 +263,7 @@ class BeaconChain(Chain[BeaconState]):
         )
 
     def on_peer_evidence(self, pieces: tuple[Evidence, ...], peer: Peer) -> None:
-        """Looks at what one author tells up to the first lie."""
+        """Add evidence from one peer. At the first invalid piece, penalize the peer and ignore the rest."""
         for evidence in pieces:
             try:
                 self.add_evidence(evidence, peer)
@@ -281,10 +272,9 @@ class BeaconChain(Chain[BeaconState]):
                 return
 
     def add_evidence(self, evidence: Evidence, peer: Peer | None) -> None:
-        """Evidence found here (no peer) or told by a peer.
+        """Add slashing evidence to the pool.
 
-        Raises:
-            InvalidBlock: BAD_EVIDENCE, of a peer's.
+        `peer` is None if it was found locally. Raise `InvalidBlock` if a peer's evidence is invalid.
         """
         if self.evidence.add(self.final_state, evidence, peer):
             self.post(simplex.ChainChanged())
@@ -298,12 +288,12 @@ class BeaconChain(Chain[BeaconState]):
 
     @property
     def newest_state(self) -> BeaconState:
-        """After the newest certified block that has been executed here, final or not."""
+        """State after the newest notarized beacon block if it has been executed locally, otherwise the final state."""
         entry = self.tree.get(self.engine.newest_notarization.root)
         return self.final_state if entry is None or entry.outcome is None else entry.outcome
 
     def _openings(self, entry: BlockEntry[BeaconState]) -> list[tuple[int, Opening]]:
-        """Shard instances that a final block opened."""
+        """Return the shard instances that a final block opened, as (shard, opening) pairs."""
         state = entry.outcome
         assert state is not None
         before, self._open = self._open, tuple(shard.instance_epoch for shard in state.shards)
@@ -314,30 +304,30 @@ class BeaconChain(Chain[BeaconState]):
         ]
 
     def ends_instance(self, entry: BlockEntry[BeaconState]) -> bool:
-        """See `Chain.ends_instance`: the next epoch has another committee."""
+        """Return whether a block is the last of its instance because the next epoch has a different committee."""
         assert entry.outcome is not None
         return is_boundary(entry.outcome, self.instance)
 
     def is_coming(self, epoch: int) -> bool:
-        """See `Chain.is_coming`."""
         return self.has_run(self.number, epoch)
 
     def has_run(self, chain: int, epoch: int) -> bool:
-        """Whether a run of a chain is known to begin in `epoch`: sets are frozen an epoch ahead."""
+        """Return whether an instance of `chain` is known to start in `epoch`. Validator sets are fixed one epoch ahead."""
         return any(members.runs[chain] == epoch for members in self.final_state.epoch_sets)
 
     def reaches(self, opening: Opening) -> bool:
-        """See `Chain.reaches`: the boundary is final, or nobody would have opened what follows."""
+        """Return True: a beacon instance opens only after its base, the boundary block, has become the final head."""
         assert opening.base_root == self.tree.head.info.root, "a beacon instance starts from the head"
         return True
 
     def on_view(self) -> None:
-        """See `Chain.on_view`: no vote rule here depends on when a view began."""
+        """Do nothing: no beacon vote rule depends on when a view started."""
 
     def has_work(self, parent: BlockEntry[BeaconState]) -> bool:
-        """See `Chain.work_on`: a crosslink that changes more than its height, closes an instance, or is a shard's first.
+        """Return whether a child block would be the first, or would carry evidence, receipts, instructions or a significant update.
 
-        So is news of validators that lets an instance close.
+        Significant are readiness that lets an instance close, a shard's first crosslink, and one that closes an instance or changes more
+        than the height.
         """
         state = parent.outcome
         assert state is not None
@@ -367,11 +357,11 @@ class BeaconChain(Chain[BeaconState]):
         for link in block.crosslinks:
             stamp = height.to_bytes(8, "big") + block.timestamp.to_bytes(8, "big")
             context.persist(crosslink_key(link.shard, state.shards[link.shard].height), stamp)
-            # a range of blocks must be able to end there: the next instance may start from it
+            # range sync must be able to end at this block, because the next instance may start from it
             context.persist(certificate_key(link.shard, state.shards[link.shard].height), link.finalization.encode())
 
     def root_at(self, height: int) -> Root | None:
-        """Root of the final beacon block at a height; None where there is none yet."""
+        """Return the root of the final beacon block at `height`, or None if there is none yet."""
         stored = self.context.read(beacon_block_key(self.number, height))
         return None if stored is None else decode_block(stored)[1]
 
@@ -381,7 +371,7 @@ class BeaconChain(Chain[BeaconState]):
         return ReferenceRecord(shard_reference(state, root, shard), record.instance_epoch, int(record.closes_from > 0))
 
     def reference_record(self, shard: int, root: bytes) -> ReferenceRecord | None:
-        """What a final beacon block says to a shard's blocks; None for a block that is not final here."""
+        """Return a shard's `ReferenceRecord` for the beacon block `root`, or None if that block is not final on this node."""
         head = self.tree.head
         if root == head.info.root:
             if self._head_references[0] is not head:
@@ -395,6 +385,6 @@ class BeaconChain(Chain[BeaconState]):
         return None if stored is None else _decode_reference(stored)
 
     def reference(self, shard: int, root: bytes) -> ShardReference | None:
-        """What a shard takes from a final beacon block; None for a block that is not final here."""
+        """Return the data that a shard block reads from the beacon block `root`, or None if that block is not final on this node."""
         record = self.reference_record(shard, root)
         return None if record is None else record.reference

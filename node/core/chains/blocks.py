@@ -1,4 +1,4 @@
-"""The blocks of one chain above its final head: held, fetched, executed in order, and judged for the engine."""
+"""The block store and the pacer of a chain: handling of unfinalized blocks, and the decision when to build the next one."""
 
 from __future__ import annotations
 
@@ -20,9 +20,9 @@ from primitives.types import Root
 
 Outcome = TypeVar("Outcome")
 CHECKS_WAITING_MAX = 64
-"""Proposals of one chain whose verdict is open."""
+"""Maximum number of proposals per chain that await a verdict."""
 REQUIRED_BLOCKS_MAX = 64
-"""Certified blocks of one chain that wait for a body or for execution."""
+"""Maximum number of certified blocks per chain that await their body or their execution."""
 
 
 class BlockHandler(ABC, Generic[Outcome]):
@@ -129,7 +129,7 @@ class BlockStore(Generic[Outcome]):
             self._handler.mark_dirty()
 
     def insert(self, root: bytes, data: bytes, peer: Peer | None = None) -> bool:
-        """Holds a block's body that `peer` delivered; False if it is not the block `root`, or a bound is reached."""
+        """Store a block received from `peer`. Return False if the data is not the block `root` or the tree does not accept it."""
         if self._tree.get(root) is not None:
             return True
         try:
@@ -144,14 +144,14 @@ class BlockStore(Generic[Outcome]):
         return True
 
     def is_body(self, root: bytes, data: bytes) -> bool:
-        """Whether data is the block `root`, held or not."""
+        """Return whether `data` decodes to the block with this root."""
         try:
             return self._handler.decode(data).root == root
         except InvalidEncoding:
             return False
 
     def fetch_block(self, root: bytes, prefer: Peer | None = None) -> None:
-        """Ask for a block that is not here."""
+        """Request a missing block from a peer by its root."""
         self._context.request(("block", self._number, root), BlocksByRoot(self._number, (root,)), prefer)
 
     def start_check(self, check: simplex.Check) -> None:
@@ -160,7 +160,7 @@ class BlockStore(Generic[Outcome]):
             del self._checks[oldest]
         self._checks[check.root] = PendingCheck(check.view, check.parent, check.is_reproposal)
         if check.block and not self.insert(check.root, check.block, check.peer) and not self.is_body(check.root, check.block):
-            # not what the leader's vote names: whoever passed it on is to blame, and the body is pulled
+            # not the block that the leader's vote names: penalize the sender, and fetch the real body
             self._context.penalize(check.peer, BlockReason.BAD_BODY)
         self.advance(check.root)
 
@@ -170,7 +170,7 @@ class BlockStore(Generic[Outcome]):
             self.advance(root)
 
     def advance(self, root: bytes) -> None:
-        """Goes on with the lowest block below `root` that is not executed yet."""
+        """Execute the chain of blocks leading to `root` as far as possible, fetch a missing ancestor, and report any verdicts."""
         path, missing = self._tree.path(root)
         if missing is not None:
             if path and path[0].info.height <= self._tree.head.info.height + 1:
@@ -196,7 +196,7 @@ class BlockStore(Generic[Outcome]):
             self._report_verdict(self._tree.head)
 
     def fetch_parent(self, path: list[BlockEntry[Outcome]], missing: bytes) -> None:
-        """Asks for the block below a path, unless it is so far ahead that it comes by range."""
+        """Request the `missing` parent of `path`, unless it is so far ahead that range sync will bring it."""
         if not path or not is_far(path[0].info.height - 1, self._tree.head.info.height):
             self.fetch_block(missing)
 
@@ -207,7 +207,7 @@ class BlockStore(Generic[Outcome]):
             self._report_verdict(entry)
 
     def set_outcome(self, entry: BlockEntry[Outcome], outcome: Outcome | InvalidBlock) -> None:
-        """The end of `examine`."""
+        """Record the result of validating a block: its execution outcome, or the error that makes it invalid."""
         self._handler.mark_dirty()
         if isinstance(outcome, InvalidBlock):
             entry.status = Status.INVALID
@@ -217,14 +217,14 @@ class BlockStore(Generic[Outcome]):
             entry.info = replace(entry.info, is_boundary=self._handler.ends_instance(entry))
 
     def needed(self, view: int) -> Iterator[bytes]:
-        """Blocks that somebody waits for: final ones; then certified ones and the running view's proposals, each after what it rests on."""
+        """Yield the roots to execute, by priority: final blocks, certified blocks, then proposals from `view` on. Ancestors come first."""
         yield from (entry.info.root for entry in self._tree if entry.certified)
         proposed = [root for root, check in self._checks.items() if check.view >= view]
         for root in (*self._required, *proposed):
             yield from (entry.info.root for entry in self._tree.path(root)[0])
 
     def _report_verdict(self, entry: BlockEntry[Outcome]) -> None:
-        """Tells the engine the verdict on a block it waits for, once there is one."""
+        """Send the engine the verdict on a proposed block, if its validation has finished."""
         root = entry.info.root
         if entry.status in (Status.VALID, Status.INVALID):
             self._required.pop(root, None)

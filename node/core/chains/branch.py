@@ -1,4 +1,6 @@
-"""The final blocks of a shard that the beacon chain has yet to record: it may record others in their place (PROTOCOL 3, Forks)."""
+"""A shard's final blocks that are not crosslinked yet, and that a fork may still replace
+(docs/reference/protocol/beacon.md#epochs-and-committees).
+"""
 
 from __future__ import annotations
 
@@ -8,18 +10,18 @@ from node.core.context import Context
 from node.core.records import branch_key
 
 ROOTS_MAX = 65_536
-"""Final blocks of one shard that are remembered above its newest crosslink. A fork above them is not noticed."""
+"""Maximum number of final block roots tracked above a shard's newest crosslink. A fork beyond them goes unnoticed."""
 
 
 class BlockId(NamedTuple):
-    """A block of one chain."""
+    """Height and root of a block."""
 
     height: int
     root: bytes
 
 
 class Branch:
-    """Roots by height, from the newest crosslink on. They are on disk, because a restart must not hide a fork."""
+    """Roots of a shard's final blocks by height, from the newest crosslink on. Persisted, so that a restart cannot hide a fork."""
 
     def __init__(self, context: Context, shard: int, head: BlockId) -> None:
         self._context, self._shard = context, shard
@@ -27,10 +29,10 @@ class Branch:
         self.truncate(head.height)
         self.add(head)
         self.base = BlockId(min(self._roots), self._roots[min(self._roots)])
-        """The newest block here that the beacon chain has recorded, or the first one that is known."""
+        """Newest crosslinked block on this branch, or else the oldest known block."""
 
     def add(self, block: BlockId) -> None:
-        """A block became final here."""
+        """Record a block that has become final on this node."""
         if len(self._roots) >= ROOTS_MAX:
             self._context.observe("limit_hits", limit="branch_roots_max")
         elif self._roots.get(block.height) != block.root:
@@ -38,17 +40,17 @@ class Branch:
             self._context.persist(branch_key(self._shard, block.height), block.root, durable=False)
 
     def contradicts(self, block: BlockId) -> bool:
-        """Whether another block is final here at that height."""
+        """Return whether a different block is final on this node at the same height."""
         return self._roots.get(block.height, block.root) != block.root
 
     def set_base(self, block: BlockId) -> None:
-        """The beacon chain has recorded a block that is final here."""
+        """Make a newly crosslinked local block the base of the branch, and delete the older roots."""
         self.add(block)
         self._delete([height for height in self._roots if height < block.height])
         self.base = block
 
     def truncate(self, height: int) -> None:
-        """Blocks above a height are final no more."""
+        """Delete the roots above `height` after a rollback."""
         self._delete([known for known in self._roots if known > height])
 
     def _delete(self, heights: list[int]) -> None:

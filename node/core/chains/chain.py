@@ -1,8 +1,4 @@
-"""One chain as a node follows it: its agreement engine, the blocks on top of the final head, and how they become final.
-
-Beacon and shard chains differ in what a block is and how it is checked (beacon_chain.py, shard_chain.py); how blocks are
-held, fetched, executed in order and made final is the same and is here.
-"""
+"""Logic shared by beacon and shard chains: driving the consensus engine, building, finalizing and range sync."""
 
 from __future__ import annotations
 
@@ -30,11 +26,11 @@ from primitives.votes import Certificate, Instance, VoteKind
 
 Outcome = TypeVar("Outcome")
 EXECUTIONS_LOST_MAX = 3
-"""Times an executor may be lost over a block that is not final before the block is given up."""
+"""Number of executor crashes on one unfinalized block after which the node treats the block as not executable."""
 
 
 class Chain(BlockHandler[Outcome]):
-    """A followed chain; `Outcome` is what executing a block gives."""
+    """A chain that this node follows, with its consensus engine. Subclasses define the blocks. `Outcome` is a block's execution result."""
 
     def __init__(
         self, context: Context, number: int, instances: Instances, head: BlockEntry[Outcome], certificate: Certificate | None
@@ -46,18 +42,18 @@ class Chain(BlockHandler[Outcome]):
         self._dirty = False
         self.instances = instances
         self.certificate = certificate
-        """Finalization of the head; None for genesis."""
+        """Finalization certificate of the head, or None at genesis."""
         self.halted: str = ""
-        """Why this chain cannot go on here; empty while it can."""
+        """Reason why this chain has halted on this node, or an empty string while it runs."""
         self.pending_finalization: Certificate | None = None
-        """Newest finalization whose blocks are not all here and executed."""
+        """Newest finalization whose blocks are not all fetched and executed yet."""
         self.committing: simplex.BlockInfo | None = None
         """Last block of the commit in progress, or the head during a rollback. Nothing else is finalized meanwhile."""
         self._ranges = RangeSync(context.replay_blocks_max if number != context.parameters.beacon else None)
         self._build: simplex.Prepare | simplex.Build | None = None
         self._inbox: deque[simplex.Event] = deque()
         self._entered: tuple[int, View] | None = None
-        """Epoch and view the engine was last seen in."""
+        """Epoch and view in which the engine was last seen, used to detect view changes."""
         self.engine = self._make_engine(instances.engine_records())
 
     def _make_engine(self, records: Mapping[bytes, bytes]) -> Simplex:
@@ -72,58 +68,58 @@ class Chain(BlockHandler[Outcome]):
         )  # fmt: skip
 
     def start_engine(self, records: Mapping[bytes, bytes]) -> None:
-        """Starts the engine of the running instance, with what it has on disk."""
+        """Create and start the running instance's consensus engine from its persisted records."""
         self.engine = self._make_engine(records)
         self._apply(self.engine.start(self.context.now.monotonic_ms))
 
     @property
     def instance(self) -> Instance:
-        """The instance that runs here."""
+        """The consensus instance that is running on this node."""
         return self.engine.instance
 
     @property
     def committee(self) -> Committee:
-        """Of the running instance."""
+        """Committee of the running consensus instance."""
         return self.engine.committee
 
     def open_next(self, opening: Opening) -> None:
-        """The beacon chain has closed the running instance, or one after it, and opened another: nobody votes in a closed one."""
+        """Queue an instance that the beacon chain has opened, and stop voting in the running one, which is now closed."""
         self.instances.announce(opening)
         self.engine.abstain()
 
-    # -- what differs between beacon and shards
+    # -- hooks for beacon and shard chains
 
     def prepare(self, parent: BlockEntry[Outcome], announced: simplex.Prepare) -> None:
-        """Begins to put a block together that `construct` will be asked for."""
+        """Start building a block early, before the engine requests it. Does nothing by default."""
 
     @abstractmethod
     def build_block(self, parent: BlockEntry[Outcome], build: simplex.Build) -> None:
-        """Builds a block; ends, now or later, in `built`."""
+        """Build a block on `parent`, and pass it to `built`, now or later."""
 
     @abstractmethod
     def commit(self, path: list[BlockEntry[Outcome]], certificate: Certificate) -> None:
-        """Makes an executed path final where its state lives; ends, now or later, in `committed`."""
+        """Durably finalize a path of executed blocks, and call `committed`, now or later."""
 
     @abstractmethod
     def on_final(self, path: list[BlockEntry[Outcome]]) -> None:
-        """After blocks became final."""
+        """Update dependent state after the blocks in `path` have become final."""
 
     @abstractmethod
     def on_view(self) -> None:
-        """The engine has entered a view; comes before anything that the view asks for."""
+        """Handle the engine's entry into a new view, before any of that view's effects are applied."""
 
     @abstractmethod
     def is_coming(self, epoch: int) -> bool:
-        """Whether an instance of this chain is known to begin in `epoch`."""
+        """Return whether an instance of this chain is known to start in `epoch`."""
 
     @abstractmethod
     def reaches(self, opening: Opening) -> bool:
-        """Whether the head is the base of an opened instance; if it is beyond that, has it taken back."""
+        """Return whether the final head is the base block of a newly opened instance. Start a rollback if the head is beyond it."""
 
-    # -- queries of the engine
+    # -- queries from the engine
 
     def block(self, root: Root) -> simplex.BlockInfo | None:
-        """The held block, or the final head."""
+        """Return the consensus fields of a stored unfinalized block or of the final head, or None for any other root."""
         entry = self.tree.get(root)
         return None if entry is None else entry.info
 
@@ -139,7 +135,7 @@ class Chain(BlockHandler[Outcome]):
     # -- the engine
 
     def start(self) -> None:
-        """Loads the blocks voted for before a restart, then starts the engine."""
+        """Load the blocks voted for before a restart, then start the consensus engine."""
         self.blocks.load()
         head = self.tree.head
         if head.info.root != self.instances.running.base_root:
@@ -151,18 +147,19 @@ class Chain(BlockHandler[Outcome]):
         self.drain()
 
     def receive(self, instance: Instance, event: Message) -> None:
-        """A message from outside: of the running instance, of one that has ended, or of one that is not open here yet."""
+        """Route a peer's consensus message: to the engine, to a buffer if its instance is yet to start, or reply that its instance has
+        ended.
+        """
         if instance.chain != self.number or instance == self.instance:
             self.post(event)
         elif instance.epoch < self.instance.epoch:
-            # a certificate may be such an answer itself, and would go to and fro
+            # a certificate may itself be such a reply, and replying to it would loop forever
             if not isinstance(event, simplex.CertificateReceived):
                 self.instances.notify_ended(event.peer)
         elif self.is_coming(instance.epoch):
             self.instances.buffer(instance, event)
 
     def post(self, event: simplex.Event) -> None:
-        """One more event for the engine, handled by the next `drain`."""
         self._inbox.append(event)
 
     def mark_dirty(self) -> None:
@@ -175,16 +172,16 @@ class Chain(BlockHandler[Outcome]):
 
     @property
     def is_waiting(self) -> bool:
-        """Whether something is open that may need asking for again."""
+        """True while the chain waits for a block, an execution or a build, so requests may need retrying."""
         return self.blocks.is_waiting or self.pending_finalization is not None or self._build is not None
 
     @property
     def is_busy(self) -> bool:
-        """Whether `drain` has something to do."""
+        """True if the chain has queued engine events or waiting blocks to retry, and has not halted."""
         return not self.halted and bool(self._inbox or self._dirty)
 
     def drain(self) -> None:
-        """Goes on with what is open and lets the engine handle what was posted, until neither gives more to do."""
+        """Retry waiting blocks and deliver queued events to the engine until the chain is idle."""
         while self.is_busy:
             if self._dirty:
                 self._dirty = False
@@ -200,7 +197,7 @@ class Chain(BlockHandler[Outcome]):
         self._retry_build()
 
     def _enter_next(self) -> None:
-        """Starts the next instance from the head, which is its base."""
+        """Switch to the next consensus instance, whose base is the current final head."""
         self.instances.enter()
         self.start_instance(self.instances.engine_records())
         for event in self.instances.pop_early():
@@ -208,7 +205,7 @@ class Chain(BlockHandler[Outcome]):
         self._fetch_range()
 
     def start_instance(self, records: Mapping[bytes, bytes]) -> None:
-        """Starts the engine of the running instance with its records; whatever was open is void."""
+        """Discard all unfinalized blocks and pending work, then start the running instance's engine from `records`."""
         self.blocks.reset()
         self._inbox.clear()
         self.pending_finalization = self._build = None
@@ -232,7 +229,7 @@ class Chain(BlockHandler[Outcome]):
                     self.context.broadcast(self.number, message)
                 case simplex.SendTo(peer, message):
                     if peer in self.context.fetcher.peers:
-                        # else its own neighbours tell it: gossip would make anybody's stale word heard by all
+                        # other peers learn it from their neighbours: gossip would let anyone's stale message trigger a broadcast
                         self.context.emit(Notify(peer, Finality(message)))
                 case simplex.Prepare() | simplex.Build():
                     self._start_build(effect)
@@ -248,7 +245,7 @@ class Chain(BlockHandler[Outcome]):
                 case simplex.Penalize(peer, reason):
                     self.context.penalize(peer, reason)
                     if reason.fault is Fault.PEER:
-                        # one check a turn is what a liar can cost: what else it said in this turn is not heard
+                        # ignore the peer's other messages in this turn, so it costs at most one failed check per turn
                         self._inbox = deque(event for event in self._inbox if getattr(event, "peer", None) != peer)
                 case simplex.EvidenceFound(evidence):
                     self.context.observe("equivocations", chain=str(self.number), validator=str(evidence.first.validator))
@@ -285,7 +282,7 @@ class Chain(BlockHandler[Outcome]):
             self.build_block(parent, build)
 
     def built(self, parent_root: bytes, view: View, entry: BlockEntry[Outcome] | None) -> None:
-        """The end of `construct`; None where it failed."""
+        """Store a locally built block and pass it to the engine. `entry` is None if building failed."""
         if entry is not None:
             entry.since_ms = self.context.now.monotonic_ms
             entry.info = replace(entry.info, is_boundary=self.ends_instance(entry))
@@ -304,7 +301,7 @@ class Chain(BlockHandler[Outcome]):
             self.try_final()
 
     def try_final(self) -> None:
-        """Makes the lowest proven range final, or else the pending finalization's blocks, once all are here and executed."""
+        """Commit the lowest verified range, or else the pending finalization, once all of its blocks are fetched and executed."""
         if self.committing is not None or self.halted:
             return
         certificate = self._ranges.front(self.tree.head.info.height)
@@ -313,13 +310,16 @@ class Chain(BlockHandler[Outcome]):
         elif (certificate := self.pending_finalization) is not None and certificate.root == self.tree.head.info.root:
             self.pending_finalization = None
             if self.certificate is None or self.certificate.root != certificate.root:
-                # the executor had made it final, and the node ended before it could note that
+                # the executor had finalized this block, but the node stopped before recording that
                 self._record_final(self.tree.head, certificate)
         elif certificate is not None and self._finalize(certificate, is_range=False):
             self.pending_finalization = None
 
     def _finalize(self, certificate: Certificate, *, is_range: bool) -> bool:
-        """Goes on towards the final block of a certificate; True once it is being made final."""
+        """Fetch, execute and commit the blocks that `certificate` finalizes.
+
+        Return True once the commit has started or the blocks are void.
+        """
         path, missing = self.tree.path(certificate.root)
         if missing is not None:
             if path and path[0].info.height <= self.tree.head.info.height + 1:
@@ -335,7 +335,7 @@ class Chain(BlockHandler[Outcome]):
             return True
         for entry in path:
             if entry.status is Status.INVALID and entry.executions_lost >= EXECUTIONS_LOST_MAX:
-                # given up on, not found invalid; it is final, so there is no way around it
+                # abandoned after executor crashes, not proven invalid; it is final, so it must be retried
                 entry.status, entry.executions_lost = Status.UNCHECKED, 0
         if any(entry.status is Status.INVALID for entry in path):
             self._halt(certificate, f"a block at height {path[-1].info.height} is final although it is invalid here")
@@ -351,11 +351,11 @@ class Chain(BlockHandler[Outcome]):
         return True
 
     def _is_void(self, blocks: Sequence[simplex.BlockInfo]) -> bool:
-        """Whether the beacon chain has closed the running instance below the last of these."""
+        """Return whether the beacon chain has closed the running instance below the last of `blocks`, which can then never be final."""
         return bool(self.instances.next) and blocks[-1].height > self.instances.next[0].base_height
 
     def committed(self, path: list[BlockEntry[Outcome]], certificate: Certificate) -> None:
-        """The end of `commit`: the path's last block is the head."""
+        """Complete a commit: make the last block of `path` the final head and drop the work that it makes obsolete."""
         self.committing = None
         head = path[-1]
         for entry in path:
@@ -380,26 +380,26 @@ class Chain(BlockHandler[Outcome]):
         self.post(simplex.BlockFinalized(certificate))
 
     def commit_failed(self, certificate: Certificate) -> None:
-        """The end of a `commit` that failed because the executor was lost: try again."""
+        """Schedule a commit to be retried after the executor was lost."""
         self.committing = None
         if self.pending_finalization is None:
             self.pending_finalization = certificate
         self._dirty = True
 
     def _halt(self, certificate: Certificate, why: str) -> None:
-        """A finalization cannot be followed here."""
+        """Stop the chain on this node because it cannot follow a finalization."""
         self.halted = why
         self.context.observe("chain_halted", chain=str(self.number), why=why)
 
-    # -- catching up by range
+    # -- range sync
 
     def catch_up(self, peer: Peer, height: int) -> None:
-        """A peer says its final head is at `height`: ask for what lies between."""
+        """Record that a peer reports its final head at `height`, and request the missing blocks."""
         self._ranges.on_peer_status(peer, height)
         self._fetch_range()
 
     def _fetch_range(self) -> None:
-        """Asks for the next range, unless so little is missing that agreement brings it anyway."""
+        """Request the next range of final blocks, unless so few are missing that consensus will deliver them anyway."""
         final = self.tree.head.info.height if self.committing is None else self.committing.height
         next_range = self._ranges.next_range(final)
         if next_range is None or (next_range[1] <= 2 and (self.pending_finalization is not None or self.committing is not None)):
@@ -409,11 +409,11 @@ class Chain(BlockHandler[Outcome]):
 
     @property
     def is_behind(self) -> bool:
-        """Whether a peer has told of final blocks that are not near the own final head, or nobody gave those asked for."""
+        """True if a peer reports a final head far above the local one, or the last range request failed."""
         return self._ranges.has_failed or is_far(self._ranges.height, self.tree.head.info.height)
 
     def range_failed(self) -> None:
-        """Nobody gave the range that was asked for."""
+        """Record that a range request got no usable response."""
         self._ranges.fail()
 
     def abandon_ranges(self) -> None:
@@ -422,22 +422,22 @@ class Chain(BlockHandler[Outcome]):
         self._ranges.clear()
 
     def on_range_response(self, peer: Peer, first: int, blocks: Blocks) -> None:
-        """A range of final blocks: nothing of it is held before its certificate proves all of it."""
+        """Verify a peer's range of final blocks against its certificate, and only then store the blocks."""
         try:
             if not blocks.blocks or len(blocks.finalization) != 1:
                 raise InvalidBlock(BlockReason.MALFORMED, "a range has blocks and the finalization of the last one")
             certificate = blocks.finalization[0]
             infos = [self.decode(data) for data in blocks.blocks]
             if certificate.instance.epoch > self.instance.epoch and self.instances.next:
-                # what is held leads to the next instance, in which it is asked for again
+                # the stored blocks already lead to the next instance, which requests this range again
                 self.context.fetcher.allow_retry(("range", self.number, first))
                 return
             if certificate.instance.epoch != self.instance.epoch:
-                self._ranges.fail()  # asked for before this instance was entered, or answered from beyond it
+                self._ranges.fail()  # requested in an earlier instance, or served from a later one
                 return
             check_range(infos, certificate, self.number, first)
             if self._is_void(infos):
-                self._ranges.fail()  # from a peer that has yet to hear of the close
+                self._ranges.fail()  # the peer does not know yet that the instance was closed
                 return
             verify_certificate(
                 certificate,
@@ -460,7 +460,7 @@ class Chain(BlockHandler[Outcome]):
         self._dirty = True
 
     def on_block_response(self, peer: Peer, root: bytes, blocks: Blocks) -> None:
-        """Blocks asked for by root."""
+        """Store a block that was requested by root, or penalize the peer if it sent anything else."""
         if len(blocks.blocks) != 1 or not self.blocks.is_body(root, blocks.blocks[0]):
             self.context.penalize(peer, BlockReason.BAD_BODY)
         elif self.blocks.insert(root, blocks.blocks[0], peer):

@@ -1,4 +1,4 @@
-"""Telling the beacon chain of a shard's newest final block."""
+"""Building the crosslink that reports a shard's newest final block to the beacon chain."""
 
 from __future__ import annotations
 
@@ -13,14 +13,7 @@ from primitives.headers import ShardHeader
 
 
 def make_crosslink(context: Context, shard: int, state: BeaconState, head: ShardHead) -> Crosslink | None:
-    """The crosslink of a final block on top of a beacon state; None if that has recorded it, or would refuse it.
-
-    Args:
-        context: of the core.
-        shard: whose block it is.
-        state: of the beacon block that the crosslink follows.
-        head: the block, its Summary and its finalization.
-    """
+    """Return the crosslink for a shard's final `head` on top of a beacon `state`, or None if it is already recorded or would be rejected."""
     record = state.shards[shard]
     if ShardHeader.decode(head.header).number <= record.height or head.finalization.instance.epoch != record.instance_epoch:
         return None
@@ -30,7 +23,7 @@ def make_crosslink(context: Context, shard: int, state: BeaconState, head: Shard
     try:
         check_crosslink(state, link, context.parameters, context.verifier)
     except InvalidBlock as error:
-        # a shard that broke its bounds is left out: it must not spoil the beacon block
+        # omit a shard that exceeded its bounds, so that it cannot invalidate the beacon block
         context.observe("crosslinks_refused", chain=str(shard), reason=error.reason.code)
         return None
     return link

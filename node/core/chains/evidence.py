@@ -1,4 +1,4 @@
-"""Evidence on its way to the beacon chain: found here or told by peers, kept until it is final there (PROTOCOL 2, Evidence)."""
+"""Slashing evidence, found locally or received, kept until a final beacon block includes it (docs/reference/protocol/consensus.md#simplex)."""
 
 from __future__ import annotations
 
@@ -14,33 +14,28 @@ from primitives.blocks import EVIDENCE_PER_BLOCK_MAX, Evidence
 from primitives.errors import Busy
 
 EVIDENCE_CHECKED_PER_SECOND_MAX = 16
-"""Pieces from peers whose signatures are checked per second, and as many from clients. Peers repeat what is dropped; clients get "busy"."""
+"""Pieces of evidence verified per second, for peers and for clients separately. Peers resend dropped pieces, and clients get "busy"."""
 
 CLIENT = "client"
-"""In place of a peer: evidence that somebody sent by JSON-RPC, which is checked as a peer's."""
+"""Pseudo peer ID for evidence submitted over JSON-RPC, which is verified like a peer's."""
 
 
 class EvidencePool:
-    """At most one piece a validator: a second would change nothing."""
+    """Pending slashing evidence, at most one piece per validator because a second would change nothing."""
 
     def __init__(self, context: Context) -> None:
         self._context = context
         stored = (Evidence.decode(record) for record in context.scan(evidence_key()).values())
         self._by_validator = {evidence.first.validator: evidence for evidence in stored}
         self._checked = {is_client: deque[int](maxlen=EVIDENCE_CHECKED_PER_SECOND_MAX) for is_client in (False, True)}
-        """When the last pieces of peers and of clients were checked, monotonic ms."""
+        """Monotonic times in ms of the latest verifications, keyed by whether the evidence came from a client."""
 
     def add(self, state: BeaconState, evidence: Evidence, peer: Peer | None) -> bool:
-        """Takes evidence in and passes it on, unless it is no news; True if it was. From a peer it is checked first.
-
-        Args:
-            state: the beacon chain's final one.
-            evidence: from an engine here, or a peer.
-            peer: who wrote it; None if it was found here.
+        """Store and gossip evidence if it is new given the final `state`, and return whether it was. Verify it first unless `peer` is None.
 
         Raises:
-            InvalidBlock: BAD_EVIDENCE.
-            Busy: clients have sent too much evidence in this second.
+            InvalidBlock: the evidence is invalid (BAD_EVIDENCE).
+            Busy: clients have exceeded the rate limit.
         """
         validator = evidence.first.validator
         if validator in self._by_validator or not can_slash(state, validator):
@@ -68,12 +63,12 @@ class EvidencePool:
         return True
 
     def pending(self, state: BeaconState) -> tuple[Evidence, ...]:
-        """What a block on top of `state` should carry, by rising validator."""
+        """Return the evidence to include in a block on top of `state`, ordered by validator index."""
         slashable = [evidence for validator, evidence in sorted(self._by_validator.items()) if can_slash(state, validator)]
         return tuple(slashable[:EVIDENCE_PER_BLOCK_MAX])
 
     def prune(self, state: BeaconState) -> None:
-        """Forgets what the final state has taken in."""
+        """Delete evidence against validators that can no longer be slashed in the final `state`."""
         for validator in [validator for validator in self._by_validator if not can_slash(state, validator)]:
             del self._by_validator[validator]
             self._context.persist(evidence_key(validator), None)

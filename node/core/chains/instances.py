@@ -1,4 +1,7 @@
-"""The instances of one chain at one node: the running one, those opened since, and what came early for them (PROTOCOL 2 and 3)."""
+"""A chain's consensus instances.
+
+An instance is one committee's Simplex run, named by its first epoch (docs/reference/protocol/consensus.md#simplex).
+"""
 
 from __future__ import annotations
 
@@ -15,34 +18,34 @@ from primitives.types import ZERO_ROOT, Height, Root, ValidatorIndex, View
 from primitives.votes import Certificate, Instance
 
 EARLY_MESSAGES_MAX = 128
-"""Messages of instances not open here yet, a chain; one more is dropped."""
+"""Maximum buffered messages per chain for instances that have not started locally. Further ones are dropped."""
 EARLY_MESSAGES_PER_PEER_MAX = 16
-"""Of those, one author's; one more is dropped."""
+"""Maximum buffered messages per author for instances that have not started locally. Further ones are dropped."""
 EARLY_BYTES_MAX = 2 * 1024 * 1024
-"""Blocks in those, in bytes, a chain; a proposal beyond it is dropped, and its block pulled if it comes to that."""
+"""Maximum bytes of blocks in a chain's buffered early proposals. Further proposals are dropped, and their blocks fetched if needed."""
 
 Message = simplex.ProposalReceived | simplex.VoteReceived | simplex.CertificateReceived | simplex.WakeReceived
-"""What comes from outside."""
+"""A consensus message received from a peer."""
 
 
 class Instances:
-    """Which instance a chain is in, and which come next; what this says is on disk with the turn that said it."""
+    """Tracks a chain's running consensus instance and the upcoming ones. Each change is persisted in the turn that makes it."""
 
     def __init__(self, context: Context, chain: int, first: Opening, head: simplex.BlockInfo) -> None:
-        """`first` is the opening of the chain's first instance, which genesis gives; `head` is the newest final block here."""
+        """Load the instances from the store. `first` is the genesis instance, and `head` is the newest local final block."""
         self._context, self._chain = context, chain
         self.running = first
         self.next: deque[Opening] = deque()
-        """Opened by the beacon chain and not entered here yet, in order."""
+        """Instances that the beacon chain has opened but this node has not entered yet, oldest first."""
         self._early: deque[tuple[Instance, Message]] = deque()
         self._notified_ms: OrderedDict[Peer, int] = OrderedDict()
         silent = context.read(silent_key(chain))
         self._silent = None if silent is None else int.from_bytes(silent, "big")
-        """C of the instance in which this node votes no more."""
+        """Epoch of the instance in which this node has stopped voting, if any."""
         entered = context.read(running_key(chain))
         if entered is not None:
             self.running = self._opening(int.from_bytes(entered, "big"), first)
-        # A head below the base means that the shard's database was lost. Its blocks come again, instance by instance.
+        # A head below the base means that the shard's database was lost. Its blocks are fetched again, instance by instance.
         if entered is None or head.height < self.running.base_height:
             self.running = self._opening(head.epoch, first)
         for record in context.scan(instance_key(chain)).values():
@@ -59,31 +62,31 @@ class Instances:
 
     @property
     def instance(self) -> Instance:
-        """The running instance."""
+        """Identifier (chain and first epoch) of the running consensus instance."""
         return Instance(self._chain, self.running.members.epoch)
 
     @property
     def committee(self) -> Committee:
-        """Of the running instance."""
+        """Committee of the running consensus instance."""
         return self.running.members.everyone
 
     @property
     def seed(self) -> bytes:
-        """From which the leaders of the running instance are drawn."""
+        """Random seed from which the running instance's leaders are drawn."""
         return self.running.members.seed
 
     @property
     def base(self) -> simplex.BlockInfo:
-        """The block the running instance starts from; no rule asks where that one stood itself."""
+        """Block from which the running instance starts. Its parent, view and proposer are placeholders that no rule reads."""
         return simplex.BlockInfo(
             Root(self.running.base_root), ZERO_ROOT, Height(self.running.base_height), View(0), self.running.members.epoch,
             ValidatorIndex(0), is_boundary=False,
         )  # fmt: skip
 
     def engine_records(self) -> dict[bytes, bytes]:
-        """Returns what the engine of the running instance has on disk. Records of earlier instances are deleted.
+        """Return the persisted engine records of the running instance, and delete those of earlier instances.
 
-        Those of later ones stay: a node that has lost a shard's blocks may have voted there already.
+        Records of later instances stay: a node that has lost a shard's blocks may already have voted in them.
         """
         every, own = engine_key(self._chain), engine_key(self._chain, self.running.members.epoch)
         found = {}
@@ -96,11 +99,11 @@ class Instances:
 
     @property
     def is_silent(self) -> bool:
-        """Whether no validator of this node votes in the running instance."""
+        """True if the local validators must not vote in the running instance, because it is closed or they have stopped voting in it."""
         return bool(self.next) or self._silent == self.running.members.epoch
 
     def stop_voting(self) -> None:
-        """Ends this node's votes in the running instance, whatever happens to the records of those that were cast."""
+        """Durably stop voting in the running instance, and delete its engine records, which are then no longer needed."""
         epoch = self.running.members.epoch
         self._silent = max(epoch, self._silent or 0)
         self._context.persist(silent_key(self._chain), self._silent.to_bytes(8, "big"))
@@ -108,21 +111,21 @@ class Instances:
             self._context.persist(key, None)
 
     def announce(self, opening: Opening) -> None:
-        """The beacon chain has opened an instance; it is entered when its base is the head."""
+        """Persist and queue an instance that the beacon chain has opened. It is entered once its base is the final head."""
         self._context.persist(instance_key(self._chain, opening.members.epoch), opening.encode())
         self.next.append(opening)
 
     def enter(self) -> None:
-        """The next instance becomes the running one."""
+        """Make the next queued instance the running one."""
         self.running = self.next.popleft()
         self._notified_ms.clear()
         self._context.persist(running_key(self._chain), self.running.members.epoch.to_bytes(8, "big"))
         self._context.observe("instances_entered", chain=str(self._chain))
 
-    # -- messages of other instances (PROTOCOL 2, rule 7)
+    # -- messages for other instances
 
     def buffer(self, instance: Instance, event: Message) -> None:
-        """Keeps a message of an instance that is not open here yet."""
+        """Buffer a message for an instance that has not started locally, or drop it if a limit is reached."""
         limit = self._exceeded_limit(event)
         if limit is None:
             self._early.append((instance, event))
@@ -139,13 +142,13 @@ class Instances:
         return None
 
     def pop_early(self) -> list[Message]:
-        """Messages held for the running instance; those of earlier ones are forgotten."""
+        """Remove and return the buffered messages for the running instance, and discard those for earlier ones."""
         ready = [event for instance, event in self._early if instance == self.instance]
         self._early = deque(early for early in self._early if early[0].epoch > self.instance.epoch)
         return ready
 
     def notify_ended(self, peer: Peer) -> None:
-        """Tells a peer that is still in an ended instance how it ended, at most once a delta."""
+        """Send a peer that is still in an ended instance the finalization that ended it, at most once per `delta_ms`."""
         now_ms, delta_ms = self._context.now.monotonic_ms, self._context.parameters.delta_ms
         last_ms = self._notified_ms.get(peer)
         if last_ms is not None and now_ms - last_ms < delta_ms:

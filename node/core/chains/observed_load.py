@@ -1,4 +1,4 @@
-"""What metrics are told of the load of final shard blocks."""
+"""Load metrics of final shard blocks."""
 
 from __future__ import annotations
 
@@ -8,13 +8,13 @@ from node.core.effects import Observe
 from shard.results import FinalizedBlock
 
 ORIGINS = ("users", "credits", "calls")
-"""Where gas comes from, in the order of `FinalizedBlock.gas`."""
+"""Metric labels for the sources of gas use, in the order of `FinalizedBlock.gas`."""
 LIMITS = ("load_entries_max", "load_record_max")
-"""In the order of `FinalizedBlock.load_dropped`."""
+"""Metric labels for the limits on load records, in the order of `FinalizedBlock.load_dropped`."""
 
 
 def observed_load(shard: int, block: FinalizedBlock) -> Iterator[Observe]:
-    """Gas by origin, transactions that sent messages to other shards, and moves of contracts that ended."""
+    """Yield a final block's metrics: gas by origin, transactions that sent messages, completed contract moves and limit hits."""
     name = str(shard)
     for origin, gas in zip(ORIGINS, block.gas, strict=True):
         if gas:

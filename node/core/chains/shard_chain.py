@@ -1,4 +1,4 @@
-"""A shard chain as a node follows it: its executor checks and executes; references, receipts and vote rules are here."""
+"""A shard chain as a node follows it. The core checks beacon references, receipts and vote rules, and the executor does the rest."""
 
 from __future__ import annotations
 
@@ -43,18 +43,18 @@ from shard.views import small
 
 
 class ShardChain(Chain[ShardOutcome]):
-    """One hosted shard."""
+    """A shard hosted on this node: connects its consensus engine, executor, transaction pool and inbound receipts."""
 
     def __init__(self, context: Context, shard: int, beacon_chain: BeaconChain, head: HeadInfo, pool: Pool, hosted: Container[int]) -> None:
         self.beacon = beacon_chain
         self.pool = pool
         self._commit: tuple[list[BlockEntry[ShardOutcome]], Certificate] | None = None
         self._link: tuple[BeaconState, Certificate | None, BlockEntry[ShardOutcome], Crosslink | None] | None = None
-        """The crosslink on the state last asked about, with what it rests on: it is asked for at every event."""
+        """Cached crosslink with the state, certificate and head it was built from. It is read on every event."""
         self._reference: tuple[BlockEntry[BeaconState], ShardReference] | None = None
-        """What the beacon chain's final head says to this shard, likewise."""
+        """Cached reference to the final beacon head, paired with that head."""
         self._closing_since_ms: int | None = None
-        """When a final beacon block that ends the running instance was first held."""
+        """Monotonic time at which this node first saw a final beacon block that closes the running instance."""
         self._view_start = ViewStart(context.now.monotonic_ms, beacon_chain.tree.head.info.height, is_closing=False, is_ending=False)
         self.times = BlockTimes()
         self._scheduler = ExecutorScheduler()
@@ -80,14 +80,13 @@ class ShardChain(Chain[ShardOutcome]):
         )  # fmt: skip
         self.forks = ForkHandler(self, beacon_chain, head.finalized_number)
 
-    # -- see Chain
+    # -- hooks of Chain
 
     def decode(self, data: bytes) -> simplex.BlockInfo:
-        """See `Chain.decode`."""
         return block_info(ShardHeader.decode(decode_block(data).header))
 
     def validate(self, entry: BlockEntry[ShardOutcome], parent: BlockEntry[ShardOutcome]) -> None:
-        """See `Chain.examine`: what agreement knows is checked here, the rest by the executor."""
+        """Check a block's instance, view, proposer, beacon reference and inbound receipts, then queue it for the executor."""
         assert parent.outcome is not None
         block = decode_block(entry.data)
         header = ShardHeader.decode(block.header)
@@ -95,7 +94,7 @@ class ShardChain(Chain[ShardOutcome]):
         if extra.version != BLOCK_VERSION or extra.epoch != self.instance.epoch:
             self.blocks.set_outcome(entry, InvalidBlock(BlockReason.WRONG_INSTANCE, f"version {extra.version}, c {extra.epoch}"))
             return
-        # views count within an instance: the base may stand in a higher one of the instance before
+        # views restart in each instance, so the base block may have a higher view
         if extra.epoch == parent.info.epoch and extra.view <= parent.info.view:
             self.blocks.set_outcome(entry, InvalidBlock(BlockReason.WRONG_VIEW, f"view {extra.view} on a block of view {parent.info.view}"))
             return
@@ -106,7 +105,7 @@ class ShardChain(Chain[ShardOutcome]):
             return
         record = self.beacon.reference_record(self.number, header.parent_beacon_block_root)
         if record is None:
-            # not final here yet: undecided until the beacon chain has caught up
+            # the referenced beacon block is not final locally yet, so the verdict must wait
             self.context.observe("blocks_waiting_for_reference", chain=str(self.number))
             return
         reference = record.reference
@@ -146,7 +145,7 @@ class ShardChain(Chain[ShardOutcome]):
         )
 
     def _check_body(self, entry: BlockEntry[ShardOutcome], header: ShardHeader, block: ShardBlock) -> bool:
-        """Whether the body is the header's; one that is not is dropped, before it can speak against the header."""
+        """Return whether the body matches the header. Drop a mismatched body, so that it cannot make a valid header look invalid."""
         if not entry.is_body_checked:
             try:
                 check_body(header, block, self.context.parameters.receipt_form)
@@ -157,7 +156,7 @@ class ShardChain(Chain[ShardOutcome]):
         return True
 
     def _drop_body(self, root: bytes, error: InvalidBlock) -> None:
-        # the header may still be good: whoever delivered this body swapped it, and another peer has the right one
+        # the header may still be valid: the sender swapped the body, and another peer has the right one
         entry = self.tree.get(root)
         if entry is not None:
             self.context.penalize(entry.peer, error.reason)
@@ -166,7 +165,7 @@ class ShardChain(Chain[ShardOutcome]):
         self.mark_dirty()
 
     def executed(self, root: bytes, result: BlockResult | InvalidBlock | None) -> None:
-        """The executor's answer; None where it was lost, then the block is tried again."""
+        """Handle the result of executing a block. None means that the executor was lost, and the block is retried up to a limit."""
         self._scheduler.on_done()
         entry = self.tree.get(root)
         if entry is None or entry.status is not Status.EXECUTING:
@@ -190,7 +189,7 @@ class ShardChain(Chain[ShardOutcome]):
         self.post(simplex.ChainChanged())
 
     def execution_withdrawn(self, root: bytes, *, lacks_storage: bool = False) -> None:
-        """The executor's answer to `Withdraw`: nothing is known of the block, which is executed should it be needed after all."""
+        """Handle an execution that ended without a verdict. The block is executed again if it is still needed."""
         self._scheduler.on_done()
         self.context.observe("blocks_waiting_for_storage" if lacks_storage else "executions_withdrawn", shard=str(self.number))
         entry = self.tree.get(root)
@@ -199,7 +198,10 @@ class ShardChain(Chain[ShardOutcome]):
             self.mark_dirty()
 
     def vote_refusal(self, entry: BlockEntry[ShardOutcome]) -> BlockReason | None:
-        """See `Chain.refusal`: clock; and, when the view began, boundary, age of the reference, receipts passed over."""
+        """Return the reason not to vote for a valid block, or None: a future timestamp, a missed boundary, a stale reference or censorship.
+
+        All but the timestamp are judged as of the start of the view.
+        """
         assert entry.outcome is not None
         parameters, started = self.context.parameters, self._view_start
         header = ShardHeader.decode(entry.outcome.result.header)
@@ -220,12 +222,10 @@ class ShardChain(Chain[ShardOutcome]):
         return None
 
     def prepare(self, parent: BlockEntry[ShardOutcome], announced: simplex.Prepare) -> None:
-        """See `Chain.prepare`."""
         ahead_ms = max(0, announced.due_ms - self.context.now.monotonic_ms)
         self._start_block(parent, self._build_context(parent, announced.view, announced.leader, self.context.now.wall_ms + ahead_ms))
 
     def build_block(self, parent: BlockEntry[ShardOutcome], build: simplex.Build) -> None:
-        """See `Chain.construct`."""
         now = self.context.now
         fresh = self._build_context(parent, build.view, build.leader, now.wall_ms)
         pending = self.builder.pending_block
@@ -255,7 +255,7 @@ class ShardChain(Chain[ShardOutcome]):
         return self.builder.start(parent.outcome.result, above_head, context, DEVELOPER if is_operation else None)
 
     def block_filled(self, parent_root: bytes, view: View, filled: FillProgress | None) -> None:
-        """The executor's answer to `Build` where the block takes more."""
+        """Handle the result of a `Build` step that left the block unsealed. None means that the executor was lost."""
         self._scheduler.on_done()
         if filled is not None:
             self.builder.drop_rejected(filled)
@@ -265,13 +265,13 @@ class ShardChain(Chain[ShardOutcome]):
         if filled is not None:
             pending.filled(filled)
             return
-        # the executor begins anew, and is given again what it had
+        # the executor has lost the partial block, so start it again with the same context
         again = self._start_block(parent, pending.context)
         if pending.is_due:
             again.seal_by(self.context.now.monotonic_ms + self.context.parameters.build_budget_ms)
 
     def block_built(self, parent_root: bytes, view: View, built: BuiltBlock | None) -> None:
-        """The executor's answer to `Build` where the block is sealed."""
+        """Handle the result of the `Build` step that sealed a block. None means that building failed."""
         self._scheduler.on_done()
         pending = self.builder.pending_block
         if pending is not None and pending.matches(parent_root, self.instance.epoch, view):
@@ -285,16 +285,15 @@ class ShardChain(Chain[ShardOutcome]):
             self.context.emit(Observe("receipts_taken_early", {"shard": str(self.number)}, built.received_more))
         header = ShardHeader.decode(built.result.header)
         if header.extra().epoch != self.instance.epoch:
-            return  # asked for by an instance that has ended meanwhile
+            return  # requested by an instance that has since ended
         self.built(parent_root, view, BlockEntry(block_info(header), built.block, Status.VALID, self._outcome(built.result, header)))
 
     def commit(self, path: list[BlockEntry[ShardOutcome]], certificate: Certificate) -> None:
-        """See `Chain.commit`: the executor's work."""
         self._commit = (path, certificate)
         self.context.emit(Finalize(self.number, path[-1].info.root))
 
     def finalized(self, root: bytes, blocks: tuple[FinalizedBlock, ...] | None) -> None:
-        """The executor's answer to `Finalize`; None where it was lost, then it is tried again."""
+        """Handle the executor's response to `Finalize`. None means that the executor was lost, and the commit is retried."""
         assert self._commit is not None, "only what was asked for is answered"
         assert self._commit[1].root == root
         (path, certificate), self._commit = self._commit, None
@@ -314,7 +313,7 @@ class ShardChain(Chain[ShardOutcome]):
                     self.context.emit(ReadOutgoing(self.number, destination, page, min(page + BUNDLE_RECEIPTS_MAX, end)))
 
     def dispatch(self) -> None:
-        """Gives the executor what it is to do next, and takes back what nobody needs any more; comes at the end of every turn."""
+        """Cancel an obsolete execution and give the executor its next job. Called at the end of every turn."""
         if self.halted:
             return
         needed = functools.partial(self.blocks.needed, self.engine.view)
@@ -333,7 +332,6 @@ class ShardChain(Chain[ShardOutcome]):
         self.context.emit(work)
 
     def on_final(self, path: list[BlockEntry[ShardOutcome]]) -> None:
-        """See `Chain.on_final`."""
         for entry in path:
             self.forks.branch.add(BlockId(entry.info.height, entry.info.root))
             assert entry.outcome is not None
@@ -361,11 +359,10 @@ class ShardChain(Chain[ShardOutcome]):
             self.inbound.taken(entry.outcome.summary)
 
     def on_view(self) -> None:
-        """See `Chain.on_view`."""
         self._view_start = ViewStart.now(self.context, self.beacon, self.number, self.instance.epoch)
 
     def has_work(self, parent: BlockEntry[ShardOutcome]) -> bool:
-        """See `Chain.work_on`: an executable transaction, a deliverable receipt, or a chain that has yet to show that it lives."""
+        """Return whether a child block is needed: for an executable transaction or deliverable receipt, or as the first or boundary block."""
         assert parent.outcome is not None
         if self.tree.head.info.height == 0:
             return True
@@ -375,7 +372,7 @@ class ShardChain(Chain[ShardOutcome]):
             return True
         if not self.pool.has_executable(small(parent.outcome.result.next_base_fee)):
             return False
-        # what is in blocks that are not final is in the pool still
+        # transactions of unfinalized blocks are still in the pool
         included = [entry.outcome.result.transaction_hashes for entry in self.tree.path(parent.info.root)[0] if entry.outcome is not None]
         pending = self.pool.counts()[0]
         return pending > sum(map(len, included)) or pending > sum(self.pool.get(h) is not None for hashes in included for h in hashes)
@@ -383,7 +380,7 @@ class ShardChain(Chain[ShardOutcome]):
     # -- beacon chain and receipts
 
     def follow_beacon(self, state: BeaconState) -> None:
-        """The beacon chain's final head has moved."""
+        """Update the crosslink, closing status and inbound channels from a new final beacon state."""
         record = state.shards[self.number]
         self._supply.check_record(state)
         self.forks.follow_crosslink(BlockId(record.height, record.hash))
@@ -396,22 +393,21 @@ class ShardChain(Chain[ShardOutcome]):
         self.post(simplex.ChainChanged())
 
     def _is_past_boundary(self) -> bool:
-        """Whether the running instance should have ended: only its boundary is voted for from now on (PROTOCOL 3)."""
+        """Return whether the running instance is overdue to end, so that only its boundary block may get votes."""
         started, since_ms = self._view_start, self._closing_since_ms
         return started.is_closing or (since_ms is not None and started.at_ms - since_ms >= 2 * self.context.parameters.delta_ms)
 
     def ends_instance(self, entry: BlockEntry[ShardOutcome]) -> bool:
-        """See `Chain.ends_instance`: the referenced beacon block closes the instance, or belongs to the next."""
+        """Return whether the block references a beacon block that closes the running instance or belongs to a later one."""
         assert entry.outcome is not None
         header = ShardHeader.decode(entry.outcome.result.header)
         if header.number == 0:
             return False
         record = self.beacon.reference_record(self.number, header.parent_beacon_block_root)
-        # the head's may be missing, where the node's store was emptied and the executors' were not
+        # the head's record may be missing if the node's store was wiped but the executor's was not
         return record is not None and (bool(record.closing) or record.instance_epoch > self.instance.epoch)
 
     def is_coming(self, epoch: int) -> bool:
-        """See `Chain.is_coming`."""
         return self.beacon.has_run(self.number, epoch)
 
     @property
@@ -444,7 +440,7 @@ class ShardChain(Chain[ShardOutcome]):
             super()._halt(certificate, why)
 
     def truncated(self, event: ShardTruncated) -> None:
-        """The executor's answer to `Truncate`; None where it was lost, then it is tried again."""
+        """Reset the chain to the block that the executor has rolled back to. If the executor was lost, the rollback is retried."""
         self.committing = None
         self.mark_dirty()
         if event.result is None:
@@ -467,7 +463,7 @@ class ShardChain(Chain[ShardOutcome]):
         context.emit(Observe("blocks_undone", {"chain": str(self.number)}, gone - header.number))
 
     def crosslink(self, state: BeaconState) -> Crosslink | None:
-        """The crosslink of this shard's newest final block on top of a beacon state; None if it says nothing new."""
+        """Return the crosslink for this shard's newest final block on top of a beacon state, or None if there is nothing new to record."""
         known = self._link
         if known is None or known[0] is not state or known[1] is not self.certificate or known[2] is not self.tree.head:
             newest = self.newest_final
@@ -477,7 +473,7 @@ class ShardChain(Chain[ShardOutcome]):
 
     @property
     def newest_final(self) -> ShardHead | None:
-        """What others need to crosslink the newest final block; None where its finalization is not here."""
+        """Header, summary and finalization of the newest final block, as needed to crosslink it. None if the finalization is missing."""
         outcome = self.tree.head.outcome
         if outcome is None or self.certificate is None or self.certificate.root != outcome.result.hash:
             return None
@@ -498,7 +494,7 @@ class ShardChain(Chain[ShardOutcome]):
             self._supply.check_block(result, summary)
         elif not self.is_lost:
             self.forks.mark_lost(f"the balances after block {result.number} do not add up, on a state that came from peers")
-        # the block that a snapshot began with was not executed here, and may refer to anything
+        # the first block of a snapshot was not executed locally, and may reference an unknown beacon block
         return ShardOutcome(result, summary, 0 if reference is None else reference.height)
 
     def _fee_address(self, proposer: int) -> bytes:

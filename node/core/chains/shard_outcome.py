@@ -1,4 +1,4 @@
-"""What the core keeps of a shard's blocks: an executed one, and those decoded last."""
+"""Decoding of shard blocks, and the result that the core keeps for an executed one."""
 
 from __future__ import annotations
 
@@ -14,25 +14,25 @@ from primitives.types import Height, Root, ValidatorIndex, View
 from shard.results import BlockResult
 
 BLOCKS_DECODED_MAX = 4
-"""Shard blocks kept decoded: one is looked at when it comes and again before it is executed, mostly at once."""
+"""Size of the cache of decoded shard blocks. A block is read on arrival and again before execution, usually right afterwards."""
 SUMMARIES_DECODED_MAX = 64
-"""Summaries kept decoded: a block's is asked for when it is built or executed, and again when it becomes the head."""
+"""Size of the cache of decoded summaries. A summary is read when its block is built or executed, and again when it becomes the head."""
 BODY_REASONS = frozenset({BlockReason.BAD_BODY, BlockReason.MALFORMED})
-"""Why a body may be refused without a word on its header, which is what was voted on."""
+"""Rejection reasons that fault only a block's body. The header, which is what validators vote on, may still be valid."""
 
 
 @dataclass(frozen=True, slots=True)
 class ShardOutcome:
-    """An executed shard block."""
+    """Result of executing a shard block."""
 
     result: BlockResult
     summary: Summary
     reference_height: int
-    """Height of the beacon block it references; 0 for genesis."""
+    """Height of the beacon block that the shard block references, or 0 for genesis."""
 
 
 def block_info(header: ShardHeader) -> simplex.BlockInfo:
-    """What agreement needs to know of a header; genesis has no view and no proposer."""
+    """Return the fields of a shard header that consensus needs. Genesis has no view or proposer, so both are 0."""
     root, parent = header.hash(), Root(header.parent_hash)
     if header.number == 0:
         return simplex.BlockInfo(root, parent, Height(0), View(0), 0, ValidatorIndex(0), is_boundary=False)
@@ -44,15 +44,11 @@ def block_info(header: ShardHeader) -> simplex.BlockInfo:
 
 @functools.lru_cache(BLOCKS_DECODED_MAX)
 def decode_block(data: bytes) -> ShardBlock:
-    """A shard block.
-
-    Raises:
-        InvalidEncoding: it is none.
-    """
+    """Decode a shard block. Raise `InvalidEncoding` if the data is malformed."""
     return ShardBlock.decode(data)
 
 
 @functools.lru_cache(SUMMARIES_DECODED_MAX)
 def decode_summary(data: bytes) -> Summary:
-    """A Summary of an executor here."""
+    """Decode a block summary produced by a local executor."""
     return Summary.decode(data)

@@ -1,4 +1,8 @@
-"""Whether the balances of one shard add up here, and by how much they did not when its state came from peers (PROTOCOL 4)."""
+"""Checks that the local supply and balances add up to the wei. A node that fails one stops voting.
+
+Invalid blocks are rejected elsewhere (docs/reference/protocol/beacon.md#beacon-blocks). These checks catch local numbers that a bug, a
+damaged store or faulty memory has corrupted since.
+"""
 
 from __future__ import annotations
 
@@ -15,7 +19,7 @@ ABSTENTION_NOTICE = "this node casts no vote until it is started again and adds 
 
 
 def state_imbalance(state: BeaconState) -> str:
-    """What is wrong with the supply of a final beacon state; empty while all adds up."""
+    """Describe the supply error in a final beacon state, or return an empty string if it adds up."""
     wei, wrong = imbalance(state), term_mismatches(state)
     if wei:
         return f"the supply invariant is off by {wei} wei at beacon block {state.height}: {ABSTENTION_NOTICE}"
@@ -23,37 +27,33 @@ def state_imbalance(state: BeaconState) -> str:
 
 
 def record_imbalance(shard: int, state: BeaconState, genesis_supply: int) -> str:
-    """What is wrong with the supply that a final beacon state records of a shard; empty while it adds up."""
+    """Describe the error in the supply that a final beacon state records for a shard, or return an empty string if it adds up."""
     record = state.shards[shard]
     wei = record.supply - genesis_supply - record.summary.net
     return f"the recorded supply of shard {shard} is off by {wei} wei at beacon block {state.height}: {ABSTENTION_NOTICE}" if wei else ""
 
 
 def block_imbalance(shard: int, number: int, supply: int, genesis_supply: int, summary: Summary) -> str:
-    """What is wrong with the balances of a shard after a block executed here; empty while they add up.
-
-    `supply` is wei of all accounts as the executor has added them up since genesis, change by change.
-    """
+    """Describe the error in a shard's total balance `supply` (wei, the executor's running sum), or return an empty string if it adds up."""
     wei = supply - genesis_supply - summary.net
     return f"the balances of shard {shard} are off by {wei} wei at block {number}: {ABSTENTION_NOTICE}" if wei else ""
 
 
 class ShardSupply:
-    """The checks of one shard. A corrupted committee may have left wrong balances, which are no fault of this node."""
+    """Supply checks of one shard. They tolerate wrong balances that a corrupted committee left in a state synced from peers."""
 
     def __init__(self, context: Context, shard: int, genesis_supply: int, *, is_at_genesis: bool) -> None:
-        """`genesis_supply` is in wei."""
         self._context, self._shard, self._genesis_supply = context, shard, genesis_supply
         stored = context.read(surplus_key(shard))
-        if stored is not None and is_at_genesis:  # it is of a database that was lost
+        if stored is not None and is_at_genesis:  # left over from a lost database
             context.persist(surplus_key(shard), None)
             stored = None
         self.surplus = 0 if stored is None else int.from_bytes(stored, "big", signed=True)
-        """Wei that accounts held beyond the recorded supply when the state came from peers; less than 0: that they lacked."""
+        """Wei by which balances exceeded the recorded supply when the state was synced from peers. Negative for a deficit."""
         self._is_from_peers = stored is not None
 
     def accept(self, result: BlockResult, summary: Summary) -> None:
-        """Allows for the difference in a state that a committee has made final and that was not worked out here."""
+        """Record the surplus of a finalized state that was synced from peers, so that later checks allow for it."""
         self.surplus = small(result.supply) - self._genesis_supply - summary.net
         self._is_from_peers = True
         self._context.persist(surplus_key(self._shard), self.surplus.to_bytes(self.surplus.bit_length() // 8 + 1, "big", signed=True))
@@ -61,15 +61,15 @@ class ShardSupply:
             self._context.observe("supply_differs", shard=str(self._shard), height=str(result.number), wei=str(self.surplus))
 
     def is_forged(self, result: BlockResult, summary: Summary) -> bool:
-        """Whether the balances after a block are wrong on a state from peers, whose system contracts a committee may have changed."""
+        """Return whether a block's balances are wrong on a state synced from peers, whose system contracts a committee may have altered."""
         is_wrong = small(result.supply) != self._genesis_supply + self.surplus + summary.net
         return is_wrong and self._is_from_peers and self._context.parameters.rules.checks_block_supply
 
     def check_block(self, result: BlockResult, summary: Summary) -> None:
-        """Has this node abstain if the balances after a block are wrong."""
+        """Stop this node from voting if the balances after a block do not add up."""
         expected = self._genesis_supply + self.surplus
         self._context.report_imbalance(block_imbalance(self._shard, result.number, small(result.supply), expected, summary))
 
     def check_record(self, state: BeaconState) -> None:
-        """Has this node abstain if a final beacon state records a wrong supply."""
+        """Stop this node from voting if a final beacon state records a wrong supply for the shard."""
         self._context.report_imbalance(record_imbalance(self._shard, state, self._genesis_supply))

@@ -1,4 +1,4 @@
-"""Blocks of one chain above its newest final one: what is held, what is executed, what is still missing."""
+"""The tree of a chain's unfinalized blocks, with the validation status of each."""
 
 from __future__ import annotations
 
@@ -12,19 +12,19 @@ from primitives.types import View
 from primitives.votes import Certificate
 
 BLOCKS_HELD_MAX = 512
-"""Blocks above the newest final one, a chain."""
+"""Maximum number of unfinalized blocks stored per chain."""
 BLOCK_BYTES_HELD_MAX = 96 * 1024 * 1024
-"""Their encodings, in bytes, a chain."""
+"""Maximum total encoded size, in bytes, of the unfinalized blocks stored per chain."""
 
 Outcome = TypeVar("Outcome")
 
 
 class Status(Enum):
-    """How far a held block has come."""
+    """Validation status of a stored block."""
 
     UNCHECKED = "unchecked"
     QUEUED = "queued"
-    """Waits until the executor is free, or somebody needs it."""
+    """The block waits until the executor is free and consensus needs its result."""
     EXECUTING = "executing"
     VALID = "valid"
     INVALID = "invalid"
@@ -32,39 +32,39 @@ class Status(Enum):
 
 @dataclass(slots=True)
 class BlockEntry(Generic[Outcome]):
-    """A block whose body is here; `outcome` is what its execution gave, once VALID."""
+    """A stored block with its validation status. `outcome` is its execution result once the status is VALID."""
 
     info: BlockInfo
     data: bytes
     status: Status = Status.UNCHECKED
     outcome: Outcome | None = None
     since_ms: int = 0
-    """When its body came here, monotonic."""
+    """Monotonic time at which the block's body arrived."""
     certified: bool = False
-    """A finalization of it or of a descendant is held: what a quorum has checked need not be proven here again."""
+    """True if a finalization covers this block or a descendant, so its inbound receipts need no local proof."""
     peer: str | None = None
-    """Who delivered the body; None where it is our own."""
+    """Peer that delivered the body, or None if it was built or loaded locally."""
     executions_lost: int = 0
-    """Times an executor was lost over it."""
+    """Number of times that an executor was lost while executing this block."""
     is_body_checked: bool = False
-    """The body is known to be the one that the root commits to; a body that is not says nothing about the block."""
+    """True once the body is known to match the header. A mismatched body says nothing about the block's validity."""
 
 
 @dataclass(frozen=True, slots=True)
 class PendingCheck:
-    """A proposal the engine waits for a verdict on."""
+    """A proposal for which the consensus engine awaits a verdict."""
 
     view: View
     parent: Certificate
     is_reproposal: bool
 
     def fits(self, info: BlockInfo) -> bool:
-        """Whether the block is of this proposal's view and parent; a re-proposal keeps its own."""
+        """Return whether the block has this proposal's view and parent. A re-proposed block keeps its original ones and always fits."""
         return self.is_reproposal or (info.view == self.view and info.parent == self.parent.root)
 
 
 class BlockTree(Generic[Outcome]):
-    """The held blocks by root, on top of a final head."""
+    """A chain's final head and the unfinalized blocks above it, indexed by root."""
 
     def __init__(self, head: BlockEntry[Outcome]) -> None:
         self.head = head
@@ -72,11 +72,11 @@ class BlockTree(Generic[Outcome]):
         self._bytes = 0
 
     def get(self, root: bytes) -> BlockEntry[Outcome] | None:
-        """The block, or the final head."""
+        """Return the unfinalized block or final head with this root, or None."""
         return self.head if root == self.head.info.root else self._blocks.get(root)
 
     def insert(self, entry: BlockEntry[Outcome]) -> bool:
-        """Adds a block above the head; False when a bound is reached and all held is good, or it is not above the head."""
+        """Add a block. Return False if it is not above the head, or if the tree is full and no block can be evicted."""
         root = entry.info.root
         if root in self._blocks:
             return True
@@ -89,7 +89,10 @@ class BlockTree(Generic[Outcome]):
         return True
 
     def _make_room(self, size: int) -> bool:
-        """Drops what nobody has shown to be good, the invalid and then the oldest: a height that is a lie never becomes final."""
+        """Evict unproven blocks, invalid ones first and then the oldest, until `size` bytes fit. Return whether they do.
+
+        Finality alone would never prune a block that claims a huge height.
+        """
         for status in (Status.INVALID, Status.UNCHECKED, Status.QUEUED):
             for root, entry in list(self._blocks.items()):
                 if self._has_room(size):
@@ -102,15 +105,15 @@ class BlockTree(Generic[Outcome]):
         return len(self._blocks) < BLOCKS_HELD_MAX and self._bytes + size <= BLOCK_BYTES_HELD_MAX
 
     def drop(self, root: bytes) -> None:
-        """Forgets a body that is not what its header commits to."""
+        """Remove a block from the tree, if present."""
         entry = self._blocks.pop(root, None)
         if entry is not None:
             self._bytes -= len(entry.data)
 
     def path(self, root: bytes) -> tuple[list[BlockEntry[Outcome]], bytes | None]:
-        """Blocks from just above the head up to `root`, and the root of the highest one missing on the way.
+        """Return the stored blocks from just above the head up to `root`, and the root of the highest missing ancestor, or None.
 
-        With something missing the list holds what is above it. A path that leads past the head gives its root as missing.
+        If an ancestor is missing, the list has only the blocks above it. A branch that bypasses the head also ends in a missing ancestor.
         """
         found: list[BlockEntry[Outcome]] = []
         while root != self.head.info.root:
@@ -122,7 +125,7 @@ class BlockTree(Generic[Outcome]):
         return found[::-1], None
 
     def advance(self, head: BlockEntry[Outcome]) -> list[BlockEntry[Outcome]]:
-        """Makes a held block the head; returns what is dropped because it can never become final, and what became final."""
+        """Make a stored block the final head. Remove and return all blocks at or below its height, whether finalized or orphaned."""
         self.head = head
         removed = [entry for entry in self._blocks.values() if entry.info.height <= head.info.height]
         for entry in removed:
@@ -131,7 +134,7 @@ class BlockTree(Generic[Outcome]):
         return removed
 
     def restart(self, head: BlockEntry[Outcome]) -> None:
-        """Forgets all blocks above the head, which is a new one."""
+        """Replace the final head and discard all unfinalized blocks."""
         self.head, self._bytes = head, 0
         self._blocks.clear()
 

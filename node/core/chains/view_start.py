@@ -1,4 +1,4 @@
-"""What the leader of a shard's view could know when it began to build: the vote rules go by that moment."""
+"""Beacon chain status at the start of a shard's view. Vote rules use it, because it is what the leader could know when building."""
 
 from __future__ import annotations
 
@@ -8,30 +8,30 @@ from node.core.chains.beacon_chain import BeaconChain
 from node.core.context import Context
 
 CROSSLINKING_BLOCKS = 2
-"""Beacon blocks until a shard's final block is crosslinked: the leader of the next one may have begun without it."""
+"""Number of beacon blocks needed to crosslink a final shard block. The next beacon leader may have started building without it."""
 
 
 @dataclass(frozen=True, slots=True)
 class ViewStart:
-    """How long its block takes to build, and to execute here, is not held against the leader: a limit would be a stop for slow machines."""
+    """Snapshot taken when a view starts. Vote rules use it so that build and execution time never count against a slow leader."""
 
     at_ms: int
-    """Monotonic."""
+    """Monotonic time at which the view started."""
     beacon_height: int
-    """Of the final beacon head here."""
+    """Height of the local final beacon head when the view started."""
     is_closing: bool
-    """The beacon chain has gone on above the block that ends the running instance, if only by blocks that are not final.
+    """True if the beacon chain has grown past the block that closes the running instance, even if only by unfinalized blocks.
 
-    The boundary needs a final one. Where those take long, the instance may be closed by force before, and that undoes final blocks which
-    are not crosslinked. So no more of them are made.
+    The shard's boundary must reference a final beacon block. If that takes long, a forced close may roll back final blocks that are not
+    crosslinked, so the shard stops producing them.
     """
 
     is_ending: bool
-    """The instance is closed by force so soon that not even its boundary can be crosslinked in time."""
+    """True if a forced close of the instance is so near that not even its boundary block can be crosslinked in time."""
 
     @classmethod
     def now(cls, context: Context, beacon: BeaconChain, shard: int, epoch: int) -> ViewStart:
-        """As things are now; `epoch` is that of the shard's running instance."""
+        """Take a snapshot of the current beacon status for a shard whose running instance started in `epoch`."""
         state = beacon.newest_state
         record = state.shards[shard]
         is_closing = record.instance_epoch == epoch and 0 < record.closes_from < state.height

@@ -1,4 +1,4 @@
-"""Instructions of validators that wait for a beacon block (PROTOCOL 7, Instructions)."""
+"""Validator instructions that wait for a beacon block (docs/reference/protocol/economy.md#instructions-and-decisions)."""
 
 from __future__ import annotations
 
@@ -17,28 +17,23 @@ from primitives.operations import decode_operation, encode_operation
 
 
 class InstructionPool:
-    """At most one of each validator, so nobody can fill the pool. A newer one replaces it."""
+    """Pending validator instructions. A validator's new instruction replaces its previous one, so nobody can flood the pool."""
 
     def __init__(self, context: Context, state: BeaconState, beacon: BeaconChain) -> None:
-        """`state` is that of the final beacon head; `beacon` is told what to put into its blocks."""
+        """Create an empty pool at the final beacon `state`, and register it as `beacon`'s source of instructions."""
         beacon.instructions = self.pending
         self._context, self._state = context, state
         self._by_validator: dict[int, Instruction] = {}
-        """By validator."""
 
     def follow(self, state: BeaconState) -> None:
-        """The final beacon head has moved. What is in a block, or can no longer be carried out, is forgotten."""
+        """Move to a new final beacon state, and drop the instructions that were included or can no longer be applied."""
         self._state = state
         self._by_validator = {
             index: pooled for index, pooled in self._by_validator.items() if not instruction_error(state, pooled, self._context.parameters)
         }
 
     def submit(self, instruction: Instruction) -> None:
-        """Takes an instruction of a client in and gossips it.
-
-        Raises:
-            InvalidBlock: BAD_OPERATION: it could not be carried out, or is not signed by its validator.
-        """
+        """Pool and gossip a client's instruction. Raise `InvalidBlock` if it cannot be applied or its validator did not sign it."""
         why = instruction_error(self._state, instruction, self._context.parameters)
         if not why and not self._is_signed(instruction):
             why = f"validator {instruction.validator} did not sign it for this network"
@@ -48,13 +43,13 @@ class InstructionPool:
         self._context.emit(Publish(Topic(TopicKind.OPERATIONS, self._state.beacon), OperationBatch((encode_operation(instruction),))))
 
     def add_batch(self, batch: OperationBatch, peer: Peer) -> bool:
-        """Takes in those of a peer's operations that are instructions. Returns whether there was news."""
+        """Add the valid instructions in a peer's batch of operations. Return whether any was new."""
         is_new = False
         for encoded in batch.operations:
             try:
                 instruction = decode_operation(encoded)
             except InvalidEncoding:
-                break  # the peer pays for it elsewhere
+                break  # the readiness pool penalizes the peer for this
             if not isinstance(instruction, Instruction) or self._by_validator.get(instruction.validator) == instruction:
                 continue
             if instruction_error(self._state, instruction, self._context.parameters):
@@ -67,7 +62,7 @@ class InstructionPool:
         return is_new
 
     def pending(self, state: BeaconState) -> tuple[Instruction, ...]:
-        """What a block on top of `state` should carry."""
+        """Return the instructions to include in a beacon block on top of `state`."""
         if not self._by_validator or not isinstance(state, StakedState):
             return ()
         due = [

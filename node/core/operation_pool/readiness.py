@@ -1,4 +1,4 @@
-"""Telling the beacon chain which validators hold the state of a shard that they will serve (PROTOCOL 3, Readiness)."""
+"""Announcements that a validator has synced the state of a shard it will serve (docs/reference/protocol/beacon.md#epochs-and-committees)."""
 
 from __future__ import annotations
 
@@ -19,22 +19,18 @@ from primitives.votes import EMPTY_SIGNATURE
 
 
 class ReadinessPool:
-    """What validators here and elsewhere have said, until a final beacon block records it.
-
-    At most one `Ready` is held for each seat, because others are no news to the beacon chain.
-    """
+    """Local and received `Ready` announcements, at most one per committee seat, kept until a final beacon block records them."""
 
     def __init__(self, context: Context, state: BeaconState) -> None:
-        """`state` is that of the final beacon head."""
         self._context, self._state = context, state
         self._by_seat: dict[tuple[int, int], Ready] = {}
-        """By shard and validator."""
+        """Pending announcements, keyed by (shard, validator)."""
         self._own: list[Ready] = []
-        """What validators of this node will say once it is true, unsigned."""
+        """Unsigned announcements that local validators will make once their shard is synced."""
         self.follow(state)
 
     def follow(self, state: BeaconState) -> None:
-        """The final beacon head has moved. What it has not recorded is said again."""
+        """Move to a new final beacon state: drop obsolete announcements, and schedule unrecorded local ones to be sent again."""
         self._state = state
         self._by_seat = {seat: ready for seat, ready in self._by_seat.items() if not ready_error(state, ready)}
         self._own = self._missing(state) if isinstance(state, SeatedState) else []
@@ -50,7 +46,7 @@ class ReadinessPool:
         return list(found.values())
 
     def announce(self, shards: Mapping[int, ShardChain]) -> bool:
-        """Gossips what has become true of the shards here. Returns whether there was anything."""
+        """Sign and gossip the local validators' announcements for shards that are now synced. Return whether there were any."""
         if not self._own or self._context.imbalance:
             return False
         due = [ready for ready in self._own if ready.shard in shards and self._has_state(shards[ready.shard])]
@@ -75,7 +71,7 @@ class ReadinessPool:
         return Ready(ready.validator, ready.shard, ready.epoch, self._context.scheme.sign(ready.validator, message))
 
     def add_batch(self, batch: OperationBatch, peer: Peer) -> bool:
-        """Takes in what a peer wrote, up to the first lie. Returns whether there was news."""
+        """Add the `Ready` announcements in a peer's batch, stopping at the first invalid operation. Return whether any was new."""
         is_new = False
         for encoded in batch.operations:
             try:
@@ -98,6 +94,6 @@ class ReadinessPool:
         return is_new
 
     def pending(self, state: BeaconState) -> tuple[Ready, ...]:
-        """What a block on top of `state` should carry."""
+        """Return the announcements to include in a beacon block on top of `state`."""
         valid = [ready for _, ready in sorted(self._by_seat.items()) if not ready_error(state, ready)]
         return tuple(valid[:OPERATIONS_PER_BLOCK_MAX])

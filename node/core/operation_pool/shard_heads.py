@@ -1,4 +1,6 @@
-"""Final blocks of shards that run elsewhere: any leader of the beacon chain can crosslink them (PROTOCOL 4)."""
+"""Gossiped final heads of shards hosted elsewhere, so that any beacon leader can crosslink them
+(docs/reference/protocol/beacon.md#beacon-blocks).
+"""
 
 from __future__ import annotations
 
@@ -14,9 +16,9 @@ from primitives.headers import ShardHeader
 
 
 class ShardHeads:
-    """The newest head of each shard that was gossiped, as far as it made a valid crosslink.
+    """Newest gossiped head of each shard that yields a valid crosslink.
 
-    Others are forgotten: a corrupted committee could otherwise leave one behind that hides those of its successors.
+    Other heads are dropped, because a corrupted committee could otherwise leave one behind that hides its successors' heads.
     """
 
     def __init__(self, context: Context) -> None:
@@ -25,7 +27,7 @@ class ShardHeads:
         self._cached: tuple[BeaconState, dict[int, Crosslink]] | None = None
 
     def add(self, head: ShardHead, state: BeaconState, peer: Peer) -> bool:
-        """Whether a head that a peer wrote is news; `state` is that of the final beacon head."""
+        """Verify a peer's shard head against the final beacon `state`, and store it if it is the newest. Return whether it was stored."""
         shard = head.finalization.instance.chain
         if not 0 <= shard < state.beacon:
             return False
@@ -33,7 +35,7 @@ class ShardHeads:
             if {len(head.summary.incoming), len(head.summary.outgoing)} != {state.beacon + 1}:
                 raise InvalidEncoding(EncodingReason.MALFORMED, "a Summary has as many channels as there are chains")
             if head.finalization.instance == instance_of(state, shard):
-                # whoever forges finalizations must not have them checked again and again
+                # verify first, so that a forger is penalized instead of causing repeated signature checks
                 self._context.verifier.certificate(head.finalization, committee_of(state, shard))
             is_new = not self._has_newer(state, head) and self._crosslink(state, head) is not None
         except (InvalidEncoding, InvalidConsensusMessage) as error:
@@ -45,18 +47,18 @@ class ShardHeads:
         return is_new
 
     def _has_newer(self, state: BeaconState, head: ShardHead) -> bool:
-        """Whether a head at least as high is held and still makes a crosslink."""
+        """Return whether a stored head of the same shard is at least as high as `head` and still yields a valid crosslink."""
         known = self._heads.get(head.finalization.instance.chain)
         if known is None or ShardHeader.decode(known.header).number < ShardHeader.decode(head.header).number:
             return False
         return self._crosslink(state, known) is not None
 
     def newest(self, shard: int) -> ShardHead | None:
-        """The newest head of a shard that was gossiped; None where the beacon chain may know more."""
+        """Return the newest gossiped head of a shard, or None if none was received."""
         return self._heads.get(shard)
 
     def crosslinks(self, state: BeaconState) -> dict[int, Crosslink]:
-        """By shard: the crosslinks that a block on this state can carry."""
+        """Return the crosslinks, by shard, that a beacon block on top of `state` can include."""
         if self._cached is None or self._cached[0] is not state:
             links = {shard: self._crosslink(state, head) for shard, head in self._heads.items()}
             self._cached = state, {shard: link for shard, link in links.items() if link is not None}

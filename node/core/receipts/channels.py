@@ -1,7 +1,7 @@
-"""Inbound receipts of one shard: what is proven to be on its way here, by source (PROTOCOL 6).
+"""Proving the receipts that one source chain has sent to one destination (docs/reference/protocol/receipts.md#delivery).
 
-A bundle counts only when its fold ends in an accumulator that is already known: the beacon's recorded `out`, or the
-start of a page accepted before. So each page is bounded and checked alone, newest first if need be.
+A bundle is proven if hashing its receipts yields a known accumulator: one that the beacon chain has recorded, or the start of an already
+proven page. So each page is bounded and can be checked alone, newest first if necessary.
 """
 
 from __future__ import annotations
@@ -13,11 +13,11 @@ from primitives.errors import InvalidReceipts, ReceiptsReason
 from primitives.receipts import BUNDLE_RECEIPTS_MAX, Bundle, ChannelTotals, CrossShardReceipt, ReceiptForm
 
 PENDING_BUNDLES_MAX = 16
-"""Pushed bundles kept a channel until the beacon records their end."""
+"""Maximum unproven bundles buffered per channel until the beacon chain records their last receipt."""
 CHECKPOINTS_MAX = 256
-"""Recorded ends remembered a channel."""
+"""Maximum number of beacon-recorded accumulators cached per channel."""
 HELD_RECEIPTS_MAX = 16_384
-"""Proven receipts kept per channel, those that are delivered first. A corrupted source may record any number."""
+"""Maximum proven receipts stored per channel, lowest nonces first. A corrupted source shard could record any number."""
 
 
 @dataclass(slots=True)
@@ -26,7 +26,7 @@ class _Page:
     accumulator_before: bytes
     receipts: tuple[CrossShardReceipt, ...]
     since_ms: int
-    """When it was proven."""
+    """Monotonic time at which the page was proven."""
 
     @property
     def end(self) -> int:
@@ -35,30 +35,30 @@ class _Page:
 
 @dataclass(slots=True)
 class InboundChannel:
-    """One source's receipts from the delivered cursor on."""
+    """Undelivered receipts from one source chain to one destination, stored as proven pages."""
 
     source: int
     destination: int
     form: ReceiptForm
     base: ChannelTotals
-    """What the destination's newest final block has taken in."""
+    """Totals of the receipts that the destination has processed as of its newest final block."""
     target: ChannelTotals
-    """What the newest final beacon block records as sent here."""
+    """Totals of the receipts sent on this channel, according to the newest final beacon block."""
     missing_since_ms: int | None = None
-    """Since when something recorded as sent has been lacking here, without a break."""
+    """Monotonic time since which recorded receipts have been continuously missing, or None if none are missing."""
     forged: int = 0
-    """Pushed bundles that did not fold once the beacon had recorded their end."""
+    """Number of buffered bundles that failed their proof once the beacon chain had recorded their last receipt."""
     newly_proven: list[tuple[int, int]] = field(default_factory=list)
-    """Pages proven since whoever fills the channel looked last, as [first, end)."""
-    # by rising nonces, without overlap
+    """Nonce ranges [first, end) proven since the channel's owner last cleared this list."""
+    # ordered by nonce, without overlap
     _pages: list[_Page] = field(default_factory=list)
     _checkpoints: dict[int, bytes] = field(default_factory=dict)
     _pending: list[Bundle] = field(default_factory=list)
     _horizon: tuple[int, bytes] | None = None
-    """The first nonce that was dropped for lack of room, and the accumulator before it. From there on nothing is asked for."""
+    """First nonce evicted for lack of room, with the accumulator before it. Receipts from there on are not requested."""
 
     def advance_target(self, target: ChannelTotals, now_ms: int) -> None:
-        """The beacon has recorded more as sent here."""
+        """Raise the target to newly recorded totals, and try to prove the buffered bundles."""
         if target.count > self.target.count:
             self.target = target
             self._checkpoints[target.count] = target.accumulator
@@ -71,26 +71,25 @@ class InboundChannel:
                 try:
                     self.offer(bundle, now_ms)
                 except InvalidReceipts:
-                    # it was kept before anybody could tell; the gap that it leaves is asked for
+                    # buffered before it could be checked; the gap that it leaves is fetched
                     self.forged += 1
         self._clear_if_complete()
 
     def advance_base(self, base: ChannelTotals) -> None:
-        """The destination's final cursor has moved on; what lies before it is dropped."""
+        """Move the base to the destination's new final totals, and drop the receipts that are now delivered."""
         self.base = base
         self._pages = [page for page in self._pages if page.end > base.count]
         self._checkpoints = {count: acc for count, acc in self._checkpoints.items() if count > base.count}
         self._pending = [b for b in self._pending if b.first_nonce + len(b.receipts) > base.count]
         if self._horizon is not None and 2 * (self._horizon[0] - base.count) < HELD_RECEIPTS_MAX:
-            self._horizon = None  # early, because blocks of nodes that hold more must be checked here
-        # blocks that others made final bring their receipts with them
+            self._horizon = None  # resume early, because this node must validate blocks from nodes that store more receipts
+        # blocks finalized by other nodes carry their receipts, which may close a gap
         self._clear_if_complete()
 
     def offer(self, bundle: Bundle, now_ms: int) -> bool:
-        """Takes a page in; True if it is proven, False if it was kept for later or is of no use.
+        """Add a bundle. Return True if it proved new receipts, or False if it was buffered or redundant.
 
-        Raises:
-            InvalidReceipts: it is not a page of this channel, or contradicts what is known.
+        Raise `InvalidReceipts` if it is malformed, belongs to another channel or contradicts a known accumulator.
         """
         self._check_form(bundle)
         end = bundle.first_nonce + len(bundle.receipts)
@@ -111,7 +110,7 @@ class InboundChannel:
         return True
 
     def _make_room(self) -> None:
-        """Drops the farthest pages of too many. They have proven those before them, and are fetched again later."""
+        """Evict the highest pages while over the limit. They have already proven the lower ones, and are fetched again later."""
         held = sum([len(page.receipts) for page in self._pages])
         while held > HELD_RECEIPTS_MAX:
             page = self._pages.pop()
@@ -120,7 +119,7 @@ class InboundChannel:
                 self._horizon = page.first, page.accumulator_before
 
     def gap(self) -> tuple[int, int] | None:
-        """The next page to ask for, as [first, end); None when all up to the target is here, or there is no room for more."""
+        """Return the next nonce range [first, end) to request, or None if nothing is missing or there is no room for more."""
         lacking = self._lacking(self.base.count, self.target.count if self._horizon is None else self._horizon[0])
         if not lacking:
             return None
@@ -128,12 +127,12 @@ class InboundChannel:
         return max(first, end - BUNDLE_RECEIPTS_MAX), end
 
     def missing(self) -> tuple[int, int] | None:
-        """From the first receipt up to the target that is not here to the last, as [first, end); None when all is here."""
+        """Return the nonce range [first, end) that spans all missing receipts up to the target, or None if none are missing."""
         lacking = self._lacking(self.base.count, self.target.count)
         return (lacking[0][0], lacking[-1][1]) if lacking else None
 
     def _lacking(self, first: int, end: int) -> list[tuple[int, int]]:
-        """What of [first, end) no page holds."""
+        """Return the parts of the nonce range [first, end) that no stored page covers."""
         parts = []
         for page in self._pages:
             if page.first >= end:
@@ -144,20 +143,20 @@ class InboundChannel:
         return [*parts, (first, end)] if first < end else parts
 
     def _part(self, bundle: Bundle, first: int, end: int, now_ms: int) -> _Page:
-        """The page of a bundle's receipts [first, end): pages do not overlap, so that nothing is held twice."""
+        """Cut the receipts [first, end) out of a bundle as a page, so that stored pages never overlap."""
         skipped = first - bundle.first_nonce
         before = ChannelTotals(bundle.first_nonce, 0, bundle.accumulator_before).add(bundle.receipts[:skipped], self.form)
         return _Page(first, before.accumulator, bundle.receipts[skipped : end - bundle.first_nonce], now_ms)
 
     def _defer(self, bundle: Bundle) -> None:
-        """Keeps a page whose end the beacon has yet to record; of too many the farthest goes, for anybody can name a far nonce."""
+        """Buffer a bundle that cannot be proven yet. When full, evict the highest, because anyone can claim a distant nonce."""
         if all(held.first_nonce != bundle.first_nonce for held in self._pending):
             self._pending.append(bundle)
             self._pending.sort(key=lambda held: held.first_nonce)
             del self._pending[PENDING_BUNDLES_MAX:]
 
     def available(self, cursor: int, end: int) -> tuple[CrossShardReceipt, ...]:
-        """Proven receipts from `cursor` on without a gap, before nonce `end`; the base must join them."""
+        """Return the contiguous proven receipts from nonce `cursor` up to, but excluding, nonce `end`."""
         found: list[CrossShardReceipt] = []
         for page in self._pages:
             if page.first <= cursor + len(found) < page.end:
@@ -167,14 +166,14 @@ class InboundChannel:
         return tuple(found[: max(0, end - cursor)])
 
     def next(self, cursor: int, end: int) -> CrossShardReceipt | None:
-        """The receipt at `cursor`, if it is proven here and before `end`."""
+        """Return the proven receipt with nonce `cursor`, or None if it is missing or not below `end`."""
         if cursor >= end:
             return None
         page = self._page(cursor)
         return None if page is None else page.receipts[cursor - page.first]
 
     def proven_at_ms(self, nonce: int) -> int | None:
-        """When the receipt of a nonce was proven here; None if it is not."""
+        """Return the monotonic time at which the receipt with this nonce was proven, or None if it has not been."""
         page = self._page(nonce)
         return None if page is None else page.since_ms
 

@@ -1,4 +1,4 @@
-"""How a shard's inbound channels are filled: from the own executor of the source, from gossip, or from any peer (PROTOCOL 6)."""
+"""Filling a chain's inbound channels from local executors, gossip or requests to peers (docs/reference/protocol/receipts.md#delivery)."""
 
 from __future__ import annotations
 
@@ -21,31 +21,31 @@ from shard.inbound import is_covered
 
 @dataclass(frozen=True, slots=True)
 class MissingReceipts:
-    """Receipts that are recorded as sent and not here: their channel waits, the others go on."""
+    """Receipts that the beacon chain records as sent but that have not reached this node. Only their own channel is blocked."""
 
     source: int
     destination: int
     first_nonce: int
-    """The first that is not here."""
+    """Nonce of the first missing receipt."""
     end_nonce: int
-    """After the last that is not here."""
+    """One past the nonce of the last missing receipt."""
     for_ms: int
-    """How long the channel has lacked some, without a break."""
+    """Time for which the channel has continuously been missing receipts."""
 
 
 class Inbound:
-    """The channels of one destination."""
+    """All inbound receipt channels of one destination chain. Fetches the receipts that they lack."""
 
     def __init__(self, context: Context, shard: int, hosted: Container[int], summary: Summary, from_beacon: Outgoing | None = None) -> None:
         self._context = context
         self._from_beacon = from_beacon
-        """Receipts of the beacon chain, which every node makes itself."""
+        """Receipts sent by the beacon chain, which every node derives locally."""
         self._shard = shard
         self._hosted = hosted
-        """Sources whose receipts this node's own executors hold."""
+        """Source shards whose receipts can be read from local executors."""
         self._reading: dict[int, tuple[int, int]] = {}
         self._unavailable: dict[int, tuple[int, int]] = {}
-        """Pages an own executor did not have, or not as the beacon proves them, by source."""
+        """Nonce range, by source, for which the local executor had no receipts that match the beacon chain's record."""
         self.channels = {
             source: InboundChannel(source, shard, context.parameters.receipt_form, taken, taken)
             for source, taken in enumerate(summary.incoming)
@@ -53,7 +53,7 @@ class Inbound:
         }
 
     def follow(self, recorded: Sequence[ChannelTotals]) -> None:
-        """The beacon has recorded more as sent here; `recorded` by source."""
+        """Update each channel's target from the totals that the beacon chain has `recorded` by source, and fetch what is missing."""
         for source, channel in self.channels.items():
             before = channel.forged
             channel.advance_target(recorded[source], self._context.now.monotonic_ms)
@@ -64,12 +64,12 @@ class Inbound:
         self.fetch()
 
     def taken(self, summary: Summary) -> None:
-        """The shard's final cursors have moved on."""
+        """Drop the receipts that the destination has processed, according to the summary of its newest final block."""
         for source, channel in self.channels.items():
             channel.advance_base(summary.incoming[source])
 
     def fetch(self) -> None:
-        """Asks for the next missing page of each channel."""
+        """Request the next missing page of each channel, from a local source if possible and otherwise from a peer."""
         for source, channel in self.channels.items():
             gap = channel.gap()
             if gap is None:
@@ -84,12 +84,12 @@ class Inbound:
                     self._reading[source] = gap
                     self._context.emit(ReadOutgoing(source, self._shard, first, end))
             else:
-                # and the own executor again after that: it may have been lost just then
+                # try the local executor again next time: it may only have been restarting
                 self._unavailable.pop(source, None)
                 self._context.request(("bundle", source, self._shard, end), BundleByNonce(source, self._shard, first, end))
 
     def read(self, source: int, bundle: Bundle | None) -> bool:
-        """What an own executor had; True when receipts became deliverable."""
+        """Add a bundle read from a local executor (None if it had none). Return whether it proved new receipts."""
         gap = self._reading.pop(source, None)
         taken = bundle is not None and self.offer(None, bundle)
         if not taken and gap is not None:
@@ -97,7 +97,7 @@ class Inbound:
         return taken
 
     def offer(self, peer: Peer | None, bundle: Bundle) -> bool:
-        """A page from anywhere; True when receipts became deliverable."""
+        """Add a bundle to its channel, penalizing `peer` if it is invalid. Return whether it proved new receipts."""
         channel = self.channels.get(bundle.source)
         if channel is None:
             self._context.penalize(peer, ReceiptsReason.WRONG_CHANNEL)
@@ -113,28 +113,28 @@ class Inbound:
         return taken
 
     def _record_timings(self, channel: InboundChannel) -> None:
-        """Notes the time of what was proven just now."""
+        """Record the arrival time of a channel's newly proven receipts."""
         context, pages, channel.newly_proven = self._context, channel.newly_proven, []
         for first, end in pages:
             context.effects += context.timings.on_bundle(channel.source, self._shard, first, end, context.now)
 
     @property
     def is_waiting(self) -> bool:
-        """Whether a page is missing."""
+        """True if any channel has a missing page to request."""
         for channel in self.channels.values():
             if channel.target.count > channel.base.count and channel.gap() is not None:
                 return True
         return False
 
     def missing(self, now_ms: int) -> Iterator[MissingReceipts]:
-        """What lacks, by channel."""
+        """Yield the missing receipts of each channel. `now_ms` is monotonic."""
         for source, channel in self.channels.items():
             missing = channel.missing()
             if missing is not None and channel.missing_since_ms is not None:
                 yield MissingReceipts(source, self._shard, *missing, max(0, now_ms - channel.missing_since_ms))
 
     def is_deliverable(self, summary: Summary, reference: ShardReference) -> bool:
-        """Whether the next receipt of some source is here, for a block on top of `summary`."""
+        """Return whether a child of the block with this `summary` could deliver at least one receipt."""
         for source, channel in self.channels.items():
             taken, recorded = summary.incoming[source], reference.inbound[source]
             receipt = channel.next(taken.count, recorded.count)
@@ -143,7 +143,7 @@ class Inbound:
         return False
 
     def available(self, summary: Summary, reference: ShardReference) -> dict[int, tuple[CrossShardReceipt, ...]]:
-        """By source, the receipts a block on top of `summary` may take in."""
+        """Return the proven receipts, by source, that a child of the block with this `summary` may deliver."""
         found = {
             source: channel.available(summary.incoming[source].count, reference.inbound[source].count)
             for source, channel in self.channels.items()
@@ -151,14 +151,9 @@ class Inbound:
         return {source: receipts for source, receipts in found.items() if receipts}
 
     def available_for_ms(self, source: int, summary: Summary, at_ms: int) -> int:
-        """How long the first receipt of `source` that a block left out had been here at a moment, monotonic; 0 if it was not.
+        """Return how long the first receipt from `source` that a block omitted had been available at monotonic time `at_ms`, or 0.
 
-        Only the first counts, for a busy source has always sent something new.
-
-        Args:
-            source: another chain.
-            summary: of the block.
-            at_ms: the moment.
+        `summary` is that block's. Only the first omitted receipt counts, because a busy source always has newer ones.
         """
         channel = self.channels.get(source)
         since_ms = None if channel is None else channel.proven_at_ms(summary.incoming[source].count)
@@ -166,30 +161,28 @@ class Inbound:
 
 
 class BeaconInbound(Inbound):
-    """The channels of all shards to the beacon chain."""
+    """Inbound receipt channels from all shards to the beacon chain (docs/reference/protocol/economy.md#staking-messages)."""
 
     def __init__(self, context: Context, hosted: Container[int], state: BeaconState) -> None:
-        """`state` is that of the final beacon head."""
         super().__init__(context, state.beacon, hosted, state.own)
         self._chosen: tuple[BeaconState, int, tuple[Page, ...]] | None = None
         self._changes = 0
-        """How often something came or went."""
+        """Counter of changes to the channels, used to invalidate the cached pages."""
         self.follow_state(state)
 
     def follow_state(self, state: BeaconState) -> None:
-        """The beacon chain's final head has moved."""
+        """Update all channels from a new final beacon state."""
         self._changes += 1
         self.taken(state.own)
         self.follow([state.recorded_out(source, state.beacon) for source in range(state.beacon + 1)])
 
     def offer(self, peer: Peer | None, bundle: Bundle) -> bool:
-        """See `Inbound.offer`."""
         taken = super().offer(peer, bundle)
         self._changes += taken
         return taken
 
     def pages(self, state: BeaconState) -> tuple[Page, ...]:
-        """What a beacon block on top of a state can take in. It is asked for at every event."""
+        """Return the pages of receipts that a beacon block on top of `state` can include. Cached, because every event calls it."""
         if self._chosen is None or self._chosen[0] is not state or self._chosen[1] != self._changes:
             available = {
                 source: channel.available(state.own.incoming[source].count, state.recorded_out(source, state.beacon).count)

@@ -1,4 +1,4 @@
-"""Receipts that the beacon chain has sent. They follow from its blocks, so every node makes them itself (PROTOCOL 7, Messages)."""
+"""Receipts sent by the beacon chain. Every node derives them from beacon blocks (docs/reference/protocol/economy.md#staking-messages)."""
 
 from __future__ import annotations
 
@@ -10,18 +10,18 @@ from primitives.receipts import Bundle
 
 
 class Outgoing:
-    """Those that their shards have not taken in yet, as the newest final beacon block knows."""
+    """Receipts from the beacon chain that their destination shards have not processed yet, as of the final beacon head."""
 
     def __init__(self, context: Context, state: BeaconState) -> None:
         self._context = context
         self._undelivered: list[dict[int, OutgoingReceipt]] = []
-        """By shard and nonce."""
+        """Undelivered receipts, indexed by destination shard and then by nonce."""
         for shard in range(state.beacon):
             stored = (OutgoingReceipt.decode(data) for data in context.scan(sent_key(shard)).values())
             self._undelivered.append({sent.receipt.nonce: sent for sent in stored})
 
     def follow(self, state: BeaconState) -> None:
-        """The next final beacon block."""
+        """Store the receipts that the next final beacon block sent, and delete those that it records as delivered."""
         if not isinstance(state, StakedState):
             return
         for sent in state.economy.sent:
@@ -35,7 +35,7 @@ class Outgoing:
                 self._context.persist(sent_key(shard, nonce), None)
 
     def page(self, shard: int, first: int, end: int) -> Bundle | None:
-        """Receipts [first, end) to a shard; None if they are not all here."""
+        """Return the receipts [first, end) for a shard as a bundle, or None if any of them is not stored."""
         found = [self._undelivered[shard][nonce] for nonce in range(first, end) if nonce in self._undelivered[shard]]
         if not found or len(found) != end - first:
             return None

@@ -1,4 +1,4 @@
-"""Requests to peers: one at a time a need, another peer each time, never more than a bound in flight."""
+"""Requests to peers: one in flight per needed item, rotating through the peers, with a bound on the total."""
 
 from __future__ import annotations
 
@@ -9,14 +9,14 @@ from node.core.effects import Effect, Observe, Peer, SendRequest
 from p2p.messages import BlocksByRange, BlocksByRoot, BundleByNonce, CertificatesByView, Request
 
 IN_FLIGHT_MAX = 64
-"""Requests waiting for an answer."""
+"""Maximum number of requests that await a response."""
 NEEDS_REMEMBERED_MAX = 4096
 PEERS_MAX = 256
 
 
 @dataclass(frozen=True, slots=True)
 class PendingRequest:
-    """A request in flight: what it is for, whom it went to."""
+    """A request in flight. `need` is the key of the item that it fetches."""
 
     need: tuple[object, ...]
     peer: Peer
@@ -24,7 +24,7 @@ class PendingRequest:
 
 
 def chain_of(request: Request) -> int | None:
-    """The chain that a peer must follow to have an answer; None where any peer has one."""
+    """Return the chain that a peer must follow to serve this request, or None if any peer can."""
     match request:
         case BlocksByRange(chain) | BlocksByRoot(chain):
             return chain
@@ -36,33 +36,33 @@ def chain_of(request: Request) -> int | None:
 
 
 class Fetcher:
-    """Keeps the needs of a node's chains; who needs something says so again until it is there."""
+    """Deduplicates and throttles requests to peers. It never retries by itself: callers repeat a request until they have the data."""
 
     def __init__(self) -> None:
         self.peers: list[Peer] = []
         self.foreign_peers: set[Peer] = set()
-        """Connected peers of another network: nothing is asked of them."""
+        """Connected peers with a different genesis. They receive no requests."""
         self._follows: dict[Peer, Mapping[int, int]] = {}
-        """Chains of each peer that has told them, with the height of its final head on each."""
+        """Final height on each followed chain, for every peer that has sent its status."""
         self._in_flight: dict[int, PendingRequest] = {}
         self._needs: set[tuple[object, ...]] = set()
         self._last_ms: dict[tuple[object, ...], int] = {}
         self._serial = 0
 
     def connect(self, peer: Peer) -> None:
-        """A peer may be asked."""
+        """Make a newly connected peer available for requests."""
         if peer not in self.peers and len(self.peers) < PEERS_MAX:
             self.peers.append(peer)
 
     def disconnect(self, peer: Peer) -> None:
-        """A peer is not asked any more."""
+        """Remove a disconnected peer and its reported heights."""
         self.foreign_peers.discard(peer)
         if peer in self.peers:
             self.peers.remove(peer)
             self._follows.pop(peer, None)
 
     def mark_foreign(self, peer: Peer) -> bool:
-        """A peer has another genesis: it is not asked any more; False for one that is known for it, or gone."""
+        """Stop sending requests to a peer that has a different genesis. Return False if it is already marked or has disconnected."""
         if peer not in self.peers:
             return False
         self.disconnect(peer)
@@ -70,24 +70,24 @@ class Fetcher:
         return True
 
     def set_heights(self, peer: Peer, heights: Mapping[int, int]) -> None:
-        """A peer says which chains it follows, and how far it is on each."""
+        """Record the chains that a peer follows and its final height on each."""
         if peer in self.peers:
             self._follows[peer] = heights
 
     def followers(self, chain: int | None) -> list[Peer]:
-        """Peers worth asking about a chain: those that follow it or have not told yet, in order of connection."""
+        """Return the peers that follow `chain` or have not sent a status yet, in order of connection. None selects all peers."""
         if chain is None:
             return self.peers
         return [peer for peer in self.peers if peer not in self._follows or chain in self._follows[peer]]
 
     def height_of(self, peer: Peer, chain: int) -> int | None:
-        """How far a peer has told to be on a chain; None where it has told nothing of it."""
+        """Return the final height that a peer has reported for a chain, or None if it has reported none."""
         return self._follows.get(peer, {}).get(chain)
 
     def request(
         self, need: tuple[object, ...], request: Request, now_ms: int, interval_ms: int, prefer: Peer | None = None
     ) -> list[Effect]:
-        """Ask for `need`, unless it is asked for already or was within `interval_ms`."""
+        """Return the effects that request `need` from a peer, unless it is in flight or was requested within `interval_ms`."""
         if need in self._needs or not self.peers:
             return []
         last = self._last_ms.get(need)
@@ -108,12 +108,12 @@ class Fetcher:
         return [SendRequest(self._serial, peer, request)]
 
     def finish(self, request_id: int) -> PendingRequest | None:
-        """The request that `request_id` answers; None for one that is not in flight."""
+        """Remove and return the in-flight request with this ID, or None if there is none."""
         pending = self._in_flight.pop(request_id, None)
         if pending is not None:
             self._needs.discard(pending.need)
         return pending
 
     def allow_retry(self, need: tuple[object, ...]) -> None:
-        """What came was of use: the same need may be asked for again at once."""
+        """Let `need` be requested again without delay, after a useful response."""
         self._last_ms.pop(need, None)

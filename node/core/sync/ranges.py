@@ -1,4 +1,4 @@
-"""Catching up with a chain by ranges of final blocks: the next is fetched while one is executed (PROTOCOL 8)."""
+"""Range sync of final blocks: the next range is fetched while one executes (docs/reference/protocol/beacon.md#sync-and-restart)."""
 
 from __future__ import annotations
 
@@ -14,9 +14,9 @@ from primitives.errors import BlockReason, InvalidBlock
 from primitives.votes import Certificate, VoteKind
 
 RANGES_HELD_MAX = 3
-"""Proven ranges of one chain whose blocks are not all final here yet; while there are so many no further one is asked for."""
+"""Maximum verified ranges per chain that await local finalization. At the limit, no further range is requested."""
 WALK_BLOCKS_MAX = 16
-"""Heights above the final head up to which missing blocks are pulled one by one; what is further away comes by range."""
+"""Maximum distance above the final head at which missing blocks are fetched one by one. Farther ones are fetched by range."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -26,32 +26,35 @@ class _Range:
 
 
 class RangeSync:
-    """How far peers say one chain is, and the proven ranges on the way there, lowest first."""
+    """Range sync state of one chain: the height that peers report, and the verified ranges leading there, lowest first."""
 
     def __init__(self, replay_blocks_max: int | None = None) -> None:
-        """A longer chain is not asked for while it stands at genesis here: it comes from a snapshot. None: every chain is."""
+        """A chain still at genesis is left to snapshot sync if peers report more than `replay_blocks_max` blocks. None means no limit."""
         self._replay_blocks_max = replay_blocks_max
         self._awaits_snapshot = False
         self.height = 0
-        """Highest final height that a peer has told of; 0 where that has turned out to be of no use."""
+        """Highest final height that a peer has reported, reset to 0 when a request fails."""
         self.peer: Peer | None = None
-        """Who told of it."""
+        """Peer that reported the highest final height."""
         self.has_failed = False
-        """What was asked for last did not come, and nobody has told of a height since."""
+        """True if the last range request failed and no peer has reported a height since."""
         self._verified: deque[_Range] = deque()
 
     def on_peer_status(self, peer: Peer, height: int) -> None:
-        """A peer says its final head is at `height`."""
+        """Record that a peer reports its final head at `height`."""
         self.has_failed = False
         if height >= self.height or self._awaits_snapshot:
             self.height, self.peer = height, peer
 
     def fail(self) -> None:
-        """What was asked for did not come: whoever tells its height next is believed."""
+        """Discard the reported height after a failed request, so that the next peer's report is used."""
         self.height, self.peer, self.has_failed = 0, None, True
 
     def next_range(self, final: int) -> tuple[int, int] | None:
-        """The next range to ask for, as first height and number of blocks; `final`: the height that is final, or about to be."""
+        """Return the next range to request as (first height, block count), or None.
+
+        `final` is the height that is final or being committed.
+        """
         self._awaits_snapshot = final == 0 and self._replay_blocks_max is not None and self.height > self._replay_blocks_max
         if self._awaits_snapshot:
             return None
@@ -61,31 +64,30 @@ class RangeSync:
         return first, min(self.height - first + 1, BLOCKS_PER_RESPONSE_MAX)
 
     def push(self, last: int, certificate: Certificate) -> None:
-        """A range that its certificate has proven; one that leads no further than what is held is of no use."""
+        """Add a verified range that ends at height `last`, unless it reaches no further than the stored ones."""
         if not self._verified or last > self._verified[-1].last:
             self._verified.append(_Range(last, certificate))
 
     def clear(self) -> None:
-        """What is held is of an instance that has ended; how far peers are stays known."""
+        """Discard the verified ranges, for example when their instance ends. The reported height is kept."""
         self._verified.clear()
 
     def front(self, final: int) -> Certificate | None:
-        """What proves the lowest range that is not all final yet."""
+        """Return the certificate of the lowest range that extends above height `final`, or None. Drop the ranges before it."""
         while self._verified and self._verified[0].last <= final:
             self._verified.popleft()
         return self._verified[0].certificate if self._verified else None
 
 
 def is_far(height: int, final: int) -> bool:
-    """Whether a block is too far above the final head to be pulled by its root."""
+    """Return whether `height` is too far above the final height `final` to fetch its block by root."""
     return height > final + WALK_BLOCKS_MAX
 
 
 def check_range(infos: Sequence[BlockInfo], certificate: Certificate, chain: int, first: int) -> None:
-    """Holds blocks against the certificate that came with them, whose instance and signature are not looked at here.
+    """Raise `InvalidBlock` unless the blocks form one chain from height `first` to the block that `certificate` finalizes.
 
-    Raises:
-        InvalidBlock: they are not the one chain from height `first` up to the block that the certificate makes final.
+    The certificate's epoch and signature are not checked here.
     """
     if certificate.instance.chain != chain or certificate.kind != VoteKind.FINALIZE or infos[-1].root != certificate.root:
         raise InvalidBlock(BlockReason.BAD_PARENT_CERTIFICATE, "a range ends at the block its certificate names")

@@ -1,9 +1,8 @@
-"""Validators that come back without their votes must not contradict them (PROTOCOL 8, Restart).
+"""Protection against double votes by validators that restart without their vote log (docs/reference/protocol/beacon.md#sync-and-restart).
 
-A store without a beacon block is that of a new network, or was lost. Until peers have told which, and this node has caught up, its
-validators are silent. Where votes may be lost, they cast only nullify votes until the views are over in which they may have voted.
-
-Sampled committees begin one by one. So a validator that starts late can find blocks on one chain, while another one waits for its votes.
+A store without a beacon block is either new or was lost. The local validators abstain until peers reveal which, and the node has caught up.
+If votes may be lost, they then cast only nullify votes until all views in which they may have voted are over.
+Sampled committees start one by one, so a late validator may find blocks on one chain while another chain still waits for its votes.
 """
 
 from __future__ import annotations
@@ -19,17 +18,17 @@ from primitives.genesis import Genesis
 from primitives.votes import Instance
 
 CAREFUL_VIEWS = 2
-"""A validator has voted at most in the view after the newest one that any other is in. So this many views are passed over."""
+"""Number of views to skip after losing votes. A validator can have voted at most one view beyond the newest that any other is in."""
 CLAIMED_VIEWS_MAX = 16
-"""Peers may tell of so many views above the one that certificates prove here. They prove nothing."""
+"""Maximum number of views by which a peer's unproven claim may exceed the view that local certificates prove."""
 CLAIM_TIMEOUT_MS = 120_000
-"""How long a claim of a peer is believed without proof. The slowest nodes send their certificates again after 64 s (PROTOCOL 2)."""
+"""Time for which a peer's unproven claim delays voting. The slowest nodes resend their certificates after 64 s."""
 STATUS_TIMEOUT_MS = 6_000
-"""How long peers are awaited that answer nothing, where another one tells that the network is new."""
+"""Time to wait for the status of unresponsive peers once another peer has reported that the network is new."""
 NOTHING_LOST = -1
-"""Every vote of this node's validators is on record."""
+"""Sentinel epoch meaning that all votes of the local validators are on disk."""
 EPOCH_KEY = b"l"
-"""Highest epoch in whose instances votes may be lost, plus 1: 8 bytes; 0 if none are."""
+"""Store key for the highest epoch in which votes may be lost, plus 1 (8 bytes). A value of 0 means that none are lost."""
 
 
 class ChainProgress(NamedTuple):
@@ -42,7 +41,7 @@ class ChainProgress(NamedTuple):
 
 
 class VoteRecovery:
-    """What this node knows of votes that it may have lost."""
+    """Slashing protection after a lost vote log: abstains until voting is safe."""
 
     def __init__(
         self,
@@ -56,24 +55,21 @@ class VoteRecovery:
         self._read, self._persist, self._peers, self._beacon = read, persist, peers, genesis.parameters.beacon
         stored = read(EPOCH_KEY)
         self._until: int | None = None
-        """Votes may be lost in instances of epochs up to this one. None: that is not known yet."""
+        """Highest epoch whose instances may have lost votes, or None while that is unknown."""
         if stored is not None:
             self._until = int.from_bytes(stored, "big") - 1
         elif read(head_key(self._beacon)) is not None or not local or _has_genesis_quorum(genesis, local):
             self._until = NOTHING_LOST
         self._statuses: dict[Peer, tuple[ChainStatus, ...]] = {}
-        """How far each connected peer is."""
+        """Latest reported chain statuses of each connected peer."""
         self._since_ms: dict[Instance | str, int] = {}
-        """Since when peers are awaited that have not answered, or the proof of their blocks, or of the views of an instance.
-
-        Their names do not matter: whoever connects with another one does not begin anew.
-        """
+        """Start time of each wait for peers' statuses or proofs. Not keyed by peer, so reconnecting under a new ID cannot extend a wait."""
         self._careful: dict[Instance, int] = {}
-        """The view from which on all votes may be cast."""
+        """First view of each instance in which all kinds of votes are safe again."""
 
     @property
     def needs_status(self) -> bool:
-        """Whether it waits for what peers tell."""
+        """True while the node needs peers' statuses to learn whether it has lost votes."""
         return self._until is None
 
     @property
@@ -82,13 +78,13 @@ class VoteRecovery:
         return self._until != NOTHING_LOST
 
     def is_silent(self, instance: Instance) -> bool:
-        """Whether nothing may be voted for in an instance, for now."""
+        """Return whether the local validators must not vote at all in this instance yet."""
         if self._until is None:
             return True
         return instance.epoch <= self._until and not self.careful_below(instance)
 
     def careful_below(self, instance: Instance) -> int:
-        """The view from which on all votes may be cast in an instance."""
+        """Return the view below which only nullify votes are safe in this instance, or 0 if none is set."""
         if instance not in self._careful and self._until != NOTHING_LOST:
             stored = self._read(careful_key(instance.chain, instance.epoch))
             if stored is not None:
@@ -96,16 +92,19 @@ class VoteRecovery:
         return self._careful.get(instance, 0)
 
     def on_peer_status(self, peer: Peer, rows: Iterable[ChainStatus]) -> None:
-        """A peer tells how far it is."""
+        """Record the chain statuses that a connected peer reports."""
         if self._until != NOTHING_LOST and peer in self._peers:
             self._statuses[peer] = tuple(rows)
 
     def _is_overdue(self, awaited: Instance | str, now_ms: int, timeout_ms: int = CLAIM_TIMEOUT_MS) -> bool:
-        """Whether it has been waited long enough for an answer or a proof."""
+        """Return whether the wait identified by `awaited` has timed out. The first call starts its timer."""
         return now_ms - self._since_ms.setdefault(awaited, now_ms) >= timeout_ms
 
     def _is_new(self, chain: int, now_ms: int) -> bool:
-        """Whether a chain has no final block yet, as far as peers tell."""
+        """Return whether a chain has no final block yet, according to peers.
+
+        Silent peers and unproven heights count only until a timeout.
+        """
         is_awaited = any(peer not in self._statuses for peer in self._peers)
         heights = [row.height for rows in self._statuses.values() for row in rows if row.chain == chain]
         if is_awaited and not self._is_overdue(f"answers {chain}", now_ms, STATUS_TIMEOUT_MS if 0 in heights else CLAIM_TIMEOUT_MS):
@@ -113,14 +112,9 @@ class VoteRecovery:
         return not any(heights) or self._is_overdue(f"blocks {chain}", now_ms)
 
     def update(self, chains: Sequence[ChainProgress], state: BeaconState, now_ms: int) -> list[int]:
-        """Looks at what peers have told.
+        """Evaluate peers' statuses against local progress and the final beacon `state`, at monotonic time `now_ms`.
 
-        Args:
-            chains: that this node follows.
-            state: of its final beacon head.
-
-        Returns:
-            The chains whose validators need no longer be silent. Their engines must begin anew.
+        Return the numbers of the chains on which voting may now resume. The caller must restart their engines.
         """
         if self._until == NOTHING_LOST or not self._peers:
             return []
@@ -152,7 +146,7 @@ class VoteRecovery:
         return not is_recorded and self._is_new(chain.instance.chain, now_ms)
 
     def _try_resume(self, chain: ChainProgress, state: BeaconState, now_ms: int) -> bool:
-        """Whether a chain whose validators are silent has caught up; then it is known which views to be careful in."""
+        """Return whether voting may resume on a chain because it has caught up. If so, persist its first safe view."""
         instance = chain.instance
         if not self.is_silent(instance) or not self._has_caught_up(chain, state, now_ms):
             return False
@@ -166,6 +160,9 @@ class VoteRecovery:
 
 
 def _has_genesis_quorum(genesis: Genesis, local: Iterable[int]) -> bool:
-    """Whether some validators decide alone. Then nobody has a vote of theirs that they have not."""
+    """Return whether the `local` validators have over two thirds of the genesis stake.
+
+    No other node then has votes of theirs that they lack.
+    """
     own = sum(genesis.validators[index].stake for index in local if index < len(genesis.validators))
     return 3 * own > 2 * sum(validator.stake for validator in genesis.validators)
