@@ -12,10 +12,7 @@ from node.core.effects import Now
 from primitives.parameters import Parameters
 
 STALL_VIEWS = 8
-"""Consecutive views without a block that count as a stall.
-
-With under a third of the leaders offline, chance exceeds it once in thousands.
-"""
+"""Consecutive blockless views that count as a stall. With under a third of the leaders offline, the odds are one in thousands."""
 NO_PEERS_TIMEOUT_MS = 10_000
 """Time without peers after which a node that needs them is unhealthy. It covers the slowest dial and handshake."""
 
@@ -84,7 +81,7 @@ class HealthMonitor:
         foreign_peers = len(self._core.context.fetcher.foreign_peers)
         if foreign_peers:
             return f"no peers of this network: {foreign_peers} connected with another genesis; compare genesis files, correct peers"
-        return "no peers: this node is cut off; its log tells why dials fail"
+        return "no peers: this node is cut off; its log shows why dials fail"
 
     def _late_clock(self, now: Now) -> list[str]:
         """Return a problem if the local clock is behind the newest final block. Skipped where developers can set timestamps.
@@ -99,4 +96,4 @@ class HealthMonitor:
         if behind_ms <= max(CLOCK_BEHIND_MS_MAX, self._core.context.parameters.clock_drift_max_ms):
             return []
         late = f"this machine's clock is {behind_ms // 1000} s behind the newest block"
-        return [f"{late}: set it, or the time of blocks stands still for as long"]
+        return [f"{late}: correct it, or block timestamps stay frozen for that long"]

@@ -1,13 +1,11 @@
 """The node's pure core: a state machine that turns events into effects, without a clock, socket, disk or randomness.
 
-The entry point is `node.core.core.Core`. The daemon and the simulator drive the same code
-(docs/contributing/architecture.md#core-and-driver).
+The entry point is `node.core.core.Core`, which the daemon and the simulator both drive (docs/contributing/architecture.md#core-and-driver).
 One call is one turn: the core routes the events to its chains, runs their consensus engines until all are idle, gives each shard's executor
-its next job, and returns the effects. `effects` defines both events and effects.
+its next job, and returns the effects. `node.core.effects` defines both events and effects.
 
 Invariants:
 - The same events, times and stored records always produce the same effects.
 - The driver writes a turn's `Persist` effects first, so no vote is sent before it is on disk.
-- Every queue and cache that peers can fill is bounded.
 - A node whose supply checks fail casts no vote until it restarts.
 """

@@ -18,9 +18,8 @@ class BundleRouter:
 
     def __init__(self, context: Context, shards: Mapping[int, ShardChain], beacon: BeaconChain) -> None:
         """`shards` is the core's live mapping of hosted shards."""
-        state = beacon.final_state
         self._shards, self._beacon = shards, beacon
-        self.inbox = BeaconInbound(context, shards, state)
+        self.inbox = BeaconInbound(context, shards, beacon.final_state)
         beacon.pages = self.inbox.pages
 
     @property

@@ -96,10 +96,7 @@ class Context:
 
     @property
     def is_dev_node(self) -> bool:
-        """True if development controls are enabled and this node runs every validator.
-
-        Peers can then be ahead only with reverted blocks.
-        """
+        """True if development controls are on and this node runs every validator, so that no peer can have valid blocks it lacks."""
         return self.parameters.developer_controls and len(self.local) == len(self.genesis.validators)
 
     @property

@@ -10,36 +10,13 @@ from consensus.beacon.state import BeaconState
 from consensus.beacon.transition import process_block
 from consensus.signatures import SignatureScheme
 from consensus.simplex import events as simplex
+from node.core import effects as fx
 from node.core.bundles import BundleRouter
 from node.core.chains.beacon_chain import BeaconChain
 from node.core.chains.chain import Chain
 from node.core.chains.evidence import CLIENT
 from node.core.chains.shard_chain import ShardChain
 from node.core.context import Context, Transition
-from node.core.effects import (
-    AwaitWork,
-    BlockBuilt,
-    BlockExecuted,
-    BlockFilled,
-    DropTransaction,
-    Effect,
-    Event,
-    ExecutionWithdrawn,
-    GossipReceived,
-    Mine,
-    Now,
-    OutgoingRead,
-    PeerConnected,
-    PeerDisconnected,
-    Publish,
-    ResponseReceived,
-    SetMining,
-    SetTimestamp,
-    ShardFinalized,
-    ShardTruncated,
-    Submission,
-    Tick,
-)
 from node.core.gossip import TransactionBatcher, consensus_batches
 from node.core.operation_pool.instructions import InstructionPool
 from node.core.operation_pool.readiness import ReadinessPool
@@ -87,7 +64,7 @@ class Core:
         local: tuple[ValidatorIndex, ...],
         read: Callable[[bytes], bytes | None],
         scan: Callable[[bytes], Mapping[bytes, bytes]],
-        now: Now,
+        now: fx.Now,
         transition: Transition = process_block,
         replay_blocks_max: int | None = None,
     ) -> None:
@@ -95,10 +72,10 @@ class Core:
             Context, genesis=genesis, scheme=scheme, local=local, read=read, scan=scan, transition=transition,
             replay_blocks_max=replay_blocks_max,
         )  # fmt: skip
-        self._beacon_genesis, self._mining = (genesis_block, genesis_state), SetMining(False)
+        self._beacon_genesis, self._mining = (genesis_block, genesis_state), fx.SetMining(False)
         self.reset(heads, pools, now)
 
-    def reset(self, heads: Mapping[int, HeadInfo], pools: Mapping[int, Pool], now: Now) -> None:
+    def reset(self, heads: Mapping[int, HeadInfo], pools: Mapping[int, Pool], now: fx.Now) -> None:
         """Rebuild all in-memory state from the store and the executors' heads. Call `start` afterwards."""
         self.context = self._make_context(now=now)
         self.context.automine, self.context.interval_ms = self._mining.automine, self._mining.interval_ms
@@ -131,7 +108,7 @@ class Core:
         """All chains that this node follows: the shards in order, then the beacon chain."""
         self._by_number = {chain.number: chain for chain in self.chains}
 
-    def host(self, shard: int, head: HeadInfo, pool: Pool, now: Now) -> list[Effect]:
+    def host(self, shard: int, head: HeadInfo, pool: Pool, now: fx.Now) -> list[fx.Effect]:
         """Start following a shard whose executor has just started at `head`, and return the turn's effects."""
         self.context.now = now
         state = self.beacon.final_state
@@ -141,7 +118,7 @@ class Core:
         chain.follow_beacon(state)
         return self._finish_turn()
 
-    def release(self, shard: int, now: Now, *, is_resync: bool = False) -> list[Effect]:
+    def release(self, shard: int, now: fx.Now, *, is_resync: bool = False) -> list[fx.Effect]:
         """Stop following a shard and delete its records. Later events for it are ignored.
 
         Its vote records go too, because their instances are closed. With `is_resync` they stay: the node will return with a newer state.
@@ -180,7 +157,7 @@ class Core:
             is_far(self.beacon.final_state.shards[chain.number].height, chain.tree.head.info.height) for chain in followed
         )
 
-    def start(self) -> list[Effect]:
+    def start(self) -> list[fx.Effect]:
         """Start every chain from its stored state, and return the turn's effects."""
         state = self.beacon.final_state
         for chain in self.chains:
@@ -190,11 +167,11 @@ class Core:
             shard.follow_beacon(state)
         return self._finish_turn()
 
-    def handle(self, event: Event, now: Now) -> list[Effect]:
+    def handle(self, event: fx.Event, now: fx.Now) -> list[fx.Effect]:
         """Process one event as a turn, and return the effects for the driver to perform."""
         return self.handle_all((event,), now)
 
-    def handle_all(self, events: Iterable[Event], now: Now) -> list[Effect]:
+    def handle_all(self, events: Iterable[fx.Event], now: fx.Now) -> list[fx.Effect]:
         """Process several events in order as one turn, and return the effects for the driver to perform."""
         self.context.now = now
         self.beacon.start_turn()
@@ -202,62 +179,62 @@ class Core:
             self._handle(event)
         return self._finish_turn()
 
-    def _handle(self, event: Event) -> None:
+    def _handle(self, event: fx.Event) -> None:
         shard = getattr(event, "shard", None)
         if shard is not None and shard not in self.shards:
             return  # the shard has been released since
         match event:
-            case Tick():
+            case fx.Tick():
                 self._tick()
-            case GossipReceived(peer, topic, message):
+            case fx.GossipReceived(peer, topic, message):
                 self._gossip(peer, topic, message)
-            case PeerConnected(peer):
+            case fx.PeerConnected(peer):
                 self.context.fetcher.connect(peer)
                 self._next_status_ms = min(self._next_status_ms, self.context.now.monotonic_ms)
                 if self.context.vote_recovery.needs_status:
                     self.context.request(("status", peer), self.status(), prefer=peer)
-            case PeerDisconnected(peer):
+            case fx.PeerDisconnected(peer):
                 self.context.fetcher.disconnect(peer)
-            case ResponseReceived():
+            case fx.ResponseReceived():
                 self._response(event)
-            case BlockExecuted(shard, root, result):
+            case fx.BlockExecuted(shard, root, result):
                 self.shards[shard].executed(root, result)
-            case ExecutionWithdrawn(shard, root, lacks_storage):
+            case fx.ExecutionWithdrawn(shard, root, lacks_storage):
                 self.shards[shard].execution_withdrawn(root, lacks_storage=lacks_storage)
-            case BlockFilled(shard, parent, view, filled):
+            case fx.BlockFilled(shard, parent, view, filled):
                 self.shards[shard].block_filled(parent, View(view), filled)
-            case BlockBuilt(shard, parent, view, built):
+            case fx.BlockBuilt(shard, parent, view, built):
                 self.shards[shard].block_built(parent, View(view), built)
-            case ShardFinalized(shard, root, blocks):
+            case fx.ShardFinalized(shard, root, blocks):
                 self.shards[shard].finalized(root, blocks)
                 self._publish_head(shard)
                 self.beacon.post(simplex.ChainChanged())
-            case ShardTruncated():
+            case fx.ShardTruncated():
                 self.shards[event.shard].truncated(event)
-            case OutgoingRead():
+            case fx.OutgoingRead():
                 self._outgoing(event)
-            case Mine(number, until, interval_s, is_operation):
+            case fx.Mine(number, until, interval_s, is_operation):
                 if (shard_chain := self.shards.get(number)) is not None:
                     shard_chain.times.is_operation = is_operation
                     shard_chain.times.set_spacing(max(shard_chain.tree.head.info.height, shard_chain.pacer.started_height), interval_s)
                 if (chain := self.chain(number)) is not None:
                     chain.mine(until)
-            case AwaitWork(shard):
+            case fx.AwaitWork(shard):
                 self.shards[shard].pacer.idle_on = self.shards[shard].tree.head.info.height
                 self.shards[shard].post(simplex.ChainChanged())
-            case DropTransaction(shard, transaction_hash):
+            case fx.DropTransaction(shard, transaction_hash):
                 self.shards[shard].builder.drop(transaction_hash)
-            case SetMining(automine, interval_ms):
+            case fx.SetMining(automine, interval_ms):
                 self._mining = event
                 self.context.automine, self.context.interval_ms = automine, interval_ms
                 for chain in self.chains:
                     chain.post(simplex.ChainChanged())
-            case SetTimestamp(shard, timestamp):
+            case fx.SetTimestamp(shard, timestamp):
                 self.shards[shard].times.next = timestamp
 
     def submit(
-        self, shard: int, root: bytes, submissions: Iterable[Submission], now: Now
-    ) -> tuple[list[Added | InvalidTransaction], list[Effect]]:
+        self, shard: int, root: bytes, submissions: Iterable[fx.Submission], now: fx.Now
+    ) -> tuple[list[Added | InvalidTransaction], list[fx.Effect]]:
         """Add validated transactions to a shard's pool in one turn, and gossip those from local clients.
 
         `root` is the block at which the senders' accounts were read. It must be the current final head: the pool trusts these accounts, so
@@ -285,14 +262,14 @@ class Core:
             chain.post(simplex.ChainChanged())
         return results, self._finish_turn()
 
-    def submit_instruction(self, instruction: Instruction, now: Now) -> list[Effect]:
+    def submit_instruction(self, instruction: Instruction, now: fx.Now) -> list[fx.Effect]:
         """Pool and gossip a validator instruction from a client. Raise `InvalidBlock` if it is invalid."""
         self.context.now = now
         self.instructions.submit(instruction)
         self.beacon.post(simplex.ChainChanged())
         return self._finish_turn()
 
-    def submit_evidence(self, evidence: Evidence, now: Now) -> list[Effect]:
+    def submit_evidence(self, evidence: Evidence, now: fx.Now) -> list[fx.Effect]:
         """Pool and gossip slashing evidence from a client. Raise `InvalidBlock` if it is invalid, or `Busy` above the rate limit."""
         self.context.now = now
         self.beacon.add_evidence(evidence, CLIENT)
@@ -346,8 +323,7 @@ class Core:
             self._consensus(peer, topic.chain, message)
             return
         if isinstance(message, ShardHead):
-            state = self.beacon.final_state
-            if message.finalization.instance.chain not in self.shards and self.heads.add(message, state, peer):
+            if message.finalization.instance.chain not in self.shards and self.heads.add(message, self.beacon.final_state, peer):
                 self.beacon.post(simplex.ChainChanged())
             return
         if isinstance(message, OperationBatch):
@@ -375,7 +351,7 @@ class Core:
         if chain is self.beacon:
             self.beacon.on_peer_evidence(batch.evidence, peer)
 
-    def _response(self, event: ResponseReceived) -> None:
+    def _response(self, event: fx.ResponseReceived) -> None:
         sent = self.context.fetcher.finish(event.request_id)
         if sent is None:
             return
@@ -408,11 +384,11 @@ class Core:
                 elif self.bundles.add(sent.peer, bundle):
                     self.context.fetcher.allow_retry(sent.need)
 
-    def _outgoing(self, event: OutgoingRead) -> None:
+    def _outgoing(self, event: fx.OutgoingRead) -> None:
         self.bundles.read(event)
         if event.bundle is not None and self._proposed_head(event.source) and event.destination != self.beacon.number:
             if len(event.bundle.encode()) <= GOSSIP_BYTES_MAX:
-                self.context.emit(Publish(Topic(TopicKind.RECEIPTS, event.destination), event.bundle))
+                self.context.emit(fx.Publish(Topic(TopicKind.RECEIPTS, event.destination), event.bundle))
 
     def _proposed_head(self, source: int) -> bool:
         """Return whether a local validator proposed the shard's newest final block. That node gossips the block's bundles and head."""
@@ -429,7 +405,7 @@ class Core:
         if self.context.parameters.committees is not Committees.EVERYONE and self._proposed_head(shard):
             head = self.shards[shard].newest_final
             if head is not None:
-                self.context.emit(Publish(Topic(TopicKind.HEADS, self.beacon.number), head))
+                self.context.emit(fx.Publish(Topic(TopicKind.HEADS, self.beacon.number), head))
 
     def _beacon_final(self, state: BeaconState, openings: list[tuple[int, Opening]]) -> None:
         for number, opening in openings:
@@ -466,7 +442,7 @@ class Core:
             chain = self._by_number[number]
             chain.start_engine(chain.instances.engine_records())
 
-    def _finish_turn(self) -> list[Effect]:
+    def _finish_turn(self) -> list[fx.Effect]:
         if self.context.vote_recovery.is_active:
             self._recover_votes()
         while (busy := [chain for chain in self.chains if chain.is_busy]) or self._announce_readiness():
@@ -487,7 +463,7 @@ class Core:
                 # also suppress votes cast earlier in this turn
                 messages = [message for message in messages if not isinstance(message, Vote | Proposal | Wake)]
             for batch in consensus_batches(messages):
-                self.context.emit(Publish(Topic(TopicKind.CONSENSUS, number), batch))
+                self.context.emit(fx.Publish(Topic(TopicKind.CONSENSUS, number), batch))
         self.context.effects += self._batcher.take(self.context.now.monotonic_ms)
         effects, self.context.effects = self.context.effects, []
         return effects

@@ -308,7 +308,7 @@ class SimulatedNode:
     def _rotate_shards(self) -> None:
         """Start hosting the shards on which the validator has a seat, and release those that a new committee has taken over."""
         state = self.core.beacon.final_state
-        if state is None or state is self._rotated_at:
+        if state is self._rotated_at:
             return
         self._rotated_at = state
         wanted = seated_shards(state, self.core.context.local)

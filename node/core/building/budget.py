@@ -32,7 +32,7 @@ class ExecutionBudget:
             self._adjust(was_accepted=True)
 
     def next(self, above_head: Collection[bytes]) -> int:
-        """Return the next block's budget in ms, adjusted by whether the last local block is among its unfinalized ancestors `above_head`."""
+        """Return the next block's budget in ms, adjusted by whether the last local block is among the unfinalized `above_head`."""
         if self._last is not None:
             self._adjust(was_accepted=self._last in above_head)
         return self.work_ms

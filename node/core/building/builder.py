@@ -30,8 +30,7 @@ class Builder:
     ) -> PendingBlock:
         """Start a block on `parent`, replacing any pending block. If `only` is given, include only that sender's transactions.
 
-        `above_head` lists the unfinalized ancestors, whose transactions are still pooled. Except on a dev node, the execution budget
-        applies.
+        `above_head` lists the unfinalized ancestors, whose transactions are still pooled. A dev node has no execution budget.
         """
         nonces = {Address(sender): nonce for result in above_head for sender, (nonce, _) in result.senders.items()}
         draw = self._pool.draw(int.from_bytes(parent.next_base_fee, "big"), nonces, only)

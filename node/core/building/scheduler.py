@@ -30,10 +30,7 @@ class ExecutorScheduler:
         self._running, self._is_withdrawn = None, False
 
     def withdraw(self, needed: Callable[[], Iterable[bytes]]) -> bytes | None:
-        """Return the root of the running execution if it is no longer in `needed` and should be cancelled, else None.
-
-        Each execution is cancelled at most once, and that of a final block never.
-        """
+        """Return, only once, the root of the running execution if it is neither final nor in `needed` and should be cancelled."""
         running = self._running
         if not isinstance(running, Execute) or running.certified or self._is_withdrawn or running.root in needed():
             return None

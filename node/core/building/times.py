@@ -1,4 +1,4 @@
-"""Timestamps of locally built shard blocks: the clock's time, unless a developer overrides it (docs/decisions/0015-developer-controls.md)."""
+"""Timestamps of new shard blocks: the clock's time, unless a developer overrides it (docs/decisions/0015-developer-controls.md)."""
 
 from __future__ import annotations
 

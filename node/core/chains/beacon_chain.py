@@ -16,6 +16,7 @@ from consensus.beacon.reference import shard_reference
 from consensus.beacon.staked import StakedState
 from consensus.beacon.state import BeaconState
 from consensus.simplex import events as simplex
+from node.core import records
 from node.core.chains.blocks import is_ahead_of_clock
 from node.core.chains.chain import Chain
 from node.core.chains.evidence import EvidencePool
@@ -25,21 +26,6 @@ from node.core.chains.tree import BlockEntry, Status
 from node.core.context import Context
 from node.core.effects import Peer
 from node.core.receipts.outgoing import Outgoing
-from node.core.records import (
-    HeadRecord,
-    Opening,
-    ReferenceRecord,
-    accounts_key,
-    answer_key,
-    beacon_block_key,
-    beacon_root_key,
-    beacon_state_key,
-    certificate_key,
-    crosslink_key,
-    head_key,
-    reference_key,
-    set_proof_key,
-)
 from primitives.blocks import OPERATIONS_PER_BLOCK_MAX, BeaconBlock, Crosslink, Evidence, ShardReference
 from primitives.errors import BlockReason, InvalidBlock
 from primitives.headers import ShardHeader
@@ -68,8 +54,8 @@ def decode_block(data: bytes) -> tuple[BeaconBlock, Root]:
 
 
 @functools.lru_cache(REFERENCES_CACHED_MAX)
-def _decode_reference(data: bytes) -> ReferenceRecord:
-    return ReferenceRecord.decode(data)
+def _decode_reference(data: bytes) -> records.ReferenceRecord:
+    return records.ReferenceRecord.decode(data)
 
 
 class BeaconChain(Chain[BeaconState]):
@@ -88,7 +74,7 @@ class BeaconChain(Chain[BeaconState]):
         self.instructions: Callable[[BeaconState], tuple[Instruction, ...]] = lambda state: ()
         """Callback that returns the validator instructions to include in a block on top of a state."""
         self.evidence = EvidencePool(context)
-        self.listener: Callable[[BeaconState, list[tuple[int, Opening]]], None] = lambda state, openings: None
+        self.listener: Callable[[BeaconState, list[tuple[int, records.Opening]]], None] = lambda state, openings: None
         """Callback invoked with each new final state and the shard instances opened since the previous one."""
         self.first_members = tuple(members_in(genesis_state, chain, 0) for chain in range(number + 1))
         """Members of each chain's first consensus instance, indexed by chain number."""
@@ -97,13 +83,13 @@ class BeaconChain(Chain[BeaconState]):
         self.has_more = False
         """True if blocks were deferred to the next turn because this turn has validated or built enough."""
         self._validated = 0
-        self._head_references: tuple[BlockEntry[BeaconState] | None, dict[int, ReferenceRecord]] = None, {}
+        self._head_references: tuple[BlockEntry[BeaconState] | None, dict[int, records.ReferenceRecord]] = None, {}
         """Cache of the final head's reference records by shard, paired with the head they belong to."""
         context.report_imbalance(state_imbalance(state))
         self.outgoing = Outgoing(context, state)
         context.timings.init_beacon({shard: record.summary for shard, record in enumerate(state.shards)})
         head = BlockEntry(self._info(block, Root(record.root)), block.encode(), Status.VALID, state)
-        first = Opening(self.first_members[number], 0, genesis_block.hash_tree_root())
+        first = records.Opening(self.first_members[number], 0, genesis_block.hash_tree_root())
         instances = Instances(context, number, first, head.info)
         super().__init__(context, number, instances, head, record.certificate if record.height else None)
         if record.height == 0:
@@ -112,14 +98,14 @@ class BeaconChain(Chain[BeaconState]):
     @staticmethod
     def _load(
         context: Context, number: int, genesis_block: BeaconBlock, genesis_state: BeaconState
-    ) -> tuple[HeadRecord, BeaconState, BeaconBlock]:
-        stored = context.read(head_key(number))
+    ) -> tuple[records.HeadRecord, BeaconState, BeaconBlock]:
+        stored = context.read(records.head_key(number))
         if stored is None:
             root = genesis_block.hash_tree_root()
             certificate = base_certificate(instance_of(genesis_state, number), root)
-            return HeadRecord(root, 0, certificate), genesis_state, genesis_block
-        record = HeadRecord.decode(stored)
-        state, block = context.read(beacon_state_key(number)), context.read(beacon_block_key(number, record.height))
+            return records.HeadRecord(root, 0, certificate), genesis_state, genesis_block
+        record = records.HeadRecord.decode(stored)
+        state, block = context.read(records.beacon_state_key(number)), context.read(records.beacon_block_key(number, record.height))
         assert state is not None, "head, state and block are written in one batch"
         assert block is not None
         return record, type(genesis_state).decode(state), BeaconBlock.decode(block)
@@ -237,7 +223,7 @@ class BeaconChain(Chain[BeaconState]):
         self.committed(path, certificate)
 
     def on_final(self, path: list[BlockEntry[BeaconState]]) -> None:
-        openings: list[tuple[int, Opening]] = []
+        openings: list[tuple[int, records.Opening]] = []
         for entry in path:
             assert entry.outcome is not None
             self.context.report_imbalance(state_imbalance(entry.outcome))
@@ -247,8 +233,8 @@ class BeaconChain(Chain[BeaconState]):
         assert state is not None
         instance = instance_of(state, self.number)
         if instance != self.instance:
-            self.instances.announce(Opening(epoch_set(state, instance.epoch), state.height, path[-1].info.root))
-            self.context.persist(set_proof_key(self.number, instance.epoch), prove_set(state, instance.epoch).encode())
+            self.instances.announce(records.Opening(epoch_set(state, instance.epoch), state.height, path[-1].info.root))
+            self.context.persist(records.set_proof_key(self.number, instance.epoch), prove_set(state, instance.epoch).encode())
         self.evidence.prune(state)
         for entry in path:
             self._record_timings(entry)
@@ -272,10 +258,7 @@ class BeaconChain(Chain[BeaconState]):
                 return
 
     def add_evidence(self, evidence: Evidence, peer: Peer | None) -> None:
-        """Add slashing evidence to the pool.
-
-        `peer` is None if it was found locally. Raise `InvalidBlock` if a peer's evidence is invalid.
-        """
+        """Pool slashing evidence from `peer` (None if found locally). Raise `InvalidBlock` if a peer's evidence is invalid."""
         if self.evidence.add(self.final_state, evidence, peer):
             self.post(simplex.ChainChanged())
 
@@ -292,13 +275,13 @@ class BeaconChain(Chain[BeaconState]):
         entry = self.tree.get(self.engine.newest_notarization.root)
         return self.final_state if entry is None or entry.outcome is None else entry.outcome
 
-    def _openings(self, entry: BlockEntry[BeaconState]) -> list[tuple[int, Opening]]:
+    def _openings(self, entry: BlockEntry[BeaconState]) -> list[tuple[int, records.Opening]]:
         """Return the shard instances that a final block opened, as (shard, opening) pairs."""
         state = entry.outcome
         assert state is not None
         before, self._open = self._open, tuple(shard.instance_epoch for shard in state.shards)
         return [
-            (shard, Opening(members_in(state, shard, record.instance_epoch), record.base_height, record.base_hash))
+            (shard, records.Opening(members_in(state, shard, record.instance_epoch), record.base_height, record.base_hash))
             for shard, record in enumerate(state.shards)
             if record.instance_epoch != before[shard]
         ]
@@ -315,7 +298,7 @@ class BeaconChain(Chain[BeaconState]):
         """Return whether an instance of `chain` is known to start in `epoch`. Validator sets are fixed one epoch ahead."""
         return any(members.runs[chain] == epoch for members in self.final_state.epoch_sets)
 
-    def reaches(self, opening: Opening) -> bool:
+    def reaches(self, opening: records.Opening) -> bool:
         """Return True: a beacon instance opens only after its base, the boundary block, has become the final head."""
         assert opening.base_root == self.tree.head.info.root, "a beacon instance starts from the head"
         return True
@@ -324,10 +307,10 @@ class BeaconChain(Chain[BeaconState]):
         """Do nothing: no beacon vote rule depends on when a view started."""
 
     def has_work(self, parent: BlockEntry[BeaconState]) -> bool:
-        """Return whether a child block would be the first, or would carry evidence, receipts, instructions or a significant update.
+        """Return whether a child block is needed: as the first block, or for evidence, receipts, instructions or crosslinks.
 
-        Significant are readiness that lets an instance close, a shard's first crosslink, and one that closes an instance or changes more
-        than the height.
+        A crosslink counts if it is a shard's first, closes an instance or changes more than the height. Readiness announcements
+        count if they let an instance close.
         """
         state = parent.outcome
         assert state is not None
@@ -343,34 +326,34 @@ class BeaconChain(Chain[BeaconState]):
         state, root, height = entry.outcome, entry.info.root, entry.info.height
         assert state is not None
         context = self.context
-        context.persist(beacon_block_key(self.number, height), entry.data)
-        context.persist(beacon_root_key(self.number, root), height.to_bytes(8, "big"))
-        context.persist(beacon_state_key(self.number), state.encode())
+        context.persist(records.beacon_block_key(self.number, height), entry.data)
+        context.persist(records.beacon_root_key(self.number, root), height.to_bytes(8, "big"))
+        context.persist(records.beacon_state_key(self.number), state.encode())
         if isinstance(state, StakedState):
             for answer in state.economy.answers:
-                context.persist(answer_key(answer.receipt), answer.encode())
+                context.persist(records.answer_key(answer.receipt), answer.encode())
             if height and height % context.parameters.epoch_length == 0:
-                context.persist(accounts_key(state.epoch), state.economy.last_accounts.encode())
+                context.persist(records.accounts_key(state.epoch), state.economy.last_accounts.encode())
         for shard in range(context.parameters.shard_count):
-            context.persist(reference_key(shard, root), self._reference_record(state, root, shard).encode())
+            context.persist(records.reference_key(shard, root), self._reference_record(state, root, shard).encode())
         block = decode_block(entry.data)[0]
         for link in block.crosslinks:
             stamp = height.to_bytes(8, "big") + block.timestamp.to_bytes(8, "big")
-            context.persist(crosslink_key(link.shard, state.shards[link.shard].height), stamp)
+            context.persist(records.crosslink_key(link.shard, state.shards[link.shard].height), stamp)
             # range sync must be able to end at this block, because the next instance may start from it
-            context.persist(certificate_key(link.shard, state.shards[link.shard].height), link.finalization.encode())
+            context.persist(records.certificate_key(link.shard, state.shards[link.shard].height), link.finalization.encode())
 
     def root_at(self, height: int) -> Root | None:
         """Return the root of the final beacon block at `height`, or None if there is none yet."""
-        stored = self.context.read(beacon_block_key(self.number, height))
+        stored = self.context.read(records.beacon_block_key(self.number, height))
         return None if stored is None else decode_block(stored)[1]
 
     @staticmethod
-    def _reference_record(state: BeaconState, root: Root, shard: int) -> ReferenceRecord:
+    def _reference_record(state: BeaconState, root: Root, shard: int) -> records.ReferenceRecord:
         record = state.shards[shard]
-        return ReferenceRecord(shard_reference(state, root, shard), record.instance_epoch, int(record.closes_from > 0))
+        return records.ReferenceRecord(shard_reference(state, root, shard), record.instance_epoch, int(record.closes_from > 0))
 
-    def reference_record(self, shard: int, root: bytes) -> ReferenceRecord | None:
+    def reference_record(self, shard: int, root: bytes) -> records.ReferenceRecord | None:
         """Return a shard's `ReferenceRecord` for the beacon block `root`, or None if that block is not final on this node."""
         head = self.tree.head
         if root == head.info.root:
@@ -381,7 +364,7 @@ class BeaconChain(Chain[BeaconState]):
                 assert head.outcome is not None
                 record = self._head_references[1][shard] = self._reference_record(head.outcome, head.info.root, shard)
             return record
-        stored = self.context.read(reference_key(shard, root))
+        stored = self.context.read(records.reference_key(shard, root))
         return None if stored is None else _decode_reference(stored)
 
     def reference(self, shard: int, root: bytes) -> ShardReference | None:

@@ -34,10 +34,7 @@ class BlockHandler(ABC, Generic[Outcome]):
 
     @abstractmethod
     def validate(self, entry: BlockEntry[Outcome], parent: BlockEntry[Outcome]) -> None:
-        """Validate and execute a block on its executed parent.
-
-        Report the result, now or later, with `BlockStore.set_outcome`. A block left unchecked is retried after `mark_dirty`.
-        """
+        """Validate a block on its executed parent, then call `BlockStore.set_outcome`. One left unchecked is retried after `mark_dirty`."""
 
     @abstractmethod
     def vote_refusal(self, entry: BlockEntry[Outcome]) -> BlockReason | None:

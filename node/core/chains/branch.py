@@ -1,6 +1,4 @@
-"""A shard's final blocks that are not crosslinked yet, and that a fork may still replace
-(docs/reference/protocol/beacon.md#epochs-and-committees).
-"""
+"""A shard's final blocks that are not crosslinked yet, and that a fork may still replace."""
 
 from __future__ import annotations
 

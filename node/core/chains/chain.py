@@ -147,9 +147,7 @@ class Chain(BlockHandler[Outcome]):
         self.drain()
 
     def receive(self, instance: Instance, event: Message) -> None:
-        """Route a peer's consensus message: to the engine, to a buffer if its instance is yet to start, or reply that its instance has
-        ended.
-        """
+        """Pass a peer's consensus message to the engine. Buffer it if its instance is yet to start, or reply if that has ended."""
         if instance.chain != self.number or instance == self.instance:
             self.post(event)
         elif instance.epoch < self.instance.epoch:
@@ -316,10 +314,7 @@ class Chain(BlockHandler[Outcome]):
             self.pending_finalization = None
 
     def _finalize(self, certificate: Certificate, *, is_range: bool) -> bool:
-        """Fetch, execute and commit the blocks that `certificate` finalizes.
-
-        Return True once the commit has started or the blocks are void.
-        """
+        """Fetch, execute and commit the blocks that `certificate` finalizes. Return True once they are being committed, or are void."""
         path, missing = self.tree.path(certificate.root)
         if missing is not None:
             if path and path[0].info.height <= self.tree.head.info.height + 1:
@@ -439,14 +434,8 @@ class Chain(BlockHandler[Outcome]):
             if self._is_void(infos):
                 self._ranges.fail()  # the peer does not know yet that the instance was closed
                 return
-            verify_certificate(
-                certificate,
-                self.committee,
-                self.context.scheme,
-                self.context.parameters.fork_version,
-                self.context.genesis.root,
-                self.context.verified,
-            )
+            context, fork_version = self.context, self.context.parameters.fork_version
+            verify_certificate(certificate, self.committee, context.scheme, fork_version, context.genesis.root, context.verified)
         except (InvalidBlock, InvalidEncoding, InvalidConsensusMessage) as error:
             self.context.penalize(peer, error.reason)
             self._ranges.fail()

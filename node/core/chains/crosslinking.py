@@ -13,7 +13,7 @@ from primitives.headers import ShardHeader
 
 
 def make_crosslink(context: Context, shard: int, state: BeaconState, head: ShardHead) -> Crosslink | None:
-    """Return the crosslink for a shard's final `head` on top of a beacon `state`, or None if it is already recorded or would be rejected."""
+    """Return the crosslink for a shard's final `head` on top of a beacon `state`, or None if it is already recorded or invalid."""
     record = state.shards[shard]
     if ShardHeader.decode(head.header).number <= record.height or head.finalization.instance.epoch != record.instance_epoch:
         return None

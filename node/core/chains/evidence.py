@@ -1,4 +1,4 @@
-"""Slashing evidence, found locally or received, kept until a final beacon block includes it (docs/reference/protocol/consensus.md#simplex)."""
+"""Slashing evidence, kept until a final beacon block includes it (docs/reference/protocol/consensus.md#simplex)."""
 
 from __future__ import annotations
 
@@ -31,11 +31,9 @@ class EvidencePool:
         """Monotonic times in ms of the latest verifications, keyed by whether the evidence came from a client."""
 
     def add(self, state: BeaconState, evidence: Evidence, peer: Peer | None) -> bool:
-        """Store and gossip evidence if it is new given the final `state`, and return whether it was. Verify it first unless `peer` is None.
+        """Store and gossip evidence if it is new given the final `state`, and return whether it was.
 
-        Raises:
-            InvalidBlock: the evidence is invalid (BAD_EVIDENCE).
-            Busy: clients have exceeded the rate limit.
+        Unless `peer` is None, verify it first: raise `InvalidBlock` if it is invalid, or `Busy` if clients exceed the rate limit.
         """
         validator = evidence.first.validator
         if validator in self._by_validator or not can_slash(state, validator):

@@ -1,7 +1,6 @@
-"""Fork resolution for shards: of two finalized branches, the one that the beacon chain crosslinks wins.
+"""Fork resolution for shards: the branch that the beacon chain crosslinks wins (docs/reference/protocol/beacon.md#epochs-and-committees).
 
-A committee in which a third or more are dishonest can finalize two blocks at one height, or an invalid block. See
-docs/reference/protocol/beacon.md#epochs-and-committees.
+A committee in which a third or more are dishonest can finalize two blocks at one height, or an invalid block.
 """
 
 from __future__ import annotations

@@ -46,8 +46,7 @@ class ShardChain(Chain[ShardOutcome]):
     """A shard hosted on this node: connects its consensus engine, executor, transaction pool and inbound receipts."""
 
     def __init__(self, context: Context, shard: int, beacon_chain: BeaconChain, head: HeadInfo, pool: Pool, hosted: Container[int]) -> None:
-        self.beacon = beacon_chain
-        self.pool = pool
+        self.beacon, self.pool, self._hosted = beacon_chain, pool, hosted
         self._commit: tuple[list[BlockEntry[ShardOutcome]], Certificate] | None = None
         self._link: tuple[BeaconState, Certificate | None, BlockEntry[ShardOutcome], Crosslink | None] | None = None
         """Cached crosslink with the state, certificate and head it was built from. It is read on every event."""
@@ -59,7 +58,6 @@ class ShardChain(Chain[ShardOutcome]):
         self.times = BlockTimes()
         self._scheduler = ExecutorScheduler()
         self.builder = Builder(context, shard, pool)
-        self._hosted = hosted
         self._supply = ShardSupply(context, shard, small(head.genesis_supply), is_at_genesis=head.result.number == 0)
         header = ShardHeader.decode(head.result.header)
         reference = beacon_chain.reference(shard, header.parent_beacon_block_root) if header.number else None
@@ -198,10 +196,7 @@ class ShardChain(Chain[ShardOutcome]):
             self.mark_dirty()
 
     def vote_refusal(self, entry: BlockEntry[ShardOutcome]) -> BlockReason | None:
-        """Return the reason not to vote for a valid block, or None: a future timestamp, a missed boundary, a stale reference or censorship.
-
-        All but the timestamp are judged as of the start of the view.
-        """
+        """Return why not to vote for a valid block, or None. Boundary, reference age and censorship are judged as of the view's start."""
         assert entry.outcome is not None
         parameters, started = self.context.parameters, self._view_start
         header = ShardHeader.decode(entry.outcome.result.header)
@@ -238,12 +233,9 @@ class ShardChain(Chain[ShardOutcome]):
     def _build_context(self, parent: BlockEntry[ShardOutcome], view: int, leader: int, wall_ms: int) -> BuildContext:
         assert parent.outcome is not None
         reference = self._newest_reference()
+        is_mined = parent.info.height < self.pacer.mine_until
         timestamp = self.times.child_timestamp(
-            parent.info.height,
-            parent.outcome.result.timestamp,
-            wall_ms // 1000,
-            is_mined=parent.info.height < self.pacer.mine_until,
-            has_work=self.has_work(parent),
+            parent.info.height, parent.outcome.result.timestamp, wall_ms // 1000, is_mined=is_mined, has_work=self.has_work(parent)
         )
         available = self.inbound.available(parent.outcome.summary, reference)
         return BuildContext.of(reference, self._fee_address(leader), self.instance.epoch, view, leader, timestamp, available)
@@ -343,10 +335,8 @@ class ShardChain(Chain[ShardOutcome]):
             context.effects += context.timings.on_shard_block(
                 self.number, result.number, result.timestamp, entry.since_ms, entry.outcome.summary, context.now
             )
-            self.pool.on_block(
-                {Address(address): (nonce, small(balance)) for address, (nonce, balance) in result.senders.items()},
-                self.context.now.monotonic_ms,
-            )
+            accounts = {Address(address): (nonce, small(balance)) for address, (nonce, balance) in result.senders.items()}
+            self.pool.on_block(accounts, context.now.monotonic_ms)
             self.context.observe(
                 "block_final",
                 chain=str(self.number),
@@ -362,7 +352,7 @@ class ShardChain(Chain[ShardOutcome]):
         self._view_start = ViewStart.now(self.context, self.beacon, self.number, self.instance.epoch)
 
     def has_work(self, parent: BlockEntry[ShardOutcome]) -> bool:
-        """Return whether a child block is needed: for an executable transaction or deliverable receipt, or as the first or boundary block."""
+        """Return whether a child block is needed: for an executable transaction, a deliverable receipt, or as first or boundary block."""
         assert parent.outcome is not None
         if self.tree.head.info.height == 0:
             return True
@@ -498,5 +488,4 @@ class ShardChain(Chain[ShardOutcome]):
         return ShardOutcome(result, summary, 0 if reference is None else reference.height)
 
     def _fee_address(self, proposer: int) -> bytes:
-        state = self.beacon.final_state
-        return state.validators[proposer].fee_address
+        return self.beacon.final_state.validators[proposer].fee_address

@@ -15,7 +15,7 @@ from primitives.receipts import Summary
 from shard.results import BlockResult
 from shard.views import small
 
-ABSTENTION_NOTICE = "this node casts no vote until it is started again and adds up"
+ABSTENTION_NOTICE = "this node casts no vote until it is restarted and passes this check"
 
 
 def state_imbalance(state: BeaconState) -> str:

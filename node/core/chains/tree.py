@@ -89,10 +89,7 @@ class BlockTree(Generic[Outcome]):
         return True
 
     def _make_room(self, size: int) -> bool:
-        """Evict unproven blocks, invalid ones first and then the oldest, until `size` bytes fit. Return whether they do.
-
-        Finality alone would never prune a block that claims a huge height.
-        """
+        """Evict invalid, then the oldest unchecked blocks until `size` bytes fit. Finality never prunes a block with a fake height."""
         for status in (Status.INVALID, Status.UNCHECKED, Status.QUEUED):
             for root, entry in list(self._blocks.items()):
                 if self._has_room(size):

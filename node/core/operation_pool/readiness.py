@@ -1,4 +1,4 @@
-"""Announcements that a validator has synced the state of a shard it will serve (docs/reference/protocol/beacon.md#epochs-and-committees)."""
+"""Announcements that a validator has synced a shard it will serve (docs/reference/protocol/beacon.md#epochs-and-committees)."""
 
 from __future__ import annotations
 

@@ -1,6 +1,4 @@
-"""Gossiped final heads of shards hosted elsewhere, so that any beacon leader can crosslink them
-(docs/reference/protocol/beacon.md#beacon-blocks).
-"""
+"""Gossiped final heads of shards hosted elsewhere, kept so that any leader of the beacon chain can crosslink them."""
 
 from __future__ import annotations
 
@@ -16,10 +14,7 @@ from primitives.headers import ShardHeader
 
 
 class ShardHeads:
-    """Newest gossiped head of each shard that yields a valid crosslink.
-
-    Other heads are dropped, because a corrupted committee could otherwise leave one behind that hides its successors' heads.
-    """
+    """Newest gossiped head of each shard that yields a valid crosslink. An invalid one from a corrupted committee could hide later ones."""
 
     def __init__(self, context: Context) -> None:
         self._context = context

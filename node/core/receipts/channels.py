@@ -87,10 +87,7 @@ class InboundChannel:
         self._clear_if_complete()
 
     def offer(self, bundle: Bundle, now_ms: int) -> bool:
-        """Add a bundle. Return True if it proved new receipts, or False if it was buffered or redundant.
-
-        Raise `InvalidReceipts` if it is malformed, belongs to another channel or contradicts a known accumulator.
-        """
+        """Add a bundle and return whether it proved new receipts. Raise `InvalidReceipts` if it is malformed or fails its proof."""
         self._check_form(bundle)
         end = bundle.first_nonce + len(bundle.receipts)
         lacking = self._lacking(max(bundle.first_nonce, self.base.count), end)

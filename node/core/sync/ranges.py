@@ -51,10 +51,7 @@ class RangeSync:
         self.height, self.peer, self.has_failed = 0, None, True
 
     def next_range(self, final: int) -> tuple[int, int] | None:
-        """Return the next range to request as (first height, block count), or None.
-
-        `final` is the height that is final or being committed.
-        """
+        """Return the next range to request above the final (or committing) height `final` as (first height, count), or None."""
         self._awaits_snapshot = final == 0 and self._replay_blocks_max is not None and self.height > self._replay_blocks_max
         if self._awaits_snapshot:
             return None

@@ -101,10 +101,7 @@ class VoteRecovery:
         return now_ms - self._since_ms.setdefault(awaited, now_ms) >= timeout_ms
 
     def _is_new(self, chain: int, now_ms: int) -> bool:
-        """Return whether a chain has no final block yet, according to peers.
-
-        Silent peers and unproven heights count only until a timeout.
-        """
+        """Return whether peers report that a chain has no final block. Ignore silent peers and unproven heights after a timeout."""
         is_awaited = any(peer not in self._statuses for peer in self._peers)
         heights = [row.height for rows in self._statuses.values() for row in rows if row.chain == chain]
         if is_awaited and not self._is_overdue(f"answers {chain}", now_ms, STATUS_TIMEOUT_MS if 0 in heights else CLAIM_TIMEOUT_MS):
@@ -160,9 +157,6 @@ class VoteRecovery:
 
 
 def _has_genesis_quorum(genesis: Genesis, local: Iterable[int]) -> bool:
-    """Return whether the `local` validators have over two thirds of the genesis stake.
-
-    No other node then has votes of theirs that they lack.
-    """
+    """Return whether the `local` validators have over two thirds of the genesis stake, so no peer can know more of their votes."""
     own = sum(genesis.validators[index].stake for index in local if index < len(genesis.validators))
     return 3 * own > 2 * sum(validator.stake for validator in genesis.validators)

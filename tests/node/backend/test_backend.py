@@ -199,7 +199,7 @@ def test_a_node_that_is_cut_off_is_neither_ready_nor_well():
     assert node.backend.health() == []
     node.now = Now(1_000 + NO_PEERS_TIMEOUT_MS, 1_000_000 + NO_PEERS_TIMEOUT_MS)
     assert not node.backend.is_ready()
-    assert node.backend.health() == ["no peers: this node is cut off; its log tells why dials fail"]
+    assert node.backend.health() == ["no peers: this node is cut off; its log shows why dials fail"]
 
 
 def test_peers_of_another_network_are_not_counted():

@@ -61,13 +61,13 @@ def test_of_a_kept_shard_that_joins_from_a_snapshot_heads_are_told_all_the_time(
     feed, told = Feed(core), []
     feed.listen(told.append)
     chain = core.shards.pop(1)
-    core._gather()
+    core._index_chains()
     state = core.beacon.final_state
     core.beacon.tree.head.outcome = replace(state, shards=(state.shards[0], replace(state.shards[1], height=2, hash=b"\2" * 32)))
     feed.after_turn()
     assert told == [HeadMoved(1, 2, b"\2" * 32, b"")]
     core.shards[1] = chain
-    core._gather()
+    core._index_chains()
     chain.tree.head.info = replace(chain.tree.head.info, height=3, root=b"\3" * 32)
     feed.after_turn()
     assert [event.number for event in told] == [2, 3]

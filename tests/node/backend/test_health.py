@@ -42,7 +42,7 @@ def test_a_node_that_needs_others_is_cut_off_once_it_was_without_them_for_long()
     assert not monitor.is_isolated(at(NO_PEERS_TIMEOUT_MS - 1))
     assert monitor.problems(at(NO_PEERS_TIMEOUT_MS - 1)) == []
     assert monitor.is_isolated(at(NO_PEERS_TIMEOUT_MS))
-    assert monitor.problems(at(NO_PEERS_TIMEOUT_MS)) == ["no peers: this node is cut off; its log tells why dials fail"]
+    assert monitor.problems(at(NO_PEERS_TIMEOUT_MS)) == ["no peers: this node is cut off; its log shows why dials fail"]
     core.handle(PeerConnected("a"), at(NO_PEERS_TIMEOUT_MS + 1))
     assert not monitor.is_isolated(at(NO_PEERS_TIMEOUT_MS + 1))
     core.handle(PeerDisconnected("a"), at(NO_PEERS_TIMEOUT_MS + 2))
@@ -69,7 +69,7 @@ def test_peers_of_another_genesis_are_none():
         "no peers of this network: 1 connected with another genesis; compare genesis files, correct peers"
     ]
     core.handle(PeerDisconnected("a"), at(3))
-    assert monitor.problems(at(NO_PEERS_TIMEOUT_MS + 3)) == ["no peers: this node is cut off; its log tells why dials fail"]
+    assert monitor.problems(at(NO_PEERS_TIMEOUT_MS + 3)) == ["no peers: this node is cut off; its log shows why dials fail"]
 
 
 def test_a_chain_that_finalizes_nothing_is_told_of_with_the_time_and_what_is_due():
@@ -105,7 +105,7 @@ def test_a_clock_that_was_set_back_is_named():
     head.outcome = replace(head.outcome, result=msgspec.structs.replace(head.outcome.result, timestamp=1_000))
     assert monitor.problems(Now(START, 999_000)) == []
     assert monitor.problems(Now(START, 960_000)) == [
-        "this machine's clock is 40 s behind the newest block: set it, or the time of blocks stands still for as long"
+        "this machine's clock is 40 s behind the newest block: correct it, or block timestamps stay frozen for that long"
     ]
 
 

@@ -37,10 +37,10 @@ class Node:
         self.head = SimpleNamespace(result=SimpleNamespace(number=1))
         tree = SimpleNamespace(head=SimpleNamespace(info=SimpleNamespace(height=1)))
         self.chain = SimpleNamespace(is_lost=False, tree=tree)
-        self.beacon_head = SimpleNamespace(outcome=None)
+        self.beacon = SimpleNamespace(final_state=None)
         self.height, self.turns, self.turns_between = height, 0, 0
         self.core = SimpleNamespace(
-            beacon=SimpleNamespace(tree=SimpleNamespace(head=self.beacon_head)), shards={}, host=self.host, release=self.release,
+            beacon=self.beacon, shards={}, host=self.host, release=self.release,
             context=SimpleNamespace(local=(0,), parameters=SimpleNamespace(shard_count=1)), has_caught_up=lambda shards: True,
         )  # fmt: skip
         monkeypatch.setattr(driver, "seated_shards", lambda state, local: frozenset({0} if self.is_seated else ()))
@@ -78,7 +78,7 @@ class Node:
     async def go_on(self, blocks=10):
         """A beacon block each second."""
         for _ in range(blocks):
-            self.beacon_head.outcome = SimpleNamespace(shards=[SimpleNamespace(height=self.height)])
+            self.beacon.final_state = SimpleNamespace(shards=[SimpleNamespace(height=self.height)])
             self.turns += 1
             self.moves.after_turn()
             await trio.sleep(1)
