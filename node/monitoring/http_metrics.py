@@ -1,4 +1,4 @@
-"""The metrics port: the explorer, /metrics, /health and /ready, on h11, apart from JSON-RPC so that a busy wallet hides nothing."""
+"""Serves the explorer, /metrics, /health and /ready. The port is separate from JSON-RPC, so that RPC load cannot block monitoring."""
 
 from __future__ import annotations
 
@@ -24,24 +24,22 @@ from p2p.limits import Rate
 from primitives.errors import StartupRefused
 
 CONNECTIONS_MAX = 32
-"""Open connections; one more is closed at once, under the limit's name `metrics_connections_max`."""
+"""Maximum open connections; more are closed at once (`metrics_connections_max`)."""
 CLIENT_CONNECTIONS_MAX = 12
-"""Of those, that one address holds, or one /64 of IPv6 addresses (two browsers take six each): `metrics_client_connections_max`. Not for
-this machine's own (`node/rpc/transport/connection_limits.py`)."""
+"""Maximum connections per non-local address or IPv6 /64, enough for two browsers (`metrics_client_connections_max`)."""
 BACKLOG_MAX = 32
-"""Connections the system holds until they are accepted."""
+"""Connections that the kernel queues until the server accepts them."""
 HEAD_BYTES_MAX = 8 * 1024
 HEAD_TIMEOUT_SECONDS = 5.0
-"""To the end of a request: from the connection for its first one, from their first byte for others (`metrics_head_seconds_max`)."""
+"""Time allowed to receive a request, from connecting for the first and from its first byte for others (`metrics_head_seconds_max`)."""
 CALLS_RATE = Rate(20, 300)
-"""Requests of one address, or one /64 of IPv6, and how many of them at once after a pause: a page of the explorer is about forty. Beyond it
-HTTP 429 (`metrics_calls_rate`), and in the end that of the connection. Not for this machine's own."""
+"""Requests per second and burst per non-local client; more get HTTP 429 (`metrics_calls_rate`). An explorer page needs about 40."""
 REFUSALS_RATE = Rate(5, 50)
-"""Of those, refused ones; one more ends the connection, and new ones at once (`metrics_refusals_rate`)."""
+"""Allowed rate of 429 responses per client. Beyond it, its connection and any new ones are closed (`metrics_refusals_rate`)."""
 LOCAL_CONNECTIONS = 8
-"""Of `CONNECTIONS_MAX`, that only programs of this machine may open."""
+"""Connections, out of `CONNECTIONS_MAX`, that are reserved for local clients."""
 IDLE_TIMEOUT_SECONDS = 60.0
-"""Between two requests of a connection."""
+"""Time for which a connection may stay idle between two requests."""
 WRITE_TIMEOUT_SECONDS = 10.0
 _TEXT = "text/plain; version=0.0.4; charset=utf-8"
 
@@ -52,7 +50,7 @@ _PLAIN = "text/plain; charset=utf-8"
 class _Request:
     method: bytes
     path: str
-    """Without query."""
+    """The request path without the query string."""
     headers: dict[bytes, bytes]
 
     def header(self, name: bytes) -> str:
@@ -63,11 +61,7 @@ async def serve_metrics(
     backend: NetworkBackend, metrics: NodeMetrics, site: Site, host: str, port: int, more: Callable[[], dict[str, Any]],
     *, task_status: TaskStatus[None] = trio.TASK_STATUS_IGNORED,
 ) -> None:  # fmt: skip
-    """Serves until cancelled; `more` tells what /health says besides, whatever its status.
-
-    Raises:
-        StartupRefused: the port cannot be opened.
-    """
+    """Serve the metrics port until cancelled. `more` returns extra fields for /health. Raise `StartupRefused` if the port cannot open."""
     try:
         listeners = await trio.open_tcp_listeners(port, host=host, backlog=BACKLOG_MAX)
     except OSError as error:
@@ -116,11 +110,11 @@ async def _connection(
             http.start_next_cycle()
             is_first = False
     except (h11.RemoteProtocolError, h11.LocalProtocolError, trio.BrokenResourceError, trio.ClosedResourceError):
-        pass  # not HTTP, or a client that went away: there is nobody to tell
+        pass  # invalid HTTP or a disconnected client: there is nobody to respond to
 
 
 async def _read_request(http: h11.Connection, stream: trio.SocketStream, metrics: NodeMetrics, is_first: bool) -> _Request | None:
-    """The next request, which may be waited for if it is not the connection's first; None where there is no more."""
+    """Read the next request. Return None if the client closes the connection or times out."""
     request: _Request | None = None
     is_hurried = is_first or bool(http.trailing_data[0])
     with trio.move_on_after(HEAD_TIMEOUT_SECONDS if is_hurried else IDLE_TIMEOUT_SECONDS) as scope:
@@ -143,10 +137,10 @@ async def _read_request(http: h11.Connection, stream: trio.SocketStream, metrics
 
 
 async def _exchange(
-    respond: Callable[[_Request], HttpResponse], metrics: NodeMetrics, http: h11.Connection, stream: trio.SocketStream, quota: ConnectionQuota | None,
-    is_first: bool,
+    respond: Callable[[_Request], HttpResponse], metrics: NodeMetrics, http: h11.Connection, stream: trio.SocketStream,
+    quota: ConnectionQuota | None, is_first: bool,
 ) -> bool:  # fmt: skip
-    """One request and its answer; False when the connection ends."""
+    """Read one request and send its response. Return False if the connection must be closed."""
     request = await _read_request(http, stream, metrics, is_first)
     if request is None:
         return False
@@ -163,7 +157,7 @@ async def _exchange(
 
 
 def _over_rate(quota: ConnectionQuota | None, metrics: NodeMetrics) -> HttpResponse | None:
-    """What a client is told that asks too often; None where it does not."""
+    """Charge one request. Return a 429 response if the client is over its rate limit, otherwise None."""
     if quota is None or (overrun := quota.take(1, trio.current_time())) is None:
         return None
     quota.count_refusal(trio.current_time())
@@ -171,4 +165,4 @@ def _over_rate(quota: ConnectionQuota | None, metrics: NodeMetrics) -> HttpRespo
     if quota.flood_limit is not None:
         metrics.limit_hit("metrics_refusals_rate")
     seconds = math.ceil(overrun.seconds)
-    return HttpResponse(429, _PLAIN, f"too many requests: come again in {seconds} s\n".encode(), (("retry-after", str(seconds)),))
+    return HttpResponse(429, _PLAIN, f"too many requests: retry in {seconds} s\n".encode(), (("retry-after", str(seconds)),))

@@ -1,4 +1,4 @@
-"""What every method is given, and how methods are declared."""
+"""The context that every JSON-RPC handler receives, and the declaration of methods."""
 
 from __future__ import annotations
 
@@ -19,99 +19,91 @@ from node.rpc.subscriptions.hub import SubscriptionHub
 from node.rpc.subscriptions.session import Notifier
 
 CLIENT_USAGE: ContextVar[ClientUsage | None] = ContextVar("asker", default=None)
-"""What the client of the request that is being answered holds; None for programs of this machine, and for peers."""
+"""Resource usage of the client whose request is being handled. None for local clients and for peers."""
 Handler = Callable[["Context", list[object]], Coroutine[Any, Any, object]]
-"""Takes the arguments, padded with None to the method's most; raises RpcError."""
+"""A method's handler. It takes the arguments, padded with None to the maximum count, and may raise `RpcError`."""
 
 ManyHandler = Callable[["Context", list[list[object]]], Coroutine[Any, Any, list[object]]]
-"""Takes the arguments of many calls. Returns for each, in order, its result or the error it failed with, as a handler raises it."""
+"""A handler for several calls at once. It returns each call's result or exception, in order."""
 
 
 @dataclass(frozen=True, slots=True)
 class Method:
-    """A method and how many arguments it takes."""
+    """A JSON-RPC method: its handler and its numbers of required and optional arguments."""
 
     handler: Handler
     required: int = 0
     optional: int = 0
     many: ManyHandler | None = None
-    """Answers calls that follow one another in a batch, where that is quicker than one by one."""
+    """Optional handler for consecutive calls of this method in a batch, where that is faster than one call at a time."""
     joins: Callable[[Context], bool] = lambda context: True
-    """Whether `many` is quicker now. Otherwise each call has the time limit of the batch and its own errors."""
+    """Returns True if `many` is currently faster. Otherwise calls run one by one, each under the batch timeout and with its own error."""
     is_control: bool = False
-    """A developer's, which waits for those before it, and not at the door that it may have closed."""
+    """True for a developer control. It queues behind earlier controls and bypasses the call gate, which it may close itself."""
 
 
 @dataclass(slots=True)
 class ShardCache:
-    """What the server remembers of one shard between calls."""
+    """Per-shard state that the server keeps between calls."""
 
     executions: int = 0
-    """Simulated calls that run or wait."""
+    """Number of simulated calls that are running or queued."""
     tip: tuple[bytes, int] | None = None
-    """Suggested tip, and the hash of the head it was worked out at."""
+    """Cached tip suggestion: the hash of the head it was computed at, and the tip in wei per gas."""
     starting_block: int | None = None
-    """Height of the head when the server first looked."""
+    """Height of the head at the first eth_syncing call."""
 
 
 @dataclass(frozen=True, slots=True)
 class Context:
-    """One address of the server: a shard, or the beacon chain."""
+    """Everything a handler needs to serve one endpoint: a shard or the beacon chain."""
 
     backend: NetworkBackend
     observe: RpcObserver
     version: str
-    """Of the client, as web3_clientVersion tells it."""
+    """The version string that web3_clientVersion returns."""
     chain: int
-    """Chain number that the address stands for."""
+    """Number of the chain that this endpoint serves."""
     cache: ShardCache
     faucet: Faucet
-    """The node's, the same at every address."""
+    """The node's faucet, shared by all endpoints."""
     hub: SubscriptionHub
-    """What goes on in the node; the same at every address."""
+    """The node's subscriptions and filters, shared by all endpoints."""
     call_gate: CallGate
-    """What calls go through; the same at every address."""
+    """The gate that holds calls back while a developer control runs, shared by all endpoints."""
     remote: RemoteShards | None = None
-    """Peers that host other shards; None where calls are not passed on."""
+    """Access to peers that host other shards. None if calls must not be forwarded."""
     notifier: Notifier | None = None
-    """Where the call may subscribe; None over HTTP."""
+    """Creates subscriptions on the caller's WebSocket connection. None over HTTP."""
     nonce_base: int = 0
-    """Added to the nonce that is shown for a delivery; 0 on shards."""
+    """Offset added to the nonce shown for a delivered message. It is 0 on shards."""
 
     @property
     def chain_id(self) -> int:
-        """Of `chain`."""
+        """The chain id of this endpoint's chain."""
         return self.backend.genesis.parameters.chain_id(self.chain)
 
     def shard(self) -> ShardBackend:
-        """The address's shard.
-
-        Raises:
-            RpcError: this node does not host it.
-        """
+        """Return the backend of this endpoint's shard. Raise `RpcError` if this node does not host it."""
         shard = self.backend.shard(self.chain)
         if shard is None:
             raise RpcError(SERVER, f"shard {self.chain} is not hosted by this node: ask a node that hosts it")
         return shard
 
     def hosted(self) -> Sequence[tuple[int, ShardBackend | None]]:
-        """Every shard of the network, with its backend where this node hosts it."""
+        """Return every shard's number with its backend, or with None if this node does not host it."""
         return [(s, self.backend.shard(s)) for s in range(self.backend.genesis.parameters.shard_count)]
 
     @contextmanager
     def execution(self) -> Iterator[None]:
-        """A place in the shard's queue of simulated calls.
-
-        Raises:
-            RpcError: the queue is full, or the client has its share of it.
-        """
+        """Hold a slot in the shard's queue of simulated calls. Raise `RpcError` if the queue is full or the client is at its limit."""
         usage = CLIENT_USAGE.get()
         if usage is not None and usage.executions >= CLIENT_EXECUTIONS_MAX:
             self.observe.limit_hit("client_executions_max")
-            raise RpcError(BUSY, f"busy: {CLIENT_EXECUTIONS_MAX} calls of one address are being executed, try again")
+            raise RpcError(BUSY, f"busy: {CLIENT_EXECUTIONS_MAX} calls from this client are running, try again")
         if self.cache.executions >= EXECUTIONS_QUEUED_MAX:
             self.observe.limit_hit("executions_queued_max")
-            raise RpcError(BUSY, f"busy: {EXECUTIONS_QUEUED_MAX} calls of this shard are waiting, try again")
+            raise RpcError(BUSY, f"busy: {EXECUTIONS_QUEUED_MAX} calls are queued on this shard, try again")
         counted: tuple[ShardCache | ClientUsage, ...] = (self.cache,) if usage is None else (self.cache, usage)
         for each in counted:
             each.executions += 1

@@ -1,4 +1,4 @@
-"""Contracts on all shards of the network: where they have code, and since when."""
+"""Finds the shards on which a contract has code, and the blocks in which it arrived and left."""
 
 from __future__ import annotations
 
@@ -20,26 +20,26 @@ from shard.transactions.rlp import creation_address
 from shard.views import LogFilter
 
 LOOKUP_ERRORS = (RpcError, InvalidQuery, Unavailable, Interrupted, ValueError, KeyError, TypeError)
-"""A shard that cannot be asked now, or a peer whose answer has another form."""
+"""Exceptions which mean that a shard is unavailable, or that a peer's response is malformed."""
 CREATIONS_MAX = 32
-"""Newest transactions of a deployer that are looked at."""
+"""Number of a deployer's most recent transactions that are checked for contract creations."""
 
 
 @dataclass(frozen=True, slots=True)
 class Home:
-    """A shard on which a contract lives, or has lived."""
+    """A shard on which a contract lives or used to live."""
 
     shard: int
     code: bytes
-    """Empty where it has gone for good."""
+    """The contract's code on this shard. Empty if the contract has left for good."""
     since: int | None
-    """Number of the block that created or opened it. None: it is older than the history here."""
+    """Number of the block that created the contract or opened it after a move. None if that predates the local history."""
     until: int | None = None
-    """Number of the block in which it left for another shard. None: it lives here."""
+    """Number of the block in which the contract left for another shard. None if it is still here."""
 
 
 async def read_code(context: Context, shard: int, address: bytes) -> bytes | None:
-    """The code of an account; None where nobody can tell."""
+    """Return an account's code on a shard, or None if the shard cannot be read."""
     here = context.backend.shard(shard)
     try:
         if here is not None:
@@ -51,7 +51,7 @@ async def read_code(context: Context, shard: int, address: bytes) -> bytes | Non
 
 
 async def find_home(context: Context, shard: int, address: bytes) -> Home | None:
-    """What a shard has at an address; None if that is no contract, or nobody can tell."""
+    """Return when a contract lived on a shard. Return None if it never did, or the shard cannot be read."""
     code = await read_code(context, shard, address)
     if not code:
         return None
@@ -60,12 +60,12 @@ async def find_home(context: Context, shard: int, address: bytes) -> Home | None
         opened = await _moved(context, shard, address, "Arrived", "Opened")
         return Home(shard, code, since if opened is None else opened)
     until = await _moved(context, shard, address, "Requested", "Closed")
-    # without it, the sign stands where the contract is about to open
+    # Without a departure, the sign marks a contract that is about to open here.
     return None if until is None else Home(shard, sign.behind, since, until)
 
 
 async def _moved(context: Context, shard: int, address: bytes, announced: str, happened: str) -> int | None:
-    """Number of the block with the newest event `happened` of a move whose event `announced` names a contract."""
+    """Return the block number of the latest `happened` event among the moves whose `announced` event names `address`."""
     first, last = (MOVER_CONTRACT.topics[name] for name in (announced, happened))
     try:
         logs = await read(context, shard, Logs(LogFilter("earliest", "latest", addresses=(MOVER,), topics=((first, last),))))
@@ -77,7 +77,7 @@ async def _moved(context: Context, shard: int, address: bytes, announced: str, h
 
 
 async def count_created(context: Context, deployer: bytes) -> dict[int, int]:
-    """How many of the newest transactions of an account have created a contract, on each shard that runs here."""
+    """Return, per hosted shard, how many of the deployer's recent transactions created a contract."""
     found = {}
     for number, shard in context.hosted():
         account = None if shard is None else (await shard.accounts([("latest", deployer)]))[0]
@@ -108,7 +108,7 @@ async def _since(context: Context, shard: int, address: bytes) -> int | None:
 
 
 async def _call_peer(context: Context, shard: int, name: str, *arguments: object) -> object:
-    """The answer of a peer, or None."""
+    """Call a JSON-RPC method at a peer and return the decoded result. Return None if forwarding is disabled."""
     if context.remote is None:
         return None
     (response,) = await context.remote.call(shard, name, [arguments])

@@ -1,7 +1,4 @@
-"""From the bytes of a request to the bytes of its answer: envelopes, batches, and errors of every kind.
-
-Source: JSON-RPC 2.0; docs/reference/json-rpc.md for the form rules.
-"""
+"""Turns a request body into a response body: JSON-RPC 2.0 envelopes, batches and errors (docs/reference/json-rpc.md#request-format)."""
 
 from __future__ import annotations
 
@@ -65,26 +62,26 @@ _NAME_CHARACTERS_MAX = 100
 CONTROL_LIMITS = frozenset(
     {ControlReason.TOO_MANY_BLOCKS, ControlReason.TOO_MANY_SNAPSHOTS, ControlReason.SNAPSHOTS_TOO_LARGE, ControlReason.TOO_MANY_ACCOUNTS}
 )
-"""Reasons of a developer's refused orders that are limits which were met."""
+"""Reasons for rejecting a developer control that are counted as limit hits."""
 _NOT_FOUND = object()
-"""In place of a result that is yet to be found."""
+"""Placeholder for a result that has not been computed yet."""
 Result = TypeVar("Result")
 Charge = Callable[[int], None]
-"""Told what a request costs besides the call that it has been let in for; raises OverRate, and nothing of the request is carried out."""
+"""Charges a request's cost beyond its first call. If it raises `RateLimitError`, no part of the request runs."""
 
 
 class _Call(msgspec.Struct, gc=False):
-    """A request object; nothing is checked but that it is an object, so that its id can be told even when it is wrong."""
+    """A JSON-RPC request object. Its fields are not validated, so that the id of an invalid request can still be echoed."""
 
     jsonrpc: object = None
     id: msgspec.Raw = msgspec.Raw(b"")
-    """As written, so that it is echoed digit by digit; empty for a notification."""
+    """The request id as raw JSON, so that it is echoed exactly. Empty for a notification."""
     method: object = None
     params: object = None
 
     @property
     def has_good_id(self) -> bool:
-        """Whether its id is a string, a number or null, or it has none."""
+        """True if the id is a string, a number, null or absent."""
         return bytes(self.id)[:1] in _ID_STARTS
 
 
@@ -95,7 +92,7 @@ _ANYTHING = msgspec.json.Decoder(msgspec.Raw)
 _ENCODER = msgspec.json.Encoder()
 _SPACE = b" \t\r\n"
 _ID_STARTS = b'"-0123456789n'
-"""How a string, a number or null begins."""
+"""The bytes with which a JSON string, number or null can start."""
 
 
 def _failure(identity: bytes, error: RpcError) -> bytes:
@@ -103,7 +100,7 @@ def _failure(identity: bytes, error: RpcError) -> bytes:
 
 
 def error_response(error: RpcError) -> bytes:
-    """The answer to a request that did not get as far as having an id."""
+    """Return an error response with a null id, for a request whose id is not known."""
     return _failure(_NULL, error)
 
 
@@ -112,19 +109,15 @@ def _parse_error(error: Exception) -> RpcError:
 
 
 def _outcome(error: RpcError) -> str:
-    """The label of a metric; what peers make up must not become one."""
+    """Return the metric label for an error. Unknown codes share one label, so that peers cannot create labels."""
     return str(error.code) if error.code in CODES else "peer_error"
 
 
 def _decode(body: bytes) -> _Call:
-    """One call.
-
-    Raises:
-        RpcError: not JSON, or JSON that is no object.
-    """
+    """Decode a single call. Raise `RpcError` if the body is not a JSON object."""
     try:
         call = _CALL.decode(body)
-        # It is echoed as it is, and the decoder has looked at its form only.
+        # The id is echoed verbatim, and the decoder has not checked that it is valid UTF-8.
         str(call.id, "utf-8")
         return call
     except msgspec.ValidationError as error:
@@ -140,16 +133,12 @@ def _decode(body: bytes) -> _Call:
 
 
 def _decode_batch(body: bytes) -> Sequence[_Call | RpcError]:
-    """The calls of a batch, with an error in place of each that is none.
-
-    Raises:
-        RpcError: not a JSON array.
-    """
+    """Decode a batch, with an error in place of each invalid call. Raise `RpcError` if the body is not a JSON array."""
     if body.isascii():
         try:
             return _GOOD_CALLS.decode(body)
         except (msgspec.DecodeError, RecursionError):
-            pass  # one of them is bad, and the others are answered all the same
+            pass  # some call is invalid, but the others must still be served
     try:
         items = _CALLS.decode(body)
     except (msgspec.DecodeError, UnicodeDecodeError, RecursionError) as error:
@@ -158,16 +147,16 @@ def _decode_batch(body: bytes) -> Sequence[_Call | RpcError]:
 
 
 async def _is_too_deep(body: bytes) -> bool:
-    """Whether a body nests deeper than `NESTING_MAX`.
+    """Return True if a JSON body nests deeper than `NESTING_MAX`.
 
-    The decoder recurses in C as deep as Python's recursion limit allows, and the EVM library raises that limit so far that the
-    stack would end first: one request could end the process.
+    The decoder recurses in C up to Python's recursion limit. The EVM library raises that limit so far that the stack would overflow first,
+    so one request could crash the process.
     """
     return body.count(b"[") + body.count(b"{") > BRACKETS_UNCHECKED_MAX and await is_deeper(body, NESTING_MAX)
 
 
 class Dispatcher:
-    """Answers the requests of one address."""
+    """Decodes the requests of one endpoint, runs their handlers and encodes the responses."""
 
     def __init__(
         self,
@@ -184,15 +173,11 @@ class Dispatcher:
         self._observe = context.observe
 
     def with_notifier(self, notifier: Notifier) -> Dispatcher:
-        """The same for one message of a WebSocket connection, whose calls may subscribe."""
+        """Return a dispatcher for one WebSocket message, whose calls can subscribe through `notifier`."""
         return Dispatcher(replace(self._context, notifier=notifier), self._methods)
 
     async def dispatch(self, body: bytes, charge: Charge | None = None) -> bytes:
-        """The answer to a request's body; empty when it holds only notifications.
-
-        Raises:
-            OverRate: by `charge`.
-        """
+        """Run a request and return the response body, which is empty for notifications. `charge` may raise `RateLimitError`."""
         if charge is not None and (commas := body.count(b",")) > COMMAS_FREE_MAX:
             charge(commas // COMMAS_PER_CALL)
         if await _is_too_deep(body):
@@ -212,7 +197,7 @@ class Dispatcher:
         return response
 
     async def refusal(self, body: bytes, error: RpcError) -> bytes:
-        """The answer to a body of which nothing is carried out: the error, for each of the calls that have an id."""
+        """Return the response to a rejected request: `error` for each call that has an id. No call runs."""
         if await _is_too_deep(body):
             return error_response(error)
         is_batch = body.lstrip(_SPACE)[:1] == b"["
@@ -225,7 +210,7 @@ class Dispatcher:
         calls = [call for call in map(_try_decode, items) if isinstance(call, _Call)]
         identities = [identity for identity in (bytes(call.id) for call in calls) if identity and identity[:1] in _ID_STARTS]
         if not identities:
-            return error_response(error)  # for notifications, too: nobody is to think that they were carried out
+            return error_response(error)  # also for notifications, or the client would assume that they ran
         responses = [_failure(identity, error) for identity in identities]
         return b"[" + b",".join(responses) + b"]" if is_batch else b"".join(responses)
 
@@ -268,7 +253,10 @@ class Dispatcher:
         return b"[" + b",".join(responses) + b"]" if responses else b""
 
     async def _many(self, calls: Sequence[_Call | RpcError], first: int) -> list[object]:
-        """What came of the calls from `first` on that can be answered at once, the first one last; nothing for a call by itself."""
+        """Run consecutive calls of one method together, from index `first`.
+
+        Return the outcomes reversed, or [] if they cannot be joined.
+        """
         call = calls[first]
         name = call.method if isinstance(call, _Call) else None
         method = self._methods.get(name) if isinstance(name, str) else None
@@ -310,7 +298,7 @@ class Dispatcher:
         return _failure(bytes(call.id), RpcError(RESPONSE_TOO_LARGE, f"response too large: over {most} bytes"))
 
     async def _call(self, call: _Call) -> bytes:
-        """The answer to one call; empty for a notification."""
+        """Run one call and return its encoded response, which is empty for a notification."""
         result: object = None
         if call.has_good_id:
             try:
@@ -320,7 +308,7 @@ class Dispatcher:
         return self._response(call, result)
 
     def _response(self, call: _Call, result: object) -> bytes:
-        """The answer to one call whose result is known, or the error in its place; empty for a notification."""
+        """Encode a call's result or error as a response. The response to a notification is empty."""
         identity = bytes(call.id)
         if identity and identity[:1] not in _ID_STARTS:
             return self._refused(RpcError(INVALID_REQUEST, "invalid request: an id is a string, a number or null"))
@@ -328,7 +316,7 @@ class Dispatcher:
         known = name if isinstance(name, str) and name in self._methods else "unknown"
         if isinstance(result, RpcError):
             self._observe.request(known, _outcome(result))
-            # A request that is not one is answered even without an id (JSON-RPC 2.0, section 5).
+            # An invalid request gets a response even without an id (JSON-RPC 2.0, section 5).
             if not identity and result.code != INVALID_REQUEST:
                 return b""
             return _failure(identity or _NULL, result)
@@ -361,7 +349,7 @@ class Dispatcher:
             work.close()
 
     async def _guarded(self, name: str, method: Method, work: Coroutine[Any, Any, Result]) -> Result:
-        """Returns the result of a handler's work; whatever it raises becomes an error to answer with."""
+        """Await a handler and return its result. Convert any exception to `RpcError`."""
         try:
             return await self._through_gate(method, work)
         except RpcError:
@@ -370,7 +358,7 @@ class Dispatcher:
             raise self._to_rpc_error(name, error) from error
 
     def _to_rpc_error(self, name: str, error: Exception) -> RpcError:
-        """Returns the error that a client is told, and counts the limit that was met, if it was one."""
+        """Convert an exception to the error that the client sees, and count the limit that caused it, if any."""
         match error:
             case RpcError():
                 return error
@@ -395,7 +383,7 @@ class Dispatcher:
 
 
 def _fault(name: str, error: Exception) -> RpcError:
-    """A fault in answering one reader must not stop a validator: it is logged whole, and told as what it is."""
+    """Log an unexpected exception and return an internal error. A bug in serving a client must not stop a validator."""
     _LOG.error(LogEvent("rpc_fault", method=name), exc_info=error)
     return RpcError(INTERNAL, "internal error: see the node's log")
 
@@ -413,7 +401,7 @@ def _try_decode(item: bytes) -> _Call | RpcError:
 
 
 def _arguments(method: Method, params: object) -> list[object]:
-    """The arguments, padded with None to the most the method takes."""
+    """Check the number of arguments and return them, padded with None to the method's maximum."""
     if params is None:
         params = []
     if not isinstance(params, list):

@@ -1,4 +1,4 @@
-"""JSON-RPC errors: geth's codes and words, because clients match on them (docs/reference/json-rpc.md, errors)."""
+"""JSON-RPC errors. Codes and messages are geth's, because clients match on them (docs/reference/json-rpc.md#errors)."""
 
 from __future__ import annotations
 
@@ -22,13 +22,13 @@ RESPONSE_TOO_LARGE = -32003
 BUSY = -32005
 REVERTED = 3
 PRUNED = 4444
-"""As clients with a bounded history answer (EIP-4444)."""
+"""Error code for blocks that are older than the node's history (EIP-4444)."""
 BLOCK_NUMBER_ORDER = -38020
 BLOCK_TIME_ORDER = -38021
 MOVED_TO_ITSELF = -38022
 MOVED_TWICE = -38023
 OVER_LIMIT = -38026
-"""These and `SIMULATION_CODES` are eth_simulateV1's alone."""
+"""Error code for an eth_simulateV1 request that is too large. Only that method uses the -380xx codes."""
 SIMULATION_CODES = {
     TransactionReason.NONCE_TOO_LOW: -38010,
     TransactionReason.NONCE_TOO_HIGH: -38011,
@@ -40,18 +40,18 @@ SIMULATION_CODES = {
     TransactionReason.INIT_CODE_SIZE: -38025,
     TransactionReason.NONCE_MAX: INTERNAL,
 }
-"""Of a call that is no transaction; any other reason is -32602."""
+"""Error codes of eth_simulateV1 for a call that is not a valid transaction. Other reasons get -32602."""
 CODES = frozenset(
     {PARSE_ERROR, INVALID_REQUEST, METHOD_NOT_FOUND, INVALID_PARAMS, INTERNAL, SERVER, TIMEOUT, RESPONSE_TOO_LARGE, BUSY, REVERTED}
     | {PRUNED}
     | {BLOCK_NUMBER_ORDER, BLOCK_TIME_ORDER, MOVED_TO_ITSELF, MOVED_TWICE, OVER_LIMIT}
     | set(SIMULATION_CODES.values())
 )
-"""All that this node answers with by itself."""
+"""All error codes that this node produces itself, as opposed to codes relayed from peers."""
 
 
 class RpcError(Exception):
-    """A call's error as it is answered: `code`, `message` and, where clients expect it, `data`."""
+    """A JSON-RPC error: `code`, `message` and, where clients expect it, `data`."""
 
     def __init__(self, code: int, message: str, data: str | None = None) -> None:
         super().__init__(message)
@@ -60,7 +60,7 @@ class RpcError(Exception):
         self.data = data
 
     def body(self) -> dict[str, object]:
-        """The `error` member of the answer."""
+        """Return the `error` member of the response."""
         body: dict[str, object] = {"code": self.code, "message": self.message}
         if self.data is not None:
             body["data"] = self.data
@@ -68,7 +68,7 @@ class RpcError(Exception):
 
 
 class RateLimitError(RpcError):
-    """A request that is not let in, as its client asks too much (EIP-1474's "limit exceeded"); `seconds` later it may be sent again."""
+    """The client exceeded its rate limit ("limit exceeded" in EIP-1474). It may retry after `seconds`."""
 
     def __init__(self, overrun: Overrun) -> None:
         self.limit = overrun.limit
@@ -76,37 +76,37 @@ class RateLimitError(RpcError):
         rate = overrun.rate
         super().__init__(
             BUSY,
-            f"limit exceeded: one {overrun.scope} may make {rate.per_second:g} calls a second, {rate.burst:g} after a pause; "
-            f"nothing of this request was done, send it again in {self.seconds} s",
+            f"limit exceeded: one {overrun.scope} may make {rate.per_second:g} calls a second, {rate.burst:g} in a burst; "
+            f"the request was not processed, send it again in {self.seconds} s",
         )
 
 
 class Unhosted(RpcError):
-    """A shard does not run here, and no peer that runs it has answered."""
+    """The shard is not hosted here, and no peer that hosts it responded."""
 
     def __init__(self, message: str) -> None:
         super().__init__(SERVER, message)
 
 
 def invalid_params(message: str) -> RpcError:
-    """The parameters are not what the method takes; `message` says in words what is wrong and where."""
+    """Return an invalid-params error (-32602). `message` says which argument is wrong and why."""
     return RpcError(INVALID_PARAMS, message)
 
 
 def batch_too_slow() -> RpcError:
-    """The calls before this one took the time that a batch has."""
+    """Return the error for a call that was not started because its batch had timed out."""
     return RpcError(TIMEOUT, "batch too slow: this call was not started in time, send it again in a smaller batch")
 
 
 class NotFound(RpcError):
-    """There is no such block or transaction here."""
+    """The requested block or transaction is not known to this node."""
 
     def __init__(self, message: str) -> None:
         super().__init__(SERVER, message)
 
 
 def header_not_found() -> NotFound:
-    """A block parameter names no block known here."""
+    """Return geth's error for a block parameter that names an unknown block."""
     return NotFound("header not found")
 
 
@@ -133,7 +133,7 @@ _WORDS: dict[TransactionReason, tuple[str, ...]] = {
     _REASON.REPLAY_TAKEN: ("this block judges",),
     _REASON.MALFORMED: ("rlp", "typed transaction", "invalid transaction"),
 }
-"""How geth's message begins; the first is put before a message that begins with none of them."""
+"""Prefixes of geth's error messages, by reason. A message that has none of them gets the first one prepended."""
 _SENTENCES: dict[TransactionReason, tuple[int, str]] = {
     _REASON.ALREADY_KNOWN: (SERVER, "already known"),
     _REASON.REPLACEMENT_UNDERPRICED: (SERVER, "replacement transaction underpriced"),
@@ -141,11 +141,11 @@ _SENTENCES: dict[TransactionReason, tuple[int, str]] = {
     _REASON.POOL_FULL: (SERVER, "txpool is full"),
     _REASON.TOO_SLOW: (SERVER, "execution too slow for this network"),
 }
-"""Messages that are always the same."""
+"""Error codes and messages for the rejection reasons whose text is fixed."""
 
 
 def transaction_error(error: InvalidTransaction) -> RpcError:
-    """How a refused transaction is answered."""
+    """Return the JSON-RPC error for a rejected transaction."""
     reason = error.reason
     assert isinstance(reason, TransactionReason)
     if reason in _SENTENCES:
@@ -157,34 +157,34 @@ def transaction_error(error: InvalidTransaction) -> RpcError:
 
 
 def simulation_error(error: InvalidTransaction) -> RpcError:
-    """How a simulation is answered one of whose calls is no transaction."""
+    """Return the eth_simulateV1 error for a call that is not a valid transaction."""
     reason = error.reason
     assert isinstance(reason, TransactionReason)
     return RpcError(SIMULATION_CODES.get(reason, INVALID_PARAMS), f"err: {transaction_error(error).message}")
 
 
 def timeout_error(error: Interrupted) -> RpcError:
-    """How work whose time was up is answered."""
+    """Return the JSON-RPC error for an execution that timed out."""
     return RpcError(TIMEOUT, f"execution aborted: the call took too long ({error.limit})")
 
 
 def unavailable_error(error: Unavailable) -> RpcError:
-    """How a shard that cannot be asked now is answered."""
+    """Return the "busy" error for a shard that is temporarily unavailable."""
     message = str(error)
     return RpcError(BUSY, message if message.startswith("busy") else f"busy: {message or 'try again'}")
 
 
 def control_error(error: InvalidControl) -> RpcError:
-    """How a developer's order that is not carried out is answered: its sentence, and the reason's name as data."""
+    """Return the JSON-RPC error for a rejected developer control, with the reason's code as `data`."""
     return RpcError(SERVER, error.message, error.reason.code)
 
 
 def query_error(error: InvalidQuery) -> RpcError:
-    """How a question that the shard refuses is answered."""
+    """Return the JSON-RPC error for a query that the shard rejected."""
     if error.reason is QueryReason.UNKNOWN_BLOCK:
         return header_not_found()
     if error.reason is QueryReason.HISTORY_BEGINS:
-        return RpcError(PRUNED, f"pruned history unavailable: {error.message}: ask for later blocks, or a node with a longer history")
+        return RpcError(PRUNED, f"pruned history unavailable: {error.message}: request later blocks, or use a node with a longer history")
     if error.reason in (QueryReason.NOT_TRACEABLE, QueryReason.NO_PREIMAGE):
         return RpcError(SERVER, error.message)
     return invalid_params(error.message or error.reason.code)
@@ -207,7 +207,7 @@ _PANIC_SELECTOR = bytes.fromhex("4e487b71")
 
 
 def revert_reason(output: bytes) -> str | None:
-    """The text of a Solidity `Error(string)` or `Panic(uint256)`; None for anything else."""
+    """Return the text of a Solidity `Error(string)` or `Panic(uint256)`, or None for any other output."""
     try:
         if output[:4] == _ERROR_SELECTOR:
             return str(abi_decode(("string",), output[4:])[0])
@@ -220,7 +220,7 @@ def revert_reason(output: bytes) -> str | None:
 
 
 def outcome_error(outcome: CallOutcome) -> RpcError:
-    """How a simulated call that failed is answered."""
+    """Return the JSON-RPC error for a simulated call that reverted or failed."""
     if not outcome.error.startswith("execution reverted"):
         return RpcError(SERVER, outcome.error)
     reason = revert_reason(outcome.output)

@@ -1,4 +1,4 @@
-"""The faucet of a devnet: real transactions of a well-known account, through the ordinary pool (docs/reference/json-rpc.md, dev_faucet)."""
+"""The devnet faucet. It sends real transactions from a well-known account through the pool (docs/reference/json-rpc.md#dev_faucet)."""
 
 from __future__ import annotations
 
@@ -21,18 +21,18 @@ from shard.transactions.rlp import encode_list, encode_number, encode_text
 from shard.views import small
 
 TIP_WEI = 10**9
-"""Wei a gas offered to the proposer."""
+"""Priority fee of faucet transfers, in wei per gas."""
 _BASE_FEE_MULTIPLE = 2
 _TRANSFER_GAS = 21_000
 _CONTRACT_GAS = 100_000
-"""For an account with code, which runs when it is paid."""
+"""Gas limit of a transfer to an account with code, which runs on receipt."""
 _ADDRESS = bytes.fromhex(FAUCET_ACCOUNT.address[2:])
 _NONCE_TAKEN = (TransactionReason.NONCE_TOO_LOW, TransactionReason.REPLACEMENT_UNDERPRICED, TransactionReason.ALREADY_KNOWN)
 
 
 @dataclass(frozen=True, slots=True)
 class Grant:
-    """Coins on their way: in the pool, in no block yet."""
+    """A faucet transfer that is in the pool but not yet in a block."""
 
     transaction_hash: bytes
     nonce: int
@@ -40,27 +40,22 @@ class Grant:
 
 @dataclass(slots=True)
 class Faucet:
-    """One for a node, whatever address asks it."""
+    """Sends test coins at a limited rate. All endpoints of a node share one instance."""
 
     observe: RpcObserver
     _given: deque[tuple[float, bytes]] = field(default_factory=deque)
-    """Time and address of the grants within the window, oldest first; at most `FAUCET_GRANTS_MAX`."""
+    """Time and recipient of each grant in the current window, oldest first. Holds at most `FAUCET_GRANTS_MAX` entries."""
     _locks: dict[int, trio.Lock] = field(default_factory=dict)
-    """By chain id: one grant at a time reads the next nonce and takes it."""
+    """One lock per chain id, so that two grants never take the same nonce."""
 
     async def give(self, shard: ShardBackend, chain_id: int, address: bytes) -> Grant:
-        """Sends `GRANT_WEI` to an address of a shard.
-
-        Raises:
-            RpcError: a rate limit, or the faucet's account is empty.
-            InvalidTransaction: the pool refuses the transfer.
-        """
+        """Send `GRANT_WEI` to `address`. Raise `RpcError` if rate-limited or out of funds, `InvalidTransaction` if the pool rejects it."""
         self._count(address)
         try:
             async with self._locks.setdefault(chain_id, trio.Lock()):
                 return await self._send(shard, chain_id, address)
         except Exception:
-            # Not of one whose asker has gone: it may have been given all the same.
+            # A cancelled request stays counted, because its transfer may have been sent.
             self._forget(address)
             raise
 
@@ -78,7 +73,7 @@ class Faucet:
             try:
                 return Grant(await shard.submit(_signed(chain_id, nonce, tip, price, gas, address)), nonce)
             except InvalidTransaction as error:
-                # Somebody else sends from the same account; its key is public.
+                # The faucet's key is public, so someone else may have used this nonce.
                 if error.reason not in _NONCE_TAKEN or left == 0:
                     raise
         raise AssertionError("the last try returns or raises")
@@ -89,7 +84,9 @@ class Faucet:
             self._given.popleft()
         if len(self._given) >= FAUCET_GRANTS_MAX:
             self.observe.limit_hit("faucet_grants_max")
-            raise RpcError(BUSY, f"busy: the faucet sends {FAUCET_GRANTS_MAX} times in {FAUCET_WINDOW_SECONDS:g} s, try again later")
+            raise RpcError(
+                BUSY, f"busy: the faucet sends at most {FAUCET_GRANTS_MAX} times in {FAUCET_WINDOW_SECONDS:g} s, try again later"
+            )
         if sum(given == address for _, given in self._given) >= FAUCET_GRANTS_PER_ADDRESS_MAX:
             self.observe.limit_hit("faucet_grants_per_address_max")
             limit = f"{FAUCET_GRANTS_PER_ADDRESS_MAX} times in {FAUCET_WINDOW_SECONDS:g} s"
@@ -97,7 +94,7 @@ class Faucet:
         self._given.append((now, address))
 
     def _forget(self, address: bytes) -> None:
-        """What was not given does not count."""
+        """Remove the latest grant to `address` from the rate limit, because it failed."""
         for i in reversed(range(len(self._given))):
             if self._given[i][1] == address:
                 del self._given[i]
@@ -105,7 +102,7 @@ class Faucet:
 
 
 async def _stuck(shard: ShardBackend, base_fee: int) -> Transaction | None:
-    """The account's first pooled transaction whose fee is too low for the next block, so that it keeps out all behind it."""
+    """Return the faucet's first pooled transaction whose fee cap is below `base_fee`. It blocks all later ones."""
     waiting = shard.pool_content(_ADDRESS).pending.get(_ADDRESS, {})
     for i, nonce in enumerate(sorted(waiting)):
         if i % ITEMS_PER_TURN == ITEMS_PER_TURN - 1:
@@ -117,12 +114,12 @@ async def _stuck(shard: ShardBackend, base_fee: int) -> Transaction | None:
 
 
 def _raised(fee: int) -> int:
-    """What the pool asks of a replacement."""
+    """Return the fee that a transaction needs to replace a pooled one that offers `fee`."""
     return fee * (100 + PoolLimits().price_bump_percent) // 100 + 1
 
 
 def _signed(chain_id: int, nonce: int, tip: int, price: int, gas: int, to: bytes) -> bytes:
-    """A transfer of `GRANT_WEI` signed by the faucet's account (EIP-1559)."""
+    """Return an EIP-1559 transfer of `GRANT_WEI`, signed by the faucet's account."""
     numbers = (chain_id, nonce, tip, price, gas)
     fields = b"".join(encode_number(number) for number in numbers)
     fields += encode_text(to) + encode_number(GRANT_WEI) + encode_text(b"") + encode_list(b"")

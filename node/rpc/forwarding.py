@@ -1,7 +1,6 @@
-"""Calls that a peer answers: all of a shard for which this node does not answer, and of the others those for blocks older than its history.
+"""Forwards calls to peers: all calls for a shard that this node does not serve, and calls for blocks older than its history.
 
-Passed on are methods like all others. So ids, batches, limits and errors are handled where they always are; only result or error come from
-elsewhere.
+A forwarded method is an ordinary `Method`. The dispatcher still handles ids, batches and limits; only the outcome comes from a peer.
 """
 
 from __future__ import annotations
@@ -20,17 +19,17 @@ from node.rpc.remote_shards import RemoteShards
 from primitives.errors import ExecutorLost, InvalidQuery
 
 _SHARD_SPECIFIC = frozenset({"shard_getAccountsPage"})
-"""Methods of every address that ask the shard of theirs."""
+"""Methods that every endpoint lists, but that read the endpoint's own shard."""
 _FOR_PEERS = frozenset({"beacon_getDelegations", "shard_getCrossShardTransaction", "shard_getReceiptProof"})
-"""Methods of every address that a peer is answered too, from what is here."""
+"""Network-wide methods that peers may also call. They are served from local data only."""
 LOCAL_ONLY = frozenset({"eth_chainId", *filters.METHODS, *subscriptions.SHARD, *controls.METHODS}) | (
     frozenset(EVERYWHERE) - _SHARD_SPECIFIC
 )
-"""Answered, or refused, where they are asked: what every node knows, and what lives with a connection or in one node."""
+"""Methods that are never forwarded: any node can serve them, or their state belongs to one connection or node."""
 
 
 def with_forwarding(methods: Mapping[str, Method]) -> dict[str, Method]:
-    """The methods of a shard's address: answered here, or by a peer where this node does not answer for the shard."""
+    """Wrap a shard's methods so that they are forwarded to a peer when this node cannot serve them."""
     return {name: method if name in LOCAL_ONLY else _local_or_forwarded(name, method) for name, method in methods.items()}
 
 
@@ -57,7 +56,7 @@ def _forwarded(name: str, method: Method) -> Method:
 
 
 def _local_or_forwarded(name: str, method: Method) -> Method:
-    """Peers answer what is older than the history here, and everything where this node does not answer for the shard."""
+    """Wrap a method to run locally, or at a peer if this node does not serve the shard or lacks the history."""
     forwarded = _forwarded(name, method)
 
     async def one(context: Context, arguments: list[object]) -> object:
@@ -80,7 +79,7 @@ def _local_or_forwarded(name: str, method: Method) -> Method:
 
 
 async def _one_by_one(method: Method, context: Context, calls: list[list[object]]) -> list[object]:
-    """What came of each call. After the time of a batch no further one is begun."""
+    """Run calls in sequence and return each result or error. Calls not started before the batch timeout get an error."""
     deadline = trio.current_time() + BATCH_TIMEOUT_SECONDS
     outcomes: list[object] = []
     for arguments in calls:
@@ -94,7 +93,7 @@ def _is_remote(context: Context) -> bool:
 
 
 def _many(method: Method, one: Handler) -> ManyHandler | None:
-    """Calls at once, and those by themselves that concern what is not here."""
+    """Wrap a method's batch handler so that calls whose data is missing locally are retried singly with `one`."""
     at_once = method.many
     if at_once is None:
         return None
@@ -129,7 +128,7 @@ PEER_METHODS: dict[str, Method] = (
     | {name: _for_peers(method) for name, method in SHARD.items() if name not in LOCAL_ONLY}
     | {name: SHARD[name] for name in _FOR_PEERS}
 )
-"""What is answered to peers that pass calls on; none of it is passed on again."""
+"""The methods that peers may forward to this node. These calls are never forwarded again."""
 
 
 def _remote(context: Context) -> RemoteShards:
@@ -139,7 +138,7 @@ def _remote(context: Context) -> RemoteShards:
 
 
 def trimmed(arguments: Sequence[object]) -> list[object]:
-    """Arguments without the None that pads them."""
+    """Return the arguments without their trailing None padding."""
     end = len(arguments)
     while end and arguments[end - 1] is None:
         end -= 1

@@ -1,7 +1,7 @@
-"""Shards whose history here does not begin at genesis: peers are asked for what is older.
+"""Fetches data from peers when it is older than a shard's local history.
 
-A peer that lacks it too says so with `PRUNED`, and the next one is asked. A lookup that found nothing has `NOTHING` as data then, and as
-message that of its error, or none if it answers null.
+A peer that also lacks the data responds with `PRUNED`, and the next peer is tried. If its lookup simply found nothing, the error's data is
+`NOTHING` and its message is that of the original error, or empty for a null result.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ _HASH = re.compile(r"0x[0-9a-fA-F]{64}", re.ASCII)
 
 
 async def outcome_of(work: Coroutine[Any, Any, object]) -> object:
-    """The result of a call, or the error that it ends with, other than a bug."""
+    """Await a handler and return its result, or the expected exception that it raised. Other exceptions propagate."""
     try:
         return await work
     except (InvalidQuery, InvalidTransaction, RpcError, Unavailable) as error:
@@ -30,14 +30,14 @@ async def outcome_of(work: Coroutine[Any, Any, object]) -> object:
 
 
 def unwrap(outcome: object) -> object:
-    """The result; raises the error."""
+    """Return `outcome`, or raise it if it is an exception."""
     if isinstance(outcome, Exception):
         raise outcome
     return outcome
 
 
 async def is_older(context: Context, arguments: list[object], outcome: object) -> bool:
-    """Whether a call that this node has answered may concern what is older than its history."""
+    """Return True if a call's local outcome suggests that it refers to data older than the local history."""
     if isinstance(outcome, InvalidQuery) and outcome.reason is QueryReason.HISTORY_BEGINS:
         return True
     return _is_nothing(outcome) and await _may_be_older(context.shard(), arguments)
@@ -50,7 +50,7 @@ def _is_nothing(outcome: object) -> bool:
 
 
 async def _may_be_older(shard: ShardBackend, arguments: list[object]) -> bool:
-    """Whether a lookup by hash that found nothing here can find something elsewhere; not a transaction that waits in the pool."""
+    """Return True if a failed lookup by hash could succeed at a peer with a longer history. False for a pooled transaction."""
     hashes = list(_hashes(arguments))
     for wanted in hashes:
         if await shard.pooled_transaction(wanted) is not None:
@@ -66,12 +66,12 @@ def _hashes(arguments: list[object]) -> Iterator[bytes]:
 
 
 async def has_pruned_history(shard: ShardBackend) -> bool:
-    """Whether the shard's history here begins after genesis."""
+    """Return True if the shard's local history starts after genesis."""
     return await _is_pruned(shard, 1)
 
 
 async def first_block(shard: ShardBackend) -> int:
-    """Height from which on the shard's blocks are here; 0 for all."""
+    """Return the height of the shard's oldest locally stored block, or 0 if the history is complete."""
     if not await has_pruned_history(shard):
         return 0
     pruned, stored = 1, shard.heads().latest.number + 1
@@ -95,7 +95,7 @@ async def _is_pruned(shard: ShardBackend, number: int) -> bool:
 
 
 async def fetch_older(peers: RemoteShards, shard: int, name: str, arguments: list[object], own: object) -> object:
-    """The outcome of a call at a peer whose history is longer; `own`, that of this node, where none has one."""
+    """Return the outcome of a call at a peer with a longer history, or the local outcome `own` if there is no such peer."""
     try:
         (response,) = await peers.call(shard, name, [arguments])
     except Unhosted:
@@ -104,14 +104,14 @@ async def fetch_older(peers: RemoteShards, shard: int, name: str, arguments: lis
 
 
 def for_peer(outcome: object) -> object:
-    """What a peer is told of a lookup that found nothing here, where an older block may hold it."""
+    """Convert a "not found" outcome to a `PRUNED` error, so that the calling node tries a peer with a longer history."""
     if not _is_nothing(outcome):
         return outcome
     return RpcError(PRUNED, "" if outcome is None else str(outcome), NOTHING)
 
 
 def for_client(outcome: object) -> object:
-    """What a user is told of what a peer has answered."""
+    """Convert a peer's outcome for the client: a `PRUNED` error that stands for "not found" becomes null or `NotFound` again."""
     if isinstance(outcome, RpcError) and (outcome.code, outcome.data) == (PRUNED, NOTHING):
         return NotFound(outcome.message) if outcome.message else None
     return outcome

@@ -1,4 +1,4 @@
-"""Moves of contracts as the Movers of both shards tell of them, and how a contract's address follows from its creator's."""
+"""Reads contract moves from the Mover contracts, and works out how a contract's address was derived from its creator's."""
 
 from __future__ import annotations
 
@@ -23,29 +23,29 @@ from shard.views import LogFilter, LogView
 
 DERIVATION_STEPS_MAX = 4
 NONCES_TRIED_MAX = 16_384
-"""Of a creator, while its creation of a contract is looked for."""
+"""Number of a creator's nonces that are tried to find the one that gave a contract its address."""
 DELEGATION = bytes.fromhex("ef0100")
-"""How the code of an account begins that somebody has the key of (EIP-7702)."""
+"""Code prefix of a key-controlled account that delegates to a contract (EIP-7702)."""
 
 
 @dataclass(frozen=True, slots=True)
 class Record:
-    """A move as one shard knows it."""
+    """One shard's record of a contract move."""
 
     stage: Stage
     shard: int
-    """The other one."""
+    """The other shard of the move: the target in the source's record, and the source in the target's."""
     due: int
     sender: bytes
-    """Zero on the target."""
+    """The account that requested the move. The zero address in the target shard's record."""
     group: tuple[bytes, ...]
     assets: tuple[bytes, ...]
     balances: tuple[tuple[bytes, bytes, int], ...]
-    """Contract, token and amount that must be here before the group opens."""
+    """The (contract, token, amount) balances that must arrive before the moved contracts can open."""
 
     @property
     def is_source(self) -> bool:
-        """Whether the move was requested on this shard."""
+        """True if the move was requested on this shard."""
         return self.sender != bytes(20)
 
 
@@ -56,11 +56,7 @@ def _record_type() -> str:
 
 
 async def read_record(context: Context, shard: int, move_id: bytes) -> Record | None:
-    """What a shard knows of a move; None if nothing.
-
-    Raises:
-        RpcError: nobody answers for the shard.
-    """
+    """Return a shard's record of a move, or None if it has none. Raise `RpcError` if no node responds for the shard."""
     response = await view(context, shard, MOVER, MOVER_CONTRACT.encode_call("moveOf", move_id))
     if not response:
         return None
@@ -84,20 +80,12 @@ def _bytes(address: str) -> bytes:
 
 
 async def read_events(context: Context, shard: int, move_id: bytes) -> tuple[LogView, ...]:
-    """What the Mover of a shard has logged of a move."""
+    """Return the events that a shard's Mover contract logged for a move."""
     return await read(context, shard, Logs(LogFilter("earliest", "latest", addresses=(MOVER,), topics=(None, (move_id,)))))
 
 
 async def find_derivation(context: Context, shards: Sequence[int], contract: bytes) -> tuple[bytes, bytes] | None:
-    """The account that created a contract, and how its address follows from that account's. None: it is not found.
-
-    It is found for contracts that were made with CREATE, also by other contracts.
-
-    Args:
-        context: of the call.
-        shards: where the contract lives, or has lived.
-        contract: its address.
-    """
+    """Search `shards` for the account behind a chain of CREATEs that led to `contract`. Return it and the encoded steps, or None."""
     steps = b""
     for _ in range(DERIVATION_STEPS_MAX):
         found = await _find_creation(context, shards, contract)

@@ -1,4 +1,4 @@
-"""Bounds on the nesting of JSON and MessagePack, checked without recursion: decoders recurse in C, and the stack must not end first."""
+"""Depth checks for JSON and MessagePack that do not recurse. The decoders recurse in C, so deep input would overflow the stack."""
 
 from __future__ import annotations
 
@@ -7,9 +7,9 @@ import trio
 from primitives.json_depth import slice_depths
 
 SLICE_VALUES = 4096
-"""The same for MessagePack."""
+"""MessagePack values that are scanned before yielding to the event loop."""
 _LENGTH_BYTES = {first + i: 1 << i for first in (0xC4, 0xC7, 0xD9) for i in range(3)}
-"""By MessagePack marker (bin, ext, str): the size of the length that follows it."""
+"""Size of the length field that follows a MessagePack bin, ext or str marker."""
 _FIXED_BYTES = (
     {0xA0 + size: size for size in range(32)}  # fixstr
     | {0xC7: 1, 0xC8: 1, 0xC9: 1, 0xCA: 4, 0xCB: 8}  # type of an ext, float
@@ -17,15 +17,15 @@ _FIXED_BYTES = (
     | {0xD4 + i: 1 + (1 << i) for i in range(5)}  # fixext
     | {0xDC: 2, 0xDD: 4, 0xDE: 2, 0xDF: 4}  # count of an array or map
 )
-"""By MessagePack marker: the other bytes before the next marker."""
+"""Number of bytes that follow a MessagePack marker, apart from a length field and its payload."""
 _CHILDREN = {0x90 + count: count for count in range(16)} | {0x80 + count: 2 * count for count in range(16)}
-"""By marker of a short array or map: the values in it."""
+"""Number of values in a MessagePack fixarray or fixmap, by marker."""
 _CHILDREN_PER_ENTRY = {0xDC: 1, 0xDD: 1, 0xDE: 2, 0xDF: 2}
-"""By marker of a long array or map."""
+"""Number of values per entry of a MessagePack array (1) or map (2) that has a count field, by marker."""
 
 
 async def is_deeper(body: bytes, levels_max: int) -> bool:
-    """Whether arrays and objects nest deeper than `levels_max`, in a body that is JSON or up to where it is none."""
+    """Return True if JSON arrays and objects nest deeper than `levels_max`. In invalid JSON, this holds up to the first error."""
     if body.count(b"[") + body.count(b"{") <= levels_max:
         return False
     for deepest in slice_depths(body):
@@ -36,7 +36,7 @@ async def is_deeper(body: bytes, levels_max: int) -> bool:
 
 
 def has_more_values(packed: bytes, values_max: int) -> bool:
-    """Whether MessagePack has more than `values_max` values. Arrays and maps count too, so this bounds its depth."""
+    """Return True if MessagePack data has more than `values_max` values. Arrays and maps count too, so this also bounds its depth."""
     at = 0
     for _ in range(values_max):
         if at >= len(packed):
@@ -46,8 +46,8 @@ def has_more_values(packed: bytes, values_max: int) -> bool:
 
 
 async def is_packed_deeper(packed: bytes, levels_max: int) -> bool:
-    """Whether a MessagePack value lies within more than `levels_max` arrays and maps."""
-    at, seen, left = 0, 0, [1]  # values still to come, by level
+    """Return True if MessagePack arrays and maps nest deeper than `levels_max`."""
+    at, seen, left = 0, 0, [1]  # values remaining at each level
     while left and at < len(packed):
         marker, end = packed[at], _next_marker(packed, at)
         per_entry = _CHILDREN_PER_ENTRY.get(marker)

@@ -1,4 +1,4 @@
-"""The load of every shard of the network: from the executors that run here, and from peers for the others."""
+"""Collects every shard's load, from local executors or from peers, and checks proposed contract moves."""
 
 from __future__ import annotations
 
@@ -23,22 +23,22 @@ from shard.placement.warnings import OWNER, has_owner, warnings_of
 from shard.views import CallRequest
 
 PEER_TIMEOUT_SECONDS = 2.0
-"""For peers to answer. The load of a shard that takes longer is unknown."""
+"""Time to wait for a peer to report a shard's load. After that the peer's figure is left out."""
 YOUNG_BLOCKS = 256
-"""A node that has counted fewer blocks since its history began asks a peer."""
+"""If a shard's history is pruned and its local load covers fewer blocks than this, the load is fetched from a peer."""
 BEHIND_BLOCKS = 16
-"""Likewise one that has counted so many blocks less than the beacon chain records."""
+"""If a shard's local load lags its latest crosslink by more blocks than this, the load is fetched from a peer."""
 SHARED_MAX = 128
-"""Called contracts, the busiest first, that are looked for on all shards."""
+"""Number of the busiest contracts that are checked for having the same code on all shards."""
 OWNER_TIMEOUT_SECONDS = 0.05
-"""For a contract to name its owner."""
+"""Timeout for the call that reads a contract's owner."""
 OWNER_GAS = 100_000
 
 
 async def read_loads(context: Context) -> dict[int, ShardLoad]:
-    """What is known, by shard. Peers of an earlier release do not count, so their shards are missing.
+    """Return the load of each shard for which it is known. Peers of earlier releases do not measure load, so their shards are missing.
 
-    Peers also stand in for a shard that is catching up here, or whose history began here a short while ago.
+    A peer's figure is also used for a hosted shard that is catching up, or whose local history is short.
     """
     found: dict[int, ShardLoad] = {}
     recorded = context.backend.beacon_head().crosslinks
@@ -57,7 +57,7 @@ async def read_loads(context: Context) -> dict[int, ShardLoad]:
                     if is_well_formed(response, number, context.backend.genesis.parameters.shard_count):
                         found[number] = response
         except (RpcError, InvalidQuery, Unavailable):
-            # the shard is missing in the answer, which says so
+            # The response reports this shard as unknown.
             return
 
     async with trio.open_nursery() as nursery:
@@ -67,7 +67,7 @@ async def read_loads(context: Context) -> dict[int, ShardLoad]:
 
 
 async def shared_contracts(context: Context, loads: Mapping[int, ShardLoad]) -> set[bytes]:
-    """Addresses where all shards that run here have the same code, as those of the project's tokens."""
+    """Return the busy contracts that have the same code on all hosted shards, such as the project's tokens."""
     called: dict[bytes, int] = {}
     for load in loads.values():
         for edge in load.edges:
@@ -84,7 +84,7 @@ async def shared_contracts(context: Context, loads: Mapping[int, ShardLoad]) -> 
 
 
 async def has_left(context: Context, move: Move) -> bool:
-    """Whether a contract of a move is on its way already, or on another shard."""
+    """Return True if any contract of a proposed move is already moving or has moved."""
     for name in move.contracts:
         if decode_stub(await read_code(context, shard_of(name), address_of(name)) or b"") is not None:
             return True
@@ -92,7 +92,7 @@ async def has_left(context: Context, move: Move) -> bool:
 
 
 async def warnings_for(context: Context, move: Move, loads: Mapping[int, ShardLoad]) -> list[dict[str, object]]:
-    """What the contracts of a move would lose, each with its address."""
+    """Return warnings about what a proposed move would break, each with the contract's address."""
     found: list[dict[str, object]] = []
     group, parameters = set(move.contracts), context.backend.genesis.parameters
     senders = {

@@ -1,11 +1,11 @@
-"""How much clients that are not of this machine may ask: an allowance of calls for each connection, and one for each client.
+"""Rate limits for non-local clients: one token bucket per connection and one per client (docs/reference/json-rpc.md#rates).
 
-A request is let in while a whole call is left of both, and then costs what it turns out to be; the last one may overdraw, and the next
-waits until that is made good. So nothing is too large to be asked at all, and what is refused is refused before it is read. A client is
-an address, or a /64 of IPv6 (`node/rpc/transport/connection_limits.py`). Pure: time is an argument, in monotonic seconds.
+A request is admitted while both buckets hold a whole token, and is then charged its actual cost. It may overdraw them, and the next request
+must wait until they refill. So no request is too large to be admitted, and a rejection happens before the body is read. A client is an IP
+address, or a /64 of IPv6. This module does no I/O: time is an argument, in monotonic seconds.
 
-A refusal is HTTP 429, because libraries and wallets then wait and try again; they pass an error with status 200 on to the application. It
-costs no calls, or a client slightly over its rate would never get in again. Refusals have a rate of their own, because they cost time too.
+Rejections use HTTP 429, because libraries and wallets then retry; they pass an error with status 200 on to the application. A rejection
+costs no tokens, or a client slightly over its rate would never recover. Rejections take time too, so they have their own rate limit.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ from p2p.limits import Rate
 
 
 class TokenBucket:
-    """A token bucket that begins full."""
+    """A token bucket that starts full and may be overdrawn."""
 
     __slots__ = ("_at_seconds", "_left", "rate")
 
@@ -34,22 +34,22 @@ class TokenBucket:
         self._left, self._at_seconds = float(rate.burst), now_seconds
 
     def left(self, now_seconds: float) -> float:
-        """What is left of it, at most the burst; less than nothing where it is overdrawn."""
+        """Return the tokens in the bucket: at most the burst size, and negative if it is overdrawn."""
         if now_seconds > self._at_seconds:
             self._left = min(self.rate.burst, self._left + (now_seconds - self._at_seconds) * self.rate.per_second)
             self._at_seconds = now_seconds
         return self._left
 
     def spend(self, cost: float, now_seconds: float) -> None:
-        """Takes `cost`, be it there or not; never so much that more than `OVERDRAFT_BURSTS_MAX` bursts are missing."""
+        """Remove `cost` tokens, overdrawing the bucket if necessary, but by no more than `OVERDRAFT_BURSTS_MAX` bursts."""
         self._left = max(self._floor, self.left(now_seconds) - cost)
 
     def seconds_until(self, wanted: float, now_seconds: float) -> float:
-        """How long until so much is left, if nothing is taken meanwhile."""
+        """Return the seconds until the bucket holds `wanted` tokens, if none are spent meanwhile."""
         return max(0.0, (wanted - self.left(now_seconds)) / self.rate.per_second)
 
     def is_exhausted(self, now_seconds: float) -> bool:
-        """Whether all is missing that may be."""
+        """Return True if the bucket is overdrawn by the maximum amount."""
         return self.left(now_seconds) <= self._floor
 
     @property
@@ -59,35 +59,35 @@ class TokenBucket:
 
 @dataclass(frozen=True, slots=True)
 class Overrun:
-    """Why a request is not let in."""
+    """Describes the rate limit that rejected a request."""
 
     limit: str
-    """The name of the limit."""
+    """The limit's name, used as a metric label."""
     scope: str
     rate: Rate
     seconds: float
-    """Until a call is left."""
+    """Seconds until the next call is allowed."""
 
 
 @dataclass(slots=True)
 class ClientUsage:
-    """What somebody holds at the moment."""
+    """Server resources currently in use by one client, or by all clients together."""
 
     name: str = ""
-    """Whose it is: what stays when the connections are gone is held against it."""
+    """The client's address. It identifies the owner of resources that outlive a connection, such as filters."""
     requests: int = 0
     body_bytes: int = 0
-    """Received, of bodies that are not whole yet."""
+    """Bytes received of request bodies that are still incomplete."""
     response_bytes: int = 0
-    """Of answers that are being sent."""
+    """Bytes of responses that are being sent."""
     subscriptions: int = 0
     executions: int = 0
-    """What executes, searches or traces."""
+    """Number of running or queued calls that execute, search or trace."""
 
 
 @dataclass(frozen=True, slots=True)
 class Rates:
-    """What a port gives to those who are not of this machine."""
+    """The rate limits that a server applies to non-local clients."""
 
     connection_calls: Rate
     client_calls: Rate
@@ -96,12 +96,12 @@ class Rates:
 
 
 def rpc_rates() -> Rates:
-    """Those of JSON-RPC."""
+    """Return the rate limits of the JSON-RPC server."""
     return Rates(CONNECTION_CALLS_RATE, CLIENT_CALLS_RATE, CONNECTION_REFUSALS_RATE, CLIENT_REFUSALS_RATE)
 
 
 class Client:
-    """What all connections of one client share."""
+    """The token buckets and resource usage that all connections of one client share."""
 
     __slots__ = ("calls", "connections", "rates", "refusals", "usage")
 
@@ -113,25 +113,25 @@ class Client:
         self.usage = ClientUsage(name)
 
     def full_at_seconds(self, now_seconds: float) -> float:
-        """When it is as if nothing had ever been asked."""
+        """Return the time at which the client's buckets will be full again."""
         return now_seconds + max(each.seconds_until(each.rate.burst, now_seconds) for each in (self.calls, self.refusals))
 
 
 class ConnectionQuota:
-    """One connection of a client."""
+    """The rate limits of one connection: its own token buckets together with its client's."""
 
     def __init__(self, client: Client, now_seconds: float) -> None:
         self.usage = client.usage
-        """By all connections of the client."""
+        """Resources in use by all connections of this client."""
         own = TokenBucket(client.rates.connection_calls, now_seconds)
         self._calls = (("connection_calls_rate", "connection", own), ("client_calls_rate", "address", client.calls))
         refusals = TokenBucket(client.rates.connection_refusals, now_seconds)
         self._refusals = (("connection_refusals_rate", refusals), ("client_refusals_rate", client.refusals))
         self.flood_limit: str | None = None
-        """Once the connection is to be closed for going on: the name of the limit that says so."""
+        """Name of the limit that requires closing this connection for flooding, or None."""
 
     def take(self, cost: float, now_seconds: float) -> Overrun | None:
-        """Takes `cost` calls, or at most the burst of a connection; nothing where not one is left, and why."""
+        """Charge `cost` calls, capped at the connection's burst size. If less than one token is left, charge nothing and return why."""
         for limit, scope, bucket in self._calls:
             if bucket.left(now_seconds) < 1:
                 return Overrun(limit, scope, bucket.rate, bucket.seconds_until(1, now_seconds))
@@ -141,7 +141,7 @@ class ConnectionQuota:
         return None
 
     def spend(self, cost: float, now_seconds: float) -> bool:
-        """Takes what has come already and cannot be refused; False once so much is overdrawn that the connection is to be closed."""
+        """Charge for data that has already arrived. Return False if the overdraft is used up and the connection must be closed."""
         is_far = False
         for _, _, bucket in self._calls:
             bucket.spend(cost, now_seconds)
@@ -151,7 +151,7 @@ class ConnectionQuota:
         return not is_far
 
     def count_refusal(self, now_seconds: float, count: float = 1) -> None:
-        """A request was refused, with an answer that costs as much as `count` of them; of too many, `flooded` tells."""
+        """Record `count` rejected requests. Set `flood_limit` if there have been too many."""
         for limit, bucket in self._refusals:
             if bucket.left(now_seconds) < 1:
                 self.flood_limit = limit
@@ -159,21 +159,21 @@ class ConnectionQuota:
 
 
 class Clients:
-    """The clients that are connected, and those that are gone and have not got back all of their allowance."""
+    """Tracks connected clients, and disconnected ones until their token buckets have refilled."""
 
     def __init__(self, rates: Rates | None = None) -> None:
-        """`rates` are those of JSON-RPC unless given."""
+        """`rates` defaults to the limits of the JSON-RPC server."""
         self._rates = rates or rpc_rates()
         self._connected: dict[str, Client] = {}
         self._disconnected: dict[str, tuple[float, Client]] = {}
         self._by_fullness: list[tuple[float, str]] = []
-        """Those that are gone, with the moment when each has all of its allowance: that does not change while nobody takes of it."""
+        """Disconnected clients, sorted by the time at which their buckets are full. That time is fixed while they stay away."""
 
     def __len__(self) -> int:
         return len(self._connected) + len(self._disconnected)
 
     def enter(self, name: str, now_seconds: float) -> ConnectionQuota | None:
-        """A connection of the client, which costs it a call; None if it has gone on so long that this one is to be closed at once."""
+        """Register a new connection, at the cost of one call. Return its quota, or None if the client is flooding and it must be closed."""
         client = self._connected.get(name) or self._restore(name) or Client(name, self._rates, now_seconds)
         self._connected[name] = client
         client.connections += 1
@@ -183,7 +183,10 @@ class Clients:
         return ConnectionQuota(client, now_seconds)
 
     def leave(self, name: str, now_seconds: float) -> bool:
-        """One connection less, whatever `enter` said; False if the client nearest to a full allowance had to be forgotten for it."""
+        """Unregister a connection, also one that `enter` rejected.
+
+        Return False if a client had to be evicted before its buckets refilled.
+        """
         client = self._connected[name]
         client.connections -= 1
         if client.connections:

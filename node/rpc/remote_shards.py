@@ -1,7 +1,6 @@
-"""Peers that run the shards which this node does not: calls that are passed on to them, and questions of this node itself.
+"""Access to shards that peers host: forwarded JSON-RPC calls, and this node's own requests to a peer's executor.
 
-A question is a request to the shard's executor. It travels as MessagePack within JSON-RPC, in a method that only peers may call
-(node/rpc/methods/peer_requests.py).
+An executor request travels as MessagePack inside a JSON-RPC method that only peers may call (node/rpc/methods/peer_requests.py).
 """
 
 from __future__ import annotations
@@ -25,42 +24,32 @@ POOLED = "peer_pooledTransactions"
 PEER_REQUESTS: dict[str, type[Request[Any]]] = {
     kind.__name__: kind for kind in (Header, Block, BlockLogs, Logs, OutgoingIn, Receipt, Load, LeavingStorage, Creator)
 }
-"""Requests that peers may ask."""
+"""The executor requests that peers may send, by class name. These names are part of the wire format."""
 UNDECODABLE = (msgspec.MsgspecError, UnicodeDecodeError, RecursionError)
-"""Errors that a decoder raises for the bytes of a peer."""
+"""Exceptions that decoding malformed data from a peer can raise."""
 RESULT_LEVELS_MAX = 64
-"""Nesting of a peer's MessagePack. A deeper result is no answer."""
+"""Maximum depth of a peer's MessagePack result. A deeper result is treated as malformed."""
 _REASONS = {reason.code: reason for reason in QueryReason}
 _encode = msgspec.msgpack.Encoder().encode
 _decode_pooled = msgspec.msgpack.Decoder(tuple[PooledTransaction, ...]).decode
 
 
 class RemoteShards(Protocol):
-    """Nodes that host what this one does not."""
+    """Forwards JSON-RPC calls to peers that host a shard."""
 
     async def call(self, shard: int, name: str, calls: Sequence[Sequence[object]]) -> list[object]:
-        """A method of a shard with the arguments of one call or more, at a peer that hosts the shard.
+        """Call method `name` at a peer that hosts `shard`, once per argument list. Return each result as `msgspec.Raw`, or its `RpcError`.
 
-        Returns:
-            For each call, in order, its result as JSON (`msgspec.Raw`) or the RpcError it failed with.
-
-        Raises:
-            Unhosted: no peer hosts the shard, or none of those that do has answered.
-            RpcError: too much is being asked already.
+        Raise `Unhosted` if no such peer responds, and `RpcError` if too many forwarded calls are in flight.
         """
         ...
 
 
 async def request_remote(remote: RemoteShards, shard: int, request: Request[Result]) -> Result:
-    """Asks a peer's executor.
-
-    Raises:
-        InvalidQuery: the shard refuses the question.
-        RpcError: there is no answer.
-    """
+    """Run a request on a peer's executor. Raise `InvalidQuery` if the shard rejects it, and `RpcError` if no valid response arrives."""
     requests: list[Request[Any]] = [request]
     if isinstance(request, BlockLogs | OutgoingIn):
-        # which say nothing of a block that the peer does not have yet
+        # These return nothing for a block that the peer does not have yet, so check that it has the header.
         requests.append(Header(request.block_hash))
     responses = await remote.call(shard, ASK, [(type(one).__name__, _encode(one)) for one in requests])
     try:
@@ -74,17 +63,13 @@ async def request_remote(remote: RemoteShards, shard: int, request: Request[Resu
     except UNDECODABLE as error:
         raise _malformed(shard) from error
     if len(results) > 1 and results[1] is None:
-        raise RpcError(BUSY, f"busy: the peer that was asked for shard {shard} does not have the block yet, try again")
+        raise RpcError(BUSY, f"busy: the peer for shard {shard} does not have the block yet, try again")
     result: Result = results[0]
     return result
 
 
 async def fetch_pooled(remote: RemoteShards, shard: int, age_ms: int) -> tuple[PooledTransaction, ...]:
-    """Transactions that a peer's pool took within the last `age_ms`, the oldest first.
-
-    Raises:
-        RpcError: there is no answer.
-    """
+    """Return the transactions that entered a peer's pool in the last `age_ms`, oldest first. Raise `RpcError` if no peer responds."""
     (response,) = await remote.call(shard, POOLED, [(age_ms,)])
     try:
         return _decode_pooled(await _bytes(response))
@@ -93,7 +78,7 @@ async def fetch_pooled(remote: RemoteShards, shard: int, age_ms: int) -> tuple[P
 
 
 async def fetch_leaving(remote: RemoteShards, shard: int) -> tuple[Leaving, ...]:
-    """What a peer says of contracts that are about to leave a shard. Empty if nobody answers."""
+    """Return the contracts that, according to a peer, are about to leave a shard. The result is empty if no peer responds."""
     try:
         return await request_remote(remote, shard, LeavingStorage())
     except (RpcError, InvalidQuery):
@@ -111,4 +96,4 @@ async def _bytes(response: object) -> bytes:
 
 
 def _malformed(shard: int) -> RpcError:
-    return RpcError(BUSY, f"busy: a peer that was asked for shard {shard} sent no valid answer, try again")
+    return RpcError(BUSY, f"busy: a peer for shard {shard} sent an invalid response, try again")

@@ -1,7 +1,4 @@
-"""Blocks, transactions, receipts and logs as JSON-RPC objects.
-
-Source: the Ethereum execution API specification; docs/reference/json-rpc.md for deliveries of cross-shard receipts.
-"""
+"""Renders blocks, transactions, receipts and logs as in the Ethereum execution API (docs/reference/json-rpc.md#delivered-messages)."""
 
 from __future__ import annotations
 
@@ -26,31 +23,28 @@ _RECEIPT_ABI = ("uint256", "uint32", "uint64", "uint8", "address", "address", "u
 _CREDIT_GAS = 21_000
 _RELEASED_TYPE = VERSIONS[1].receipt_type
 _NO_SIGNATURE = (1, 1)
-"""r and s of a delivery that looks like a legacy transaction: clients refuse 0, and no signature is valid with these."""
+"""Placeholder r and s for a delivery shown as a legacy transaction. Clients reject 0, and these are never a valid signature."""
 DEPOSIT_NONCE_BASE = 2**52
-"""Added to the position of a rollup's deposit to give its `nonce`. No account gets that far, and JavaScript still reads it exactly.
+"""Offset added to a rollup deposit's index to form its `nonce`. No account gets that far, and JavaScript still reads it exactly.
 
-Clients take a transaction with the same `from` and `nonce` as their own for its replacement.
+Without it, a client could mistake a deposit for a replacement of its own transaction with the same `from` and `nonce`.
 """
 _encode = msgspec.json.Encoder().encode
 
 
 def transaction_type(raw: bytes) -> int:
-    """The EIP-2718 type of an encoded transaction."""
+    """Return the EIP-2718 type of an encoded transaction."""
     return raw[0] if raw[0] < 0xC0 else 0
 
 
 def shown_type(raw: bytes) -> int:
-    """The type that JSON-RPC names.
-
-    Of a delivery it is 0 from version 2 of the rules on, because many clients cannot read a block with a type that they do not know.
-    """
+    """Return the transaction type to report. From rules version 2 on, deliveries show as 0, because many clients fail on unknown types."""
     kind = transaction_type(raw)
     return 0 if kind in RECEIPT_TYPES and kind != _RELEASED_TYPE else kind
 
 
 def render_transaction(view: TransactionView, nonce_base: int = 0) -> Json:
-    """A transaction of a block. `nonce_base` is added to the nonce of a delivery."""
+    """Render a transaction that is in a block. `nonce_base` is added to the nonce of a delivered message."""
     place: Json = {
         "blockHash": data(view.block_hash),
         "blockNumber": hex(view.block_number),
@@ -67,7 +61,7 @@ def render_transaction(view: TransactionView, nonce_base: int = 0) -> Json:
 
 
 def render_pooled(pooled: PooledTransaction) -> Json:
-    """A transaction that is in no block yet."""
+    """Render a pool transaction, with null block fields."""
     transaction = read_transaction(pooled.raw)
     place: Json = {
         "blockHash": None, "blockNumber": None, "blockTimestamp": None, "transactionIndex": None,
@@ -112,7 +106,7 @@ def _signed(transaction: Transaction, price: int) -> Json:
 
 
 def _delivered(view: TransactionView, base_fee: int, nonce_base: int) -> Json:
-    """A cross-shard receipt's delivery: no signature, but every field that clients read (PROTOCOL 6)."""
+    """Render a delivered message as a transaction. It has no real signature, but every field that clients read."""
     chain_id, source, nonce, kind, _, to, amount, gas, fee, _, calldata = abi_decode(_RECEIPT_ABI, view.raw[1:])
     is_credit = kind == ReceiptKind.CREDIT
     v, r, s = (0, 0, 0) if view.raw[0] == _RELEASED_TYPE else (REPLAY_PROTECTED_V + 2 * chain_id, *_NO_SIGNATURE)
@@ -135,7 +129,7 @@ def _delivered(view: TransactionView, base_fee: int, nonce_base: int) -> Json:
 
 
 def render_log(log: LogView) -> Json:
-    """One log of a block."""
+    """Render one log as a JSON object."""
     return {
         "address": data(log.address),
         "topics": [data(topic) for topic in log.topics],
@@ -151,7 +145,7 @@ def render_log(log: LogView) -> Json:
 
 
 async def render_logs(logs: Sequence[LogView]) -> msgspec.Raw:
-    """Logs in order, as JSON: written out part by part, because what is left for the end is one stretch without a turn of the loop."""
+    """Render logs as an encoded JSON array. Encoding is done in parts, because doing it all at the end would block the event loop."""
     parts: list[bytes] = []
     size = 0
     for i, log in enumerate(logs, 1):
@@ -164,7 +158,7 @@ async def render_logs(logs: Sequence[LogView]) -> msgspec.Raw:
 
 
 async def render_receipt(view: ReceiptView) -> Json:
-    """What the EVM left for a transaction."""
+    """Render a transaction receipt as a JSON object."""
     transaction = view.transaction
     return {
         "type": hex(shown_type(transaction.raw)),
@@ -185,7 +179,7 @@ async def render_receipt(view: ReceiptView) -> Json:
 
 
 async def render_receipts(views: Sequence[ReceiptView]) -> list[Json]:
-    """What the EVM left for each transaction of a block."""
+    """Render a block's transaction receipts, yielding to the event loop regularly."""
     receipts = []
     for i, view in enumerate(views, 1):
         receipts.append(await render_receipt(view))
@@ -195,7 +189,7 @@ async def render_receipts(views: Sequence[ReceiptView]) -> list[Json]:
 
 
 def render_header(block_hash: bytes, header: ShardHeader) -> Json:
-    """The fields of a header."""
+    """Render a block header as a JSON object."""
     return {
         "hash": data(block_hash),
         "number": hex(header.number),
@@ -223,7 +217,7 @@ def render_header(block_hash: bytes, header: ShardHeader) -> Json:
 
 
 async def render_block(view: BlockView, full: bool, nonce_base: int = 0) -> Json:
-    """A block with the hashes of its transactions, or with the transactions themselves."""
+    """Render a block with its transaction hashes, or with whole transactions if `full`."""
     header = ShardHeader.decode(view.header)
     transactions: list[object] = []
     for start in range(0, len(view.transactions), ITEMS_PER_TURN):

@@ -1,4 +1,4 @@
-"""Income of contracts in an epoch: their `Paid` events, added up over all shards (shard/contracts/kit/purse.vy)."""
+"""Sums contracts' `Paid` events over all shards to give their income in an epoch (shard/contracts/kit/purse.vy)."""
 
 from __future__ import annotations
 
@@ -18,31 +18,31 @@ from shard.views import LogFilter, LogView
 
 PAID = keccak256(b"Paid(bytes32,address,address,address,uint256)")
 STREAMS_MAX = 256
-"""Entries of one answer: those with the most payments."""
+"""Maximum revenue streams per response. Those with the most payments are listed."""
 _PAID_TOPICS, _PAID_BYTES = 4, 64
 
 
 @dataclass(slots=True)
 class Income:
-    """What one contract took in as one stream, in one kind of money."""
+    """One contract's income from one revenue stream in one token."""
 
     payments: int = 0
     amount: int = 0
 
 
 Key = tuple[bytes, bytes, bytes]
-"""Contract, stream and token."""
+"""Identifies an income: contract address, stream id and token address."""
 
 
 def epoch_times(context: Context, epoch: int) -> tuple[int, int | None] | None:
-    """Seconds since 1970 when an epoch began, and when the next one did if it has; None for an epoch that is still to come."""
+    """Return an epoch's start and end as Unix times. The end is None for the current epoch; the result is None for a future one."""
     length, beacon = context.backend.genesis.parameters.epoch_length, context.backend.beacon
     first, after = beacon.block(epoch * length + 1 if epoch else 0), beacon.block((epoch + 1) * length + 1)
     return None if first is None else (first.block.timestamp, None if after is None else after.block.timestamp)
 
 
 async def read_incomes(context: Context, epoch: int, stream: bytes | None) -> tuple[dict[Key, Income], list[int]]:
-    """Incomes in final blocks of an epoch, and the shards that nobody answers for. A block belongs to the epoch of its timestamp."""
+    """Return the incomes in an epoch's final blocks, and the shards that could not be read. Blocks are assigned to epochs by timestamp."""
     found: dict[Key, Income] = {}
     missing: list[int] = []
     times = epoch_times(context, epoch)
@@ -54,7 +54,7 @@ async def read_incomes(context: Context, epoch: int, stream: bytes | None) -> tu
             end = last + 1 if times[1] is None else await _first_since(context, number, times[1], last)
             _add(found, await _read(context, number, start, end - 1, stream) if start < end else ())
         except (RpcError, InvalidQuery, Unavailable):
-            # the answer names the shard
+            # The response lists this shard as missing.
             missing.append(number)
     return found, missing
 
@@ -74,7 +74,7 @@ async def _request(context: Context, number: int, request: ClientRequest[Result]
 
 
 async def _first_since(context: Context, number: int, time: int, last: int) -> int:
-    """The first of the blocks 1 .. `last` that is not older; `last` + 1 if there is none."""
+    """Return the first block in 1..`last` whose timestamp is at least `time`, or `last` + 1 if there is none."""
     below, found = 0, last + 1
     while found - below > 1:
         middle = (below + found) // 2
@@ -87,7 +87,7 @@ async def _first_since(context: Context, number: int, time: int, last: int) -> i
 
 
 async def _read(context: Context, number: int, first: int, last: int, stream: bytes | None) -> tuple[LogView, ...]:
-    """Payments in a range of blocks, which is asked for in parts where it has too many."""
+    """Return the `Paid` logs in a block range, splitting the range if it has too many for one query."""
     try:
         return await _request(context, number, Logs(LogFilter(first, last, topics=((PAID,), None if stream is None else (stream,)))))
     except InvalidQuery as error:
@@ -99,7 +99,7 @@ async def _read(context: Context, number: int, first: int, last: int, stream: by
 
 def _add(found: dict[Key, Income], logs: Iterable[LogView]) -> None:
     for log in logs:
-        # anybody can log what looks like a payment and is none
+        # Any contract can emit a malformed event with this signature.
         if len(log.topics) == _PAID_TOPICS and len(log.data) == _PAID_BYTES:
             income = found.setdefault((log.address, log.topics[1], log.data[12:32]), Income())
             income.payments += 1

@@ -1,4 +1,4 @@
-"""Reads of any shard, whether it runs here or at a peer."""
+"""Reads from any shard, whether this node or a peer hosts it."""
 
 from __future__ import annotations
 
@@ -17,34 +17,26 @@ VIEW_GAS = 1_000_000
 
 
 async def read(context: Context, shard: int, request: ClientRead[Result] | ClientCall[Result]) -> Result:
-    """What a shard's executor answers. Only the types in `node.rpc.remote_shards.QUESTIONS` can be asked.
-
-    Raises:
-        RpcError: nobody answers, or the question is refused.
-    """
+    """Run a request on a shard's executor; a peer accepts only `PEER_REQUESTS`. Raise `RpcError` if it is rejected or no node responds."""
     here = context.backend.shard(shard)
     try:
         if here is not None:
             return await here.request(request)
         if context.remote is None:
-            raise RpcError(SERVER, f"shard {shard} does not run here, and this node has no peers to ask")
+            raise RpcError(SERVER, f"shard {shard} is not hosted by this node, which has no peers to forward to: use a node that hosts it")
         return await request_remote(context.remote, shard, request)
     except InvalidQuery as error:
         raise query_error(error) from error
 
 
 async def view(context: Context, shard: int, to: bytes, call: bytes) -> bytes | None:
-    """What a function of a contract returns. None: it reverts.
-
-    Raises:
-        RpcError: nobody answers.
-    """
+    """Call a contract's view function and return its output, or None if it reverts. Raise `RpcError` if no node responds."""
     here = context.backend.shard(shard)
     if here is not None:
         outcome = await here.request(Call("latest", CallRequest(bytes(20), to, VIEW_GAS, b"", b"", call)))
         return outcome.output if outcome.success else None
     if context.remote is None:
-        raise RpcError(SERVER, f"shard {shard} does not run here, and this node has no peers to ask")
+        raise RpcError(SERVER, f"shard {shard} is not hosted by this node, which has no peers to forward to: use a node that hosts it")
     (response,) = await context.remote.call(shard, "eth_call", [({"to": data(to), "data": data(call)}, "latest")])
     if isinstance(response, RpcError):
         if response.code == REVERTED:

@@ -1,4 +1,4 @@
-"""beacon: the coordinator's blocks, validators, committees, crosslinks and evidence; the same at every address."""
+"""The beacon_* methods for blocks, validators, committees, crosslinks and evidence. Every endpoint serves them."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ Json = dict[str, object]
 
 
 def ref(block: BlockRef) -> Json:
-    """A block by number and hash."""
+    """Return a block's number and hash as a JSON object."""
     return {"number": hex(block.number), "hash": data(block.hash)}
 
 
@@ -150,7 +150,7 @@ async def get_committees(context: Context, arguments: list[object]) -> object:
 
 
 def _count(count: object, at: int) -> int:
-    """How many beacon blocks a query looks at."""
+    """Parse argument `at`, the number of beacon blocks to scan, and apply its default and limit."""
     wanted = BEACON_BLOCKS_DEFAULT if count is None else parse_quantity(count, f"argument {at}", 32)
     if not 1 <= wanted <= BEACON_BLOCKS_MAX:
         raise invalid_params(f"invalid argument {at}: a number of beacon blocks, 1 to {BEACON_BLOCKS_MAX}")
@@ -158,7 +158,7 @@ def _count(count: object, at: int) -> int:
 
 
 def _range(context: Context, first: object, count: object, at: int) -> range:
-    """Heights a query looks at: `count` from `first` on, or the newest `count`."""
+    """Return the beacon heights to scan: `count` blocks from `first`, or the newest `count` if `first` is None."""
     head, wanted = context.backend.beacon_head().block.number, _count(count, at + 1)
     start = max(0, head + 1 - wanted) if first is None else parse_quantity(first, f"argument {at}", 64)
     return range(start, min(start + wanted, head + 1))
@@ -181,7 +181,7 @@ def _shard(context: Context, argument: object) -> int:
 
 
 async def get_finality(context: Context, arguments: list[object]) -> object:
-    """beacon_getFinality: Newest final beacon block with all that a light client on another chain needs to check it."""
+    """beacon_getFinality: Newest final beacon block, with the data that a light client needs to verify it."""
     epoch = None if arguments[1] is None else parse_quantity(arguments[1], "argument 1", 64)
     found = await context.backend.finality(_shard(context, arguments[0]), epoch)
     if found is None:
@@ -211,13 +211,13 @@ async def get_crosslinks(context: Context, arguments: list[object]) -> object:
 
 
 def _slashings(context: Context, count: int) -> list[int]:
-    """The newest `count` heights whose block cut a validator's stake; no other block holds evidence."""
+    """Return the newest `count` heights at which a validator was slashed. No other block contains evidence."""
     heights = {validator.slashed_at for validator in context.backend.beacon.validators()} - {0}
     return sorted(heights)[-count:]
 
 
 async def get_evidence(context: Context, arguments: list[object]) -> object:
-    """beacon_getEvidence: Contradicting votes of slashed validators."""
+    """beacon_getEvidence: Conflicting votes of slashed validators."""
     found: list[Json] = []
     first, count = arguments
     async for view in _blocks(context, _slashings(context, _count(count, 1)) if first is None else _range(context, first, count, 0)):
@@ -227,14 +227,14 @@ async def get_evidence(context: Context, arguments: list[object]) -> object:
 
 
 async def get_parameters(context: Context, arguments: list[object]) -> object:
-    """beacon_getParameters: Parameters of the network from its genesis."""
+    """beacon_getParameters: Network parameters from genesis."""
     genesis = context.backend.genesis
     answer: Json = {"genesisRoot": data(genesis.root), "genesisTimestamp": hex(genesis.timestamp)}
     return answer | _shown(genesis.parameters.model_dump())
 
 
 def _shown(values: dict[str, Any]) -> Json:
-    """Parameters with their numbers as quantities, those within others too."""
+    """Return parameters as JSON, recursively, with camelCase keys and integers in hex."""
     return {
         to_camel(name): _shown(value) if isinstance(value, dict)
         else hex(value) if isinstance(value, int) and not isinstance(value, bool) else value

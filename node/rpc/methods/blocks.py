@@ -1,4 +1,4 @@
-"""eth: blocks and logs. What is unknown is null."""
+"""The eth_* methods for blocks and logs. An unknown block gives null."""
 
 from __future__ import annotations
 

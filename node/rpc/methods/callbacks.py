@@ -1,4 +1,4 @@
-"""The last step of a call with a callback, as shard_getCrossShardTransaction tells it."""
+"""Renders the `callback` field of shard_getCrossShardTransaction."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ Json = dict[str, object]
 
 
 def callback_of(receipt: OutgoingReceipt, delivery: Json | None, returned: Json | None) -> object:
-    """What became of the callback that a call asks for, or a result brings; None for any other receipt, and a result that tells nothing."""
+    """Return the callback status of a call with a callback, or of its result. Return None for other messages and undecodable results."""
     if receipt.kind == ReceiptKind.CALL_WITH_CALLBACK:
         awaited = {"gas": hex(callback_gas_in(receipt.data)), "callSucceeded": None, "returnData": None}
         return returned["callback"] if returned is not None else awaited | _ran(None)

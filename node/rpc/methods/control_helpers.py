@@ -1,4 +1,4 @@
-"""What all methods of a developer's controls share: the way to the controls, and the forms of numbers."""
+"""Helpers shared by the developer control methods: access to the controls, and lenient number parsing."""
 
 from __future__ import annotations
 
@@ -8,21 +8,21 @@ from node.rpc.errors import invalid_params
 from node.rpc.params.forms import kind_of, parse_quantity
 
 _DIGITS_MAX = 80
-"""Of a decimal number; the largest of 256 bits has 78, and what is cut off here is out of any range."""
+"""Maximum digits read from a decimal string. A 256-bit number has at most 78, so a truncated value is still out of range."""
 
 
 def controls_of(context: Context) -> ControlsBackend:
-    """The node's controls."""
+    """Return the node's developer controls."""
     return context.backend.controls
 
 
 def shard_of(context: Context) -> int | None:
-    """The shard of the address; None at the beacon chain's."""
+    """Return the endpoint's shard number, or None for the beacon chain's endpoint."""
     return None if context.chain == context.backend.genesis.parameters.beacon else context.chain
 
 
 def parse_number(value: object, where: str, bits: int = 64) -> int:
-    """A number as tools for development give it: JSON's, a quantity in hex, or decimal digits in quotes."""
+    """Parse a number as development tools send it: a JSON number, a hex quantity or a decimal string."""
     if isinstance(value, str) and value.isascii() and value.isdecimal():
         value = int(value[:_DIGITS_MAX])
     if isinstance(value, int) and not isinstance(value, bool):
@@ -35,10 +35,10 @@ def parse_number(value: object, where: str, bits: int = 64) -> int:
 
 
 def parse_optional(value: object, where: str, default: int) -> int:
-    """A number that may be left out."""
+    """Parse an optional number, returning `default` if it is absent."""
     return default if value is None else parse_number(value, where)
 
 
 def control_method(handler: Handler, required: int = 0, optional: int = 0) -> Method:
-    """A method that carries out an order."""
+    """Declare a method as a developer control, which bypasses the call gate."""
     return Method(handler, required, optional, is_control=True)

@@ -1,8 +1,4 @@
-"""dev: what a developer who has a network alone may do to it, and the names that other development networks have for it.
-
-On a network whose genesis says `devnet: false` none of these methods exists (`registry`); where several validators must agree they
-are refused with a sentence (docs/decisions/0015).
-"""
+"""Developer controls and their anvil and hardhat aliases. They need a single-node devnet (docs/decisions/0015-developer-controls.md)."""
 
 from __future__ import annotations
 
@@ -41,7 +37,7 @@ async def revert(context: Context, arguments: list[object]) -> object:
 
 
 async def jump_epoch(context: Context, arguments: list[object]) -> object:
-    """dev_jumpEpoch: Makes the remaining beacon blocks of the epoch and returns the new epoch."""
+    """dev_jumpEpoch: Produces the epoch's remaining beacon blocks and returns the new epoch."""
     return hex(await controls_of(context).jump_epoch())
 
 
@@ -57,7 +53,7 @@ async def set_balance(context: Context, arguments: list[object]) -> object:
 
 
 async def set_nonce(context: Context, arguments: list[object]) -> object:
-    """dev_setNonce: Sets the nonce of an account to the same or a higher one."""
+    """dev_setNonce: Sets the nonce of an account; it cannot decrease."""
     address, value = parse_address(arguments[0], "argument 0"), parse_number(arguments[1], "argument 1")
     return await _operate(context, Operation(OperationKind.NONCE, address, value))
 
@@ -76,21 +72,21 @@ async def set_storage_at(context: Context, arguments: list[object]) -> object:
 
 
 async def impersonate(context: Context, arguments: list[object]) -> object:
-    """dev_impersonateAccount: Accepts unsigned transactions of an account, also of a contract."""
+    """dev_impersonateAccount: Accepts unsigned transactions from an account or contract."""
     address = parse_address(arguments[0], "argument 0")
     controls_of(context).impersonated.add(address)
     return True
 
 
 async def stop_impersonating(context: Context, arguments: list[object]) -> object:
-    """dev_stopImpersonatingAccount: Refuses unsigned transactions of an account again."""
+    """dev_stopImpersonatingAccount: Stops accepting unsigned transactions from an account."""
     address = parse_address(arguments[0], "argument 0")
     controls_of(context).impersonated.remove(address)
     return True
 
 
 async def impersonate_everyone(context: Context, arguments: list[object]) -> object:
-    """dev_autoImpersonateAccount: Accepts unsigned transactions of all accounts, or stops that."""
+    """dev_autoImpersonateAccount: Turns impersonation of all accounts on or off."""
     wanted = parse_bool(arguments[0], "argument 0")
     controls_of(context).impersonated.everyone = wanted
     return True
@@ -103,7 +99,7 @@ async def send_transaction(context: Context, arguments: list[object]) -> object:
     request = parse_call(fields, "argument 0", context.chain_id, heads.next_base_fee)
     assert isinstance(fields, dict), "what was parsed is an object"
     if "from" not in fields:
-        raise invalid_params("invalid argument 0: a transaction names its sender in the field from")
+        raise invalid_params("invalid argument 0: the field from is required")
     controls.impersonated.require(request.sender)
     if request.authorizations:
         raise invalid_params("invalid argument 0, field authorizationList: sign such a transaction and use eth_sendRawTransaction")
@@ -135,7 +131,7 @@ async def send_transaction(context: Context, arguments: list[object]) -> object:
 
 
 _FIELDS = {"gasPrice": 256, "maxFeePerGas": 256, "maxPriorityFeePerGas": 256, "nonce": 64}
-"""Quantities of a transaction that a call object's request does not keep apart, and their bits."""
+"""Transaction fields that `parse_call` does not return separately, with their maximum bit lengths."""
 
 
 EVERYWHERE = {
@@ -146,7 +142,7 @@ EVERYWHERE = {
     "dev_setNextBlockTimestamp": control_method(set_next_timestamp, 1),
     **mining.EVERYWHERE,
 }
-"""At the beacon chain's address, too."""
+"""Developer controls that every endpoint serves, including the beacon chain's."""
 ALIASES = {
     "evm_snapshot": "dev_snapshot",
     "anvil_snapshot": "dev_snapshot",
@@ -162,7 +158,7 @@ ALIASES = {
     **mining.ALIASES,
     **state_dump.ALIASES,
 }
-"""Names that anvil and hardhat have for what means the same here."""
+"""Maps anvil and hardhat method names to their equivalents here."""
 _OF_BOTH = (
     "setBalance", "setNonce", "setCode", "setStorageAt", "impersonateAccount", "stopImpersonatingAccount",
 )  # fmt: skip
@@ -180,5 +176,5 @@ _OF_A_SHARD = {
     **state_dump.SHARD,
 }
 SHARD = _OF_A_SHARD | {alias: (EVERYWHERE | _OF_A_SHARD)[name] for alias, name in ALIASES.items()}
-"""At the address of a shard only."""
+"""Developer controls and aliases that only shard endpoints serve."""
 METHODS = EVERYWHERE | SHARD

@@ -1,4 +1,4 @@
-"""debug: what blocks and transactions are hashed from, as bytes. What is unknown is null."""
+"""The debug_getRaw* methods: encoded headers, blocks, receipts and transactions. An unknown item gives null."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""dev: what only a network for development has; elsewhere these methods do not exist."""
+"""The dev_faucet method, which exists only on development networks."""
 
 from __future__ import annotations
 

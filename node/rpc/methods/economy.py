@@ -1,4 +1,4 @@
-"""beacon: stakes, accounts of epochs, and decisions; the same at every address."""
+"""The beacon_* methods for staking, epoch accounts and proposals. Every endpoint serves them."""
 
 from __future__ import annotations
 
@@ -27,9 +27,9 @@ from shard.views import big
 
 Json = dict[str, object]
 EPOCHS_MAX = 1000
-"""Accounts in one answer."""
+"""Maximum epochs, or unbonding entries, in one response."""
 TICKETS_MAX = 32
-"""Of an account with one validator: the newest."""
+"""Maximum tickets read per account and validator, newest first."""
 _TERMS = ("shards", "inFlight", "stakes", "delegated", "queued", "unbonding", "unclaimed", "feePool", "treasury")
 _MASK96, _MASK128 = 2**96 - 1, 2**128 - 1
 
@@ -59,7 +59,7 @@ def _accounts(accounts: Accounts) -> Json:
 
 
 async def get_economy(context: Context, arguments: list[object]) -> object:
-    """beacon_getEconomy: Accounts of an epoch: what each term of the supply held, and the flows between them."""
+    """beacon_getEconomy: Accounts of an epoch: the balance of each supply term, and the flows between them."""
     state = _state(context)
     epoch = state.economy.accounts.epoch if arguments[0] is None else parse_quantity(arguments[0], "argument 0", 64)
     found = context.backend.beacon.accounts(epoch)
@@ -67,13 +67,13 @@ async def get_economy(context: Context, arguments: list[object]) -> object:
 
 
 async def get_history(context: Context, arguments: list[object]) -> object:
-    """beacon_getEconomyHistory: Accounts of epochs that are over."""
+    """beacon_getEconomyHistory: Accounts of past epochs."""
     current = _state(context).economy.accounts.epoch
     return [_accounts(accounts) for accounts in _past(context, current, arguments[0], arguments[1], 0)]
 
 
 def _past(context: Context, current: int, start: object, number: object, place: int) -> list[Accounts]:
-    """Accounts of epochs before the current one, as two arguments name them; `place` is that of the first."""
+    """Return the accounts of `number` past epochs from `start`. `place` is the index of the `start` argument, for error messages."""
     count = 10 if number is None else parse_quantity(number, f"argument {place + 1}", 32)
     if not 1 <= count <= EPOCHS_MAX:
         raise invalid_params(f"invalid argument {place + 1}: a number of epochs, 1 to {EPOCHS_MAX}")
@@ -83,7 +83,7 @@ def _past(context: Context, current: int, start: object, number: object, place: 
 
 
 async def get_rewards(context: Context, arguments: list[object]) -> object:
-    """beacon_getValidatorRewards: What a validator, its owner and its delegators earned in epochs that are over."""
+    """beacon_getValidatorRewards: Rewards of a validator's owner and delegators in past epochs."""
     validator, current = parse_quantity(arguments[0], "argument 0", 32), _state(context).economy.accounts.epoch
     found = []
     for accounts in _past(context, current, arguments[1], arguments[2], 1):
@@ -110,7 +110,7 @@ def _validator(index: int, v: Validator, state: StakedState) -> Json:
 
 
 async def get_stakes(context: Context, arguments: list[object]) -> object:
-    """beacon_getStakes: Validators with their stakes, commissions and votes, and what is unbonding."""
+    """beacon_getStakes: Validators with their stakes, commissions and votes, and unbonding stake."""
     state = _state(context)
     economy, rules = state.economy, context.backend.genesis.parameters.economy
     return {
@@ -159,21 +159,20 @@ async def _delegations(number: int, shard: ShardBackend, state: StakedState, acc
 
 
 def _of_shard(number: int, response: object) -> list[Json]:
-    """Those of one shard in the answer of a peer, which may run others too.
+    """Return one shard's delegations from a peer's response, which may cover other shards.
 
-    Raises:
-        RpcError: the peer refused, or its answer makes no sense.
+    Raise `RpcError` if it is an error or invalid.
     """
     if isinstance(response, RpcError):
         raise response
     try:
         return [one for one in msgspec.json.decode(bytes(response), type=list[Json]) if one.get("shard") == hex(number)]  # type: ignore[call-overload]
     except (msgspec.MsgspecError, TypeError) as error:
-        raise RpcError(BUSY, f"busy: the peer that was asked for shard {number} gave no answer that makes sense, try again") from error
+        raise RpcError(BUSY, f"busy: a peer sent an invalid response for shard {number}, try again") from error
 
 
 async def _tickets(shard: ShardBackend, order: int, validator: int, account: bytes) -> list[Json]:
-    """Those that are not settled, from the newest on (shard/contracts/staking.vy)."""
+    """Return an account's unsettled tickets with a validator, newest first (shard/contracts/staking.vy)."""
     found: list[Json] = []
     for _ in range(TICKETS_MAX):
         if not order:
@@ -191,7 +190,7 @@ async def _tickets(shard: ShardBackend, order: int, validator: int, account: byt
 
 
 async def _word(shard: ShardBackend, variable: str, *keys: int | bytes) -> int:
-    """A word of a mapping in the storage of Staking."""
+    """Read the value at `keys` from a mapping in the Staking contract's storage."""
     slot = STAKING_CONTRACT.slots[variable].to_bytes(32, "big")
     for key in keys:
         slot = keccak256(slot + (key.to_bytes(32, "big") if isinstance(key, int) else key.rjust(32, b"\0")))
@@ -200,7 +199,7 @@ async def _word(shard: ShardBackend, variable: str, *keys: int | bytes) -> int:
 
 
 async def get_operation(context: Context, arguments: list[object]) -> object:
-    """beacon_getStakingOperation: What became of a call of an owner, or of an instruction of a validator."""
+    """beacon_getStakingOperation: Outcome of an owner's call or a validator's instruction."""
     _state(context)
     answer = context.backend.beacon.answer(parse_hash(arguments[0], "argument 0"))
     if answer is None:
@@ -223,18 +222,18 @@ def _proposal(proposal: Proposal, ledger: Ledger) -> Json:
 
 
 async def get_proposals(context: Context, arguments: list[object]) -> object:
-    """beacon_getProposals: Proposals that validators vote on, or that have passed and will take effect."""
+    """beacon_getProposals: Proposals that are open, or passed but not yet in effect."""
     ledger = open_ledger(_state(context), context.backend.genesis.parameters)
     return [_proposal(proposal, ledger) for proposal in ledger.proposals]
 
 
 async def send_operation(context: Context, arguments: list[object]) -> object:
-    """beacon_sendOperation: Takes a signed instruction of a validator. Returns its id."""
+    """beacon_sendOperation: Submits a validator's signed instruction and returns its id."""
     _state(context)
     try:
         instruction = decode_operation(parse_data(arguments[0], "argument 0"))
     except InvalidEncoding as error:
-        raise invalid_params(f"invalid argument 0: no instruction of a validator ({error.message})") from error
+        raise invalid_params(f"invalid argument 0: not a validator instruction ({error.message})") from error
     if not isinstance(instruction, Instruction):
         raise invalid_params("invalid argument 0: only instructions of validators can be sent")
     try:
@@ -245,7 +244,7 @@ async def send_operation(context: Context, arguments: list[object]) -> object:
 
 
 async def send_evidence(context: Context, arguments: list[object]) -> object:
-    """beacon_sendEvidence: Takes two contradicting votes of a validator, which is slashed for them."""
+    """beacon_sendEvidence: Submits two conflicting votes, for which their validator is slashed."""
     try:
         evidence = Evidence.decode(parse_data(arguments[0], "argument 0"))
     except InvalidEncoding as error:

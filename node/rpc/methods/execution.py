@@ -1,4 +1,4 @@
-"""eth: simulated calls, fees, and taking in transactions."""
+"""The eth_* methods for simulated calls, fees and transaction submission."""
 
 from __future__ import annotations
 
@@ -12,13 +12,13 @@ from node.rpc.params.forms import data, parse_block, parse_data, parse_number_or
 from shard.views import BlockSelector, CallRequest, small
 
 TIP_DEFAULT_WEI = 1_000_000_000
-"""Suggested tip a gas while recent blocks hold no transactions; the pool asks for none."""
+"""Suggested tip in wei per gas when recent blocks are empty. The pool itself requires no tip."""
 TIP_SUGGESTED_MAX_WEI = 500_000_000_000
 TIP_BLOCKS = 20
-"""Recent blocks the suggested tip is taken from."""
+"""Number of recent blocks from which the suggested tip is computed."""
 TIP_PERCENTILE = 60.0
 BLOB_BASE_FEE_WEI = 1
-"""Of a chain that never had a blob (EIP-4844, MIN_BASE_FEE_PER_BLOB_GAS)."""
+"""The minimum blob base fee of EIP-4844. It always applies, because there are no blobs."""
 
 
 def _prepare(context: Context, arguments: list[object]) -> tuple[CallRequest, BlockSelector]:
@@ -61,7 +61,7 @@ async def create_access_list(context: Context, arguments: list[object]) -> objec
 
 
 async def _suggested_tip(context: Context) -> int:
-    """The median over recent blocks with transactions of a percentile of the tips paid in them."""
+    """Return the suggested tip: the median, over recent non-empty blocks, of each block's `TIP_PERCENTILE` tip."""
     shard, cache = context.shard(), context.cache
     latest = shard.heads().latest
     if cache.tip is not None and cache.tip[0] == latest.hash:
@@ -156,7 +156,7 @@ async def send_raw_transaction(context: Context, arguments: list[object]) -> obj
 
 
 async def send_raw_transactions(context: Context, calls: list[list[object]]) -> list[object]:
-    """Many eth_sendRawTransaction, which are admitted together."""
+    """Handle several eth_sendRawTransaction calls, submitting their transactions to the pool together."""
     results: list[object] = []
     raws: list[bytes] = []
     for arguments in calls:

@@ -1,4 +1,4 @@
-"""eth: filters that are polled."""
+"""The eth_* methods for polled filters."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ async def new_filter(context: Context, arguments: list[object]) -> object:
     """eth_newFilter: Id of a filter for logs of new blocks."""
     criteria = parse_filter(arguments[0], "argument 0")
     if criteria.block_hash is not None:
-        raise invalid_params("invalid argument 0, field blockHash: a filter is of a range of blocks")
+        raise invalid_params("invalid argument 0, field blockHash: a filter needs a block range, use fromBlock and toBlock")
     return await _add(context, criteria=criteria)
 
 

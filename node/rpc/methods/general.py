@@ -1,4 +1,4 @@
-"""web3 and net: the same at every address."""
+"""The web3_* and net_* methods. Every endpoint serves them."""
 
 from __future__ import annotations
 

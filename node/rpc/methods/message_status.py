@@ -1,4 +1,4 @@
-"""The life of a message between shards. Each step is read here, or at a peer if this node does not run the shard."""
+"""Builds the status of a cross-shard message. Each step is read locally, or from a peer if the shard is not hosted here."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ from shard.views import OutgoingReceipt, ReceiptView
 
 Json = dict[str, object]
 RETURNS_MAX = 3
-"""Messages home that one life contains, each sent by the delivery of the one before. Peers could name more without end."""
+"""Maximum depth of nested return messages in one status. Without a limit, peers could report an endless chain."""
 
 
 class _Block(msgspec.Struct):
@@ -44,20 +44,20 @@ class _PeerStatus(msgspec.Struct):
 
 
 class _PeerResponse(msgspec.Struct):
-    """What a peer's answer says about the place of messages."""
+    """The fields of a peer's shard_getCrossShardTransaction result that locate its messages."""
 
     transaction: str = msgspec.field(name="transactionHash")
     receipts: list[_PeerStatus]
 
 
 async def time_of(shard: ShardBackend, block_hash: bytes) -> str | None:
-    """Time of a block of a shard that runs here."""
+    """Return the timestamp of a hosted shard's block in hex, or None if the block is unknown."""
     header = await shard.request(Header(block_hash))
     return None if header is None else hex(ShardHeader.decode(header).timestamp)
 
 
 async def message_status(context: Context, receipt: OutgoingReceipt, sent_at: str | None, returns_max: int = RETURNS_MAX) -> Json:
-    """Each step of a message that was sent in a block of time `sent_at`."""
+    """Return a message's status as JSON, with each step so far. `sent_at` is the timestamp of the block that sent it."""
     crossing = await context.backend.receipt_progress(receipt)
     shard_count = context.backend.genesis.parameters.shard_count
     delivered = await _delivered(context, receipt, crossing.crosslink is not None) if receipt.destination < shard_count else None
@@ -103,7 +103,7 @@ async def message_status(context: Context, receipt: OutgoingReceipt, sent_at: st
 
 
 async def complete_status(context: Context, response: msgspec.Raw) -> object:
-    """A peer's answer about the messages of a transaction. The peer may not run their destination, so deliveries are looked up."""
+    """Add missing deliveries to a peer's message status. The peer may not host the destination shards."""
     try:
         place = msgspec.json.decode(response, type=_PeerResponse)
         lacking = next((one for one in place.receipts if one.state == "crosslinked"), None)
@@ -120,7 +120,7 @@ async def complete_status(context: Context, response: msgspec.Raw) -> object:
 
 
 async def _sent_in(context: Context, shard: int, block_hash: bytes) -> list[OutgoingReceipt]:
-    """Messages that a block sent, according to a peer that runs the shard. Empty if nobody answers."""
+    """Fetch from a peer the messages that a block sent. Return an empty list if no peer responds."""
     shard_count = context.backend.genesis.parameters.shard_count
     if context.remote is None or not 0 <= shard < shard_count:
         return []
@@ -132,7 +132,7 @@ async def _sent_in(context: Context, shard: int, block_hash: bytes) -> list[Outg
 
 
 async def _delivered(context: Context, receipt: OutgoingReceipt, is_crosslinked: bool) -> ReceiptView | None:
-    """What the delivery left on the destination; None if it has not happened, or nobody answers."""
+    """Return the transaction receipt of a message's delivery, or None if it is undelivered or no node responds."""
     here = context.backend.shard(receipt.destination)
     found = None if here is None else await here.receipt(receipt.id)
     if found is not None or context.remote is None or not is_crosslinked or (here is not None and not await has_pruned_history(here)):
@@ -158,12 +158,12 @@ def _delivery(context: Context, delivered: ReceiptView, shard: int) -> Json:
 
 
 async def _returned(context: Context, receipt: OutgoingReceipt, delivered: ReceiptView, returns_max: int) -> Json | None:
-    """The life of the credit that a delivered call sent home, which only the network itself sends: its last one of all."""
+    """Return the status of the message that a delivery sent back to the source, if any. The network sends it, as the delivery's last."""
     for log in reversed(delivered.logs):
         try:
             sent = receipt_of_log(Log(log.address, log.topics, log.data), receipt.destination)
         except (IndexError, OverflowError):
-            continue  # Outbox writes no such log, but a peer can invent one
+            continue  # Outbox never writes such a log, but a peer could forge one
         if sent is not None and sent.sender == OUTBOX and sent.destination == receipt.source:
             outgoing = await _sent_home(context, receipt.destination, delivered, log.topics[1])
             return None if outgoing is None else await message_status(context, outgoing, hex(delivered.transaction.timestamp), returns_max)

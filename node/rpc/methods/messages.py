@@ -1,4 +1,4 @@
-"""shard: messages on their way from shard to shard, and the calls that send them; the same at every address."""
+"""The shard_* methods that track cross-shard messages and build the transactions that send them. Every endpoint serves them."""
 
 from __future__ import annotations
 
@@ -25,9 +25,9 @@ from shard.views import big
 
 Json = dict[str, object]
 FEE_FACTOR = 2
-"""Outbox asks for this many times the newest known base fee of the destination (PROTOCOL 6)."""
+"""Multiple of the destination's last known base fee that Outbox charges (docs/reference/protocol/receipts.md#cross-shard-receipts)."""
 FEE_MARGIN_PERCENT = 25
-"""Added to a quote, because the base fee may rise before the call is in a block; what is not used comes back."""
+"""Margin added to a fee quote, because the base fee may rise before the call is included. The unused part is refunded."""
 _DATA_BYTE_GAS = FLOOR_TOKEN_GAS * NONZERO_BYTE_TOKENS
 
 
@@ -52,7 +52,7 @@ async def get_cross_shard_transaction(context: Context, arguments: list[object])
 
 async def _local_status(context: Context, wanted: bytes) -> dict[str, Any] | None:
     shards = [shard for _, shard in context.hosted() if shard is not None]
-    # Ids first: the transaction that delivers a receipt has its id for a hash, and may have sent others.
+    # Try message ids first: a delivery's transaction hash is the message's id, and that transaction may have sent other messages.
     for shard in shards:
         outgoing = await shard.outgoing_receipt(wanted)
         if outgoing is not None:
@@ -63,7 +63,7 @@ async def _local_status(context: Context, wanted: bytes) -> dict[str, Any] | Non
         if sent:
             sender = await shard.transaction(wanted)
             if sender is not None and sender.raw[0] in RECEIPT_TYPES:
-                return None  # it is the id of a message whose source is elsewhere
+                return None  # the hash is the id of a message whose source shard is not hosted here
             sent_at = await time_of(shard, sent[0].block_hash)
             statuses = [await message_status(context, receipt, sent_at) for receipt in sent[:MESSAGES_PER_TRANSACTION_MAX]]
             return {"transactionHash": data(wanted), "receipts": statuses}
@@ -71,7 +71,7 @@ async def _local_status(context: Context, wanted: bytes) -> dict[str, Any] | Non
 
 
 async def _waiting(context: Context, shards: list[ShardBackend], wanted: bytes) -> dict[str, Any] | None:
-    """A transaction that calls Outbox and is in no block yet: it has sent nothing so far."""
+    """Return the status of a pooled transaction that calls Outbox and has sent no message yet, or None if there is none."""
     for shard in shards:
         pooled = await shard.pooled_transaction(wanted)
         if pooled is not None and read_transaction(pooled.raw).to == OUTBOX:
@@ -80,7 +80,7 @@ async def _waiting(context: Context, shards: list[ShardBackend], wanted: bytes) 
 
 
 def _channel(context: Context, arguments: list[object]) -> tuple[int, int]:
-    """Source and destination, two shards of the network."""
+    """Parse the first two arguments as a source shard and a different destination shard."""
     source, destination = (parse_quantity(arguments[i], f"argument {i}", 32) for i in (0, 1))
     shard_count = context.backend.genesis.parameters.shard_count
     for i, chain in enumerate((source, destination)):
@@ -131,12 +131,9 @@ async def get_pending_receipts(context: Context, arguments: list[object]) -> obj
 
 
 async def _base_fee(context: Context, source: int, destination: int, *, returns: bool = False) -> int:
-    """Of the destination, wei a gas, as Outbox of the source knows it; the beacon chain's where the source is not hosted.
+    """Return the destination's base fee in wei per gas, from the source's Outbox, or from the beacon chain if the source is not hosted.
 
-    With `returns` for a call whose result is to come back.
-
-    Raises:
-        RpcError: the channel takes nothing now.
+    Raise `RpcError` if the channel is closed or, with `returns`, if the channel for the call's result is closed.
     """
     shard = context.backend.shard(source)
     if shard is None:
@@ -151,7 +148,7 @@ async def _base_fee(context: Context, source: int, destination: int, *, returns:
 
 
 def _own_base_fee(context: Context, source: int) -> int:
-    """Of the source's next block, wei a gas; as of the newest crosslink where the source is not hosted."""
+    """Return the base fee of the source's next block in wei per gas, or that of its latest crosslink if it is not hosted here."""
     shard = context.backend.shard(source)
     return context.backend.beacon_head().crosslinks[source].base_fee if shard is None else shard.heads().next_base_fee
 

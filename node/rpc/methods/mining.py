@@ -1,4 +1,4 @@
-"""dev: when blocks are made on a developer's own network, and what they say (docs/decisions/0015)."""
+"""Developer controls for block production and block header fields (docs/decisions/0015-developer-controls.md)."""
 
 from __future__ import annotations
 
@@ -15,17 +15,17 @@ from shard.operations import GAS_LIMIT_MIN, BlockField, Operation, OperationKind
 
 INTERVAL_SECONDS_MAX = 300
 MILLISECONDS_FROM = 1000
-"""Two tools have one method with two units: nobody waits 1000 seconds for a block, and viem asks hardhat for whole seconds."""
+"""Smallest evm_setIntervalMining value read as milliseconds (hardhat), not seconds (anvil). viem sends hardhat whole seconds."""
 
 
 async def mine(context: Context, arguments: list[object]) -> object:
-    """dev_mine: Makes blocks at once and returns the height of the last one."""
+    """dev_mine: Mines blocks immediately and returns the last one's height."""
     count, interval = parse_optional(arguments[0], "argument 0", 1), parse_optional(arguments[1], "argument 1", 1)
     return hex(await controls_of(context).mine(context.chain, count, max(1, interval)))
 
 
 async def evm_mine(context: Context, arguments: list[object]) -> object:
-    """evm_mine: Makes one block at once, at `timestamp` if given, or as many as `{"blocks": n}` says."""
+    """evm_mine: Mines one block, at `timestamp` if given, or `{"blocks": n}` blocks."""
     controls, wanted = controls_of(context), arguments[0]
     given = wanted if isinstance(wanted, dict) else {"timestamp": wanted}
     count = parse_optional(given.get("blocks"), "argument 0, field blocks", 1)
@@ -37,14 +37,14 @@ async def evm_mine(context: Context, arguments: list[object]) -> object:
 
 
 async def set_automine(context: Context, arguments: list[object]) -> object:
-    """dev_setAutomine: Makes blocks as soon as there is work, on all chains; `false` returns to the network's pace."""
+    """dev_setAutomine: Mines as soon as there is work, on all chains; `false` restores the network's pace."""
     enabled = parse_bool(arguments[0], "argument 0")
     await controls_of(context).set_mining(Mining.AT_ONCE if enabled else Mining.PACED)
     return True
 
 
 async def hold_or_automine(context: Context, arguments: list[object]) -> object:
-    """evm_setAutomine: Makes blocks as soon as there is work; `false` holds transactions until `evm_mine`."""
+    """evm_setAutomine: Mines as soon as there is work; `false` holds transactions until `evm_mine`."""
     enabled, controls = parse_bool(arguments[0], "argument 0"), controls_of(context)
     if enabled or controls.interval_s is None:
         await controls.set_mining(Mining.AT_ONCE if enabled else Mining.HELD)
@@ -52,17 +52,17 @@ async def hold_or_automine(context: Context, arguments: list[object]) -> object:
 
 
 async def get_automine(context: Context, arguments: list[object]) -> object:
-    """dev_getAutomine: Whether transactions get into blocks without `evm_mine`."""
+    """dev_getAutomine: Whether transactions are mined without `evm_mine`."""
     return controls_of(context).mining is not Mining.HELD
 
 
 async def set_interval(context: Context, arguments: list[object]) -> object:
-    """dev_setIntervalMining: Makes a block every so many seconds, with work or without; 0 ends that."""
+    """dev_setIntervalMining: Mines a block every `seconds`, even an empty one; 0 turns this off."""
     return await _set_interval(context, 1000 * parse_number(arguments[0], "argument 0"))
 
 
 async def set_interval_of_either(context: Context, arguments: list[object]) -> object:
-    """evm_setIntervalMining: As `dev_setIntervalMining`, in seconds like anvil, or from 1000 on in milliseconds like hardhat."""
+    """evm_setIntervalMining: Like `dev_setIntervalMining`, in seconds (anvil), or in milliseconds from 1000 up (hardhat)."""
     given = parse_number(arguments[0], "argument 0")
     return await _set_interval(context, given if given >= MILLISECONDS_FROM else 1000 * given)
 
@@ -85,17 +85,17 @@ async def drop(context: Context, arguments: list[object]) -> object:
 
 
 async def drop_for_anvil(context: Context, arguments: list[object]) -> object:
-    """anvil_dropTransaction: As `dev_dropTransaction`, but returns the hash, or null."""
+    """anvil_dropTransaction: Removes a transaction from the pool and returns its hash, or null."""
     return arguments[0] if await drop(context, arguments) else None
 
 
 async def reset(context: Context, arguments: list[object]) -> object:
-    """dev_reset: Starts all chains again from genesis, and deletes all snapshots."""
+    """dev_reset: Restarts all chains from genesis and deletes all snapshots."""
     options = arguments[0]
     if not isinstance(options, dict | None):
         raise invalid_params(f"invalid argument 0: want an object, this is {kind_of(options)}")
     forking = (options or {}).get("forking")
-    # where nothing is to be forked, viem names no URL, and null for the block
+    # When it does not want a fork, viem sends no URL and a null block.
     if any(value is not None for value in forking.values()) if isinstance(forking, dict) else forking:
         raise RpcError(SERVER, "a shard cannot be a fork of another chain: leave the argument out to start again from genesis")
     await controls_of(context).reset()
@@ -134,7 +134,7 @@ async def set_gas_limit(context: Context, arguments: list[object]) -> object:
 
 
 async def node_info(context: Context, arguments: list[object]) -> object:
-    """anvil_nodeInfo: Newest block, chain id, base fee and gas limit, in anvil's form."""
+    """anvil_nodeInfo: Newest block, chain id, base fee and gas limit, in anvil's format."""
     heads = context.shard().heads()
     encoded = await context.shard().request(Header(heads.latest.number))
     if encoded is None:

@@ -1,4 +1,4 @@
-"""shard: contracts that move to another shard; the same at every address."""
+"""The shard_* methods for moving contracts to another shard. Every endpoint serves them."""
 
 from __future__ import annotations
 
@@ -21,9 +21,9 @@ from shard.views import LogView
 
 Json = dict[str, object]
 DEPOSIT_WEI = 10**18
-"""That a request needs. It returns when the group is open."""
+"""Deposit that a move request requires. It is refunded when the moved contracts open."""
 FEE_MULTIPLE = 2
-"""Of what sending a token costs now. The rest comes back."""
+"""Multiple of the current quote that is paid to send a token after its contract. The excess is refunded."""
 STAGES = {
     Stage.REQUESTED: "requested", Stage.LEFT: "left", Stage.ACCEPTED: "arrived", Stage.ARRIVED: "arrived", Stage.RETURNED: "returned",
     Stage.OPENED: "opened", Stage.CANCELLED: "cancelled",
@@ -48,26 +48,22 @@ def _addresses(value: object, where: str, least: int, most: int) -> tuple[bytes,
         raise invalid_params(f"invalid {where}: want a list of {least} to {most} addresses")
     found = tuple(parse_address(one, f"{where}[{place}]") for place, one in enumerate(value))
     if len(set(found)) < len(found):
-        raise invalid_params(f"invalid {where}: an address is there twice")
+        raise invalid_params(f"invalid {where}: duplicate address")
     return found
 
 
 async def _home_of(context: Context, contract: bytes) -> int:
-    """The shard where a contract lives.
-
-    Raises:
-        RpcError: it lives nowhere, on several shards, or is on its way.
-    """
+    """Return the shard that a contract is on. Raise `RpcError` if it is on none, on several, or already moving."""
     homes = []
     for shard, _ in context.hosted():
         code = await read_code(context, shard, contract)
         sign = decode_stub(code or b"")
         if sign is not None and sign.error == MOVING:
-            raise RpcError(SERVER, f"{data(contract)} is on its way between two shards already: wait until it is open")
+            raise RpcError(SERVER, f"{data(contract)} is already moving between shards: wait until it is open")
         if code and sign is None:
             homes.append(shard)
     if not homes:
-        raise invalid_params(f"{data(contract)} is no contract on any shard that answers: check the address")
+        raise invalid_params(f"{data(contract)} is not a contract on any reachable shard: check the address")
     if len(homes) > 1:
         raise invalid_params(f"{data(contract)} is on shards {', '.join(map(str, homes))}, so it need not move: leave it out")
     return homes[0]
@@ -82,7 +78,7 @@ async def build_move(context: Context, arguments: list[object]) -> object:
         raise invalid_params(f"there is no shard {target}: this network has shards 0 to {shards - 1}")
     homes = [await _home_of(context, contract) for contract in group]
     if len(set(homes)) > 1:
-        raise invalid_params("the contracts live on several shards: move those of each shard by a request of their own")
+        raise invalid_params("the contracts live on several shards: send one move request per shard")
     source = homes[0]
     if source == target:
         raise invalid_params(f"{data(group[0])} lives on shard {target} already: name another shard")
@@ -106,7 +102,7 @@ async def _invitation(context: Context, contract: bytes, source: int, target: in
 
 
 async def get_move(context: Context, arguments: list[object]) -> object:
-    """shard_getMove: Steps of a contract's move so far, and the transactions with which anybody can bring it on; null if it is unknown."""
+    """shard_getMove: Steps of a contract move so far, and the transactions that advance it; null if unknown."""
     move_id, records = parse_hash(arguments[0], "argument 0"), dict[int, Record]()
 
     async def look(shard: int) -> None:
@@ -128,14 +124,14 @@ async def get_move(context: Context, arguments: list[object]) -> object:
     there = records.get(origin.shard)
     newest = there if there is not None and origin.stage in (Stage.LEFT, Stage.ACCEPTED) else origin
     return {
-        "id": data(move_id), "source": hex(source), "target": hex(origin.shard), "sender": data(origin.sender), "state": STAGES[newest.stage],
-        "group": [data(one) for one in origin.group], "assets": [data(one) for one in origin.assets], "due": hex(origin.due),
-        "steps": list(_steps(logs, source)), "next": await _next(context, move_id, source, records),
+        "id": data(move_id), "source": hex(source), "target": hex(origin.shard), "sender": data(origin.sender),
+        "state": STAGES[newest.stage], "group": [data(one) for one in origin.group], "assets": [data(one) for one in origin.assets],
+        "due": hex(origin.due), "steps": list(_steps(logs, source)), "next": await _next(context, move_id, source, records),
     }  # fmt: skip
 
 
 def _steps(logs: list[tuple[int, LogView]], source: int) -> Iterator[Json]:
-    """In the order in which they follow from each other: blocks of two shards can have the same time."""
+    """Yield a move's steps in causal order. Timestamps cannot order them, because blocks of two shards can share one."""
     ordered = sorted(logs, key=lambda one: (one[1].block_number, one[1].log_index))
     here, there = ([one for one in ordered if (one[0] == source) is is_source] for is_source in (True, False))
     gone = next((place + 1 for place, (_, log) in enumerate(here) if EVENTS[log.topics[0]] == "left"), len(here))
@@ -148,13 +144,13 @@ def _steps(logs: list[tuple[int, LogView]], source: int) -> Iterator[Json]:
 
 
 def _reason(logged: bytes) -> str | None:
-    """Name of the error with which the target refused the group; None: somebody cancelled the move."""
+    """Return the name of the error with which the target shard rejected a move, or None if a user cancelled it."""
     size = int.from_bytes(logged[32:64], "big")
     return ERRORS.get(logged[64:68]) if size >= 4 else None
 
 
 async def _next(context: Context, move_id: bytes, source: int, records: dict[int, Record]) -> list[Json]:
-    """What can be sent now. Where tokens are missing, they are sent first."""
+    """Return the transactions that can advance a move now. Missing tokens must follow before the contracts can open."""
     origin = records[source]
     there = records.get(origin.shard)
     if origin.stage == Stage.REQUESTED:

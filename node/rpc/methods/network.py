@@ -1,4 +1,4 @@
-"""shard: the network as a whole; the same at every address."""
+"""The shard_* methods that describe the whole network. Every endpoint serves them."""
 
 from __future__ import annotations
 
@@ -59,7 +59,7 @@ async def get_network(context: Context, arguments: list[object]) -> object:
 
 
 async def _account(context: Context, number: int, shard: ShardBackend | None, address: bytes, tag: str) -> tuple[int, int] | None:
-    """Balance in wei and nonce, of a shard that is not hosted here as a peer tells them; None where nobody can tell."""
+    """Return an account's balance in wei and its nonce, from a peer if the shard is not hosted here. Return None if unavailable."""
     if shard is not None:
         account = await shard.request(Account(tag, address))
         return None if account is None else (int.from_bytes(account.balance, "big"), account.nonce)
@@ -117,7 +117,7 @@ async def get_accounts_page(context: Context, arguments: list[object]) -> object
     """shard_getAccountsPage: Sum of the balances of a page of accounts at a block, for audits."""
     number = parse_number_or_tag(arguments[0], "argument 0")
     if not isinstance(number, int):
-        raise invalid_params("argument 0 is a block number: all pages of a walk are of one block")
+        raise invalid_params("argument 0 must be a block number, so that all pages come from the same block")
     after = None if arguments[1] is None else parse_hash(arguments[1], "argument 1")
     count = ACCOUNTS_PER_PAGE_MAX if arguments[2] is None else parse_number_or_tag(arguments[2], "argument 2")
     if not isinstance(count, int) or not 1 <= count <= ACCOUNTS_PER_PAGE_MAX:

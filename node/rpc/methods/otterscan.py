@@ -1,4 +1,4 @@
-"""ots, and erigon_getHeaderByNumber: what the explorer Otterscan asks (its API level 8)."""
+"""The ots_* methods and erigon_getHeaderByNumber, which the Otterscan explorer needs (API level 8)."""
 
 from __future__ import annotations
 
@@ -19,15 +19,15 @@ from shard.views import BlockSelector, BlockView, ReceiptView, TraceConfig, Tran
 
 API_LEVEL = 8
 SELECTOR_CHARACTERS = 2 + 8
-"""Of a transaction's input that lists show: `0x` and four bytes."""
+"""Length to which a transaction's input is cut in lists: `0x` and the four-byte selector."""
 _HEIGHT_BITS = 63
 
 
 def _number(value: object, where: str) -> int:
-    """A number as JSON has it, which is what Otterscan sends, or as a quantity."""
+    """Parse a JSON number, which Otterscan sends, or a hex quantity."""
     if isinstance(value, int) and not isinstance(value, bool):
         if not 0 <= value < 2**_HEIGHT_BITS:
-            raise invalid_params(f"invalid {where}: {value} is no number that is asked for")
+            raise invalid_params(f"invalid {where}: {value} is out of range")
         return value
     return parse_quantity(value, where, _HEIGHT_BITS)
 
@@ -39,12 +39,12 @@ def _selector(value: object, where: str) -> BlockSelector:
 def _page_size(value: object, where: str) -> int:
     size = _number(value, where)
     if not 1 <= size <= OTS_PAGE_MAX:
-        raise invalid_params(f"invalid {where}: a page has 1 to {OTS_PAGE_MAX} transactions, {size} are asked for")
+        raise invalid_params(f"invalid {where}: a page has 1 to {OTS_PAGE_MAX} transactions, not {size}")
     return size
 
 
 async def api_level(context: Context, arguments: list[object]) -> object:
-    """ots_getApiLevel: 8."""
+    """ots_getApiLevel: Always 8."""
     return API_LEVEL
 
 
@@ -160,7 +160,7 @@ async def search_after(context: Context, arguments: list[object]) -> object:
 
 
 async def by_sender_and_nonce(context: Context, arguments: list[object]) -> object:
-    """ots_getTransactionBySenderAndNonce: Hash of a transaction."""
+    """ots_getTransactionBySenderAndNonce: Hash of a sender's transaction with this nonce."""
     address, nonce = parse_address(arguments[0], "argument 0"), _number(arguments[1], "argument 1")
     with context.execution():
         found = await context.shard().request(SentBy(address, nonce))
@@ -168,7 +168,7 @@ async def by_sender_and_nonce(context: Context, arguments: list[object]) -> obje
 
 
 async def contract_creator(context: Context, arguments: list[object]) -> object:
-    """ots_getContractCreator: Transaction and account that created a contract; null for a contract of genesis."""
+    """ots_getContractCreator: Transaction and account that created a contract; null for a genesis contract."""
     address = parse_address(arguments[0], "argument 0")
     with context.execution():
         found = await context.shard().request(Creator(address))

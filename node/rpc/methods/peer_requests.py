@@ -1,4 +1,4 @@
-"""What only peers may ask: questions to a shard's executor, and the newest transactions of its pool (node/rpc/remote_shards.py)."""
+"""Methods that only peers may call: executor requests and recent pool transactions. node/rpc/remote_shards.py is the client side."""
 
 from __future__ import annotations
 
@@ -19,12 +19,12 @@ from primitives.errors import InvalidQuery
 HASH_BYTES = 32
 HEIGHT_BITS = 64
 VALUES_MAX = 6000
-"""In one question. The largest log filter has 5,000 addresses and topics."""
+"""Maximum MessagePack values in one request. The largest log filter has 5,000 addresses and topics."""
 _encode = msgspec.msgpack.Encoder().encode
 
 
 async def handle_request(context: Context, arguments: list[object]) -> object:
-    """peer_ask: Answer of the shard's executor, as MessagePack."""
+    """peer_ask: Runs a request on the shard's executor and returns the result as MessagePack."""
     request, shard = _decode_request(arguments[0], arguments[1]), context.shard()
     try:
         if isinstance(request, Receipt):
@@ -42,10 +42,10 @@ def _decode_request(name: object, encoded: object) -> Request[Any]:
     try:
         packed = msgspec.convert(encoded, bytes)
         if has_more_values(packed, VALUES_MAX):
-            raise invalid_params(f"invalid argument 1: a question has at most {VALUES_MAX} values")
+            raise invalid_params(f"invalid argument 1: a request has at most {VALUES_MAX} values")
         request: Request[Any] = request_decoder(kind).decode(packed)
     except UNDECODABLE as error:
-        raise invalid_params(f"invalid argument 1: not a question: {error}") from error
+        raise invalid_params(f"invalid argument 1: not a valid request: {error}") from error
     blocks = (request.wanted.first, request.wanted.last) if isinstance(request, Logs) else (getattr(request, "selector", 0),)
     if not all(map(_is_block, blocks)):
         raise invalid_params("invalid argument 1: a block is a height, a hash or a tag")
@@ -61,7 +61,7 @@ def _is_block(selector: object) -> bool:
 
 
 async def pooled(context: Context, arguments: list[object]) -> object:
-    """peer_pooledTransactions: Transactions that the pool took within the last so many milliseconds, as MessagePack."""
+    """peer_pooledTransactions: Transactions that entered the pool in the given number of past milliseconds, as MessagePack."""
     age_ms = arguments[0]
     if not isinstance(age_ms, int) or age_ms < 0:
         raise invalid_params("invalid argument 0: want milliseconds")

@@ -1,4 +1,4 @@
-"""shard: where contracts live, and where they should; the same at every address."""
+"""The shard_* methods that report load, locate contracts and advise on their placement."""
 
 from __future__ import annotations
 
@@ -20,11 +20,11 @@ from shard.placement.prices import SWITCH_GAS, Limits
 
 Json = dict[str, object]
 AFFINITY_MAX = 256
-"""Edges of one answer."""
+"""Maximum contract pairs in a shard_getAffinity response."""
 RECORDS_MAX = 256
-"""Blocks of one page of records."""
+"""Maximum blocks per page of shard_getRecordedLoad."""
 USES_MAX = 16
-"""Contracts that a new one may be said to use."""
+"""Maximum contracts in the `uses` argument of shard_chooseShard."""
 
 
 def _entry(load: ShardLoad, limits: Limits, seconds: list[float]) -> Json:
@@ -40,7 +40,7 @@ def _entry(load: ShardLoad, limits: Limits, seconds: list[float]) -> Json:
 
 
 async def get_load(context: Context, arguments: list[object]) -> object:
-    """shard_getLoad: Gas, fullest limit and transactions that crossed, of every shard, for one epoch."""
+    """shard_getLoad: Gas, fullest limit and cross-shard transactions of every shard, for one epoch."""
     loads = await read_loads(context)
     limits, delays = Limits.of(context.backend.genesis.parameters), latencies(loads)
     entries: list[Json] = []
@@ -55,7 +55,7 @@ def _end(name: bytes) -> Json:
 
 
 async def get_affinity(context: Context, arguments: list[object]) -> object:
-    """shard_getAffinity: Contracts that belong together, the most expensive pairs first; all, or those of one contract."""
+    """shard_getAffinity: Pairs of contracts that interact, most expensive first; optionally for one contract."""
     wanted = None if arguments[0] is None else parse_address(arguments[0], "argument 0")
     loads = await read_loads(context)
     limits, delays = Limits.of(context.backend.genesis.parameters), latencies(loads)
@@ -91,7 +91,7 @@ async def advise_placement(context: Context, arguments: list[object]) -> object:
     def work() -> list[Move]:
         return advise(graph_of(loads, parameters.shard_count, Limits.of(parameters), shared))
 
-    # counts remain for some epochs after a contract has left
+    # A contract's counts remain for some epochs after it has left.
     moves = [move for move in await trio.to_thread.run_sync(work) if not await has_left(context, move)]
     return {
         "unknown": [hex(number) for number, _ in context.hosted() if number not in loads],
@@ -143,7 +143,7 @@ async def choose_shard(context: Context, arguments: list[object]) -> object:
         address = parse_address(one, f"argument 1[{index}]")
         homes = [home for home in await _homes(context, address) if home.until is None]
         if not homes:
-            raise invalid_params(f"invalid argument 1: {data(address)} is no contract on any shard that answers, so leave it out")
+            raise invalid_params(f"invalid argument 1: {data(address)} is not a contract on any reachable shard, so leave it out")
         is_shared = len(homes) == parameters.shard_count and len({home.code for home in homes}) == 1
         known.append(Dependency(address, tuple(home.shard for home in homes), is_shared))
     loads = await read_loads(context)
@@ -157,7 +157,7 @@ async def choose_shard(context: Context, arguments: list[object]) -> object:
 
 
 async def get_recorded_load(context: Context, arguments: list[object]) -> object:
-    """shard_getRecordedLoad: What this shard recorded of the load of its final blocks, in pages, for simulations."""
+    """shard_getRecordedLoad: Page of the recorded load of this shard's final blocks, for simulations."""
     first = parse_quantity(arguments[0], "argument 0", 64)
     count = RECORDS_MAX if arguments[1] is None else parse_quantity(arguments[1], "argument 1", 64)
     page = await context.shard().request(RecordedLoad(first, min(count, RECORDS_MAX)))

@@ -1,4 +1,4 @@
-"""txpool: what waits for a block, in geth's shapes: by sender, then by nonce as a decimal string."""
+"""The txpool_* methods, in geth's format: transactions by sender, then by nonce as a decimal string."""
 
 from __future__ import annotations
 
@@ -40,7 +40,7 @@ async def _by_nonce(waiting: _Waiting, show: Show) -> dict[str, object]:
 
 
 def _check_size(context: Context, *listed: _Waiting) -> None:
-    """Refuses what would not fit an answer before it is written out."""
+    """Raise `RpcError` if the transactions are too large for one response, before any work goes into rendering them."""
     if sum(len(pooled.raw) for waiting in listed for pooled in waiting.values()) > POOL_LISTED_BYTES_MAX:
         context.observe.limit_hit("pool_listed_bytes_max")
         raise RpcError(
@@ -61,7 +61,7 @@ async def _whole(context: Context, show: Show) -> object:
         raise RpcError(
             RESPONSE_TOO_LARGE,
             f"response too large: {counts.pending + counts.queued} transactions are waiting, at most {POOL_LISTED_MAX} are listed: "
-            "ask txpool_contentFrom for one account",
+            "use txpool_contentFrom for one account",
         )
     content = shard.pool_content(None)
     _check_size(context, *content.pending.values(), *content.queued.values())

@@ -1,4 +1,4 @@
-"""eth_getProof: why an account and its storage are what they are, for whoever knows the state root (EIP-1186)."""
+"""The eth_getProof method: Merkle proofs of an account and its storage against the state root (EIP-1186)."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ _WORD_CHARACTERS = 66
 
 
 def _keys(value: object, where: str) -> list[tuple[str, int]]:
-    """Storage keys, each as it is told back and as a number."""
+    """Parse storage keys. Return each as the string to echo in the response and as a number."""
     if not isinstance(value, list):
         raise invalid_params(f"invalid {where}: want an array of storage keys, this is {kind_of(value)}")
     if len(value) > PROOF_SLOTS_MAX:
@@ -21,7 +21,7 @@ def _keys(value: object, where: str) -> list[tuple[str, int]]:
     keys = []
     for i, item in enumerate(value):
         slot = parse_slot(item, f"{where}[{i}]")
-        # a key of 32 bytes comes back as it was, another one as a quantity, as geth has it
+        # As in geth, a 32-byte key is echoed in full and a shorter one as a quantity.
         keys.append((str(item).lower() if len(str(item)) == _WORD_CHARACTERS else hex(slot), slot))
     return keys
 

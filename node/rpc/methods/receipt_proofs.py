@@ -1,4 +1,4 @@
-"""shard: proofs of messages, for whoever trusts nothing but the genesis file (docs/decisions/0012)."""
+"""The shard_getReceiptProof method: message proofs that need only the genesis file (docs/decisions/0012-proofs-of-receipts.md)."""
 
 from __future__ import annotations
 
@@ -14,10 +14,7 @@ Json = dict[str, object]
 
 
 async def get_receipt_proof(context: Context, arguments: list[object]) -> object:
-    """shard_getReceiptProof: Offline proof that a message was sent and is final; null while it is not final.
-
-    The receipt is named by its id, or by the hash of a transaction that sent no other.
-    """
+    """shard_getReceiptProof: Offline proof of a message, by id or by the transaction that sent only it; null until it is final."""
     wanted = parse_hash(arguments[0], "argument 0")
     for number, shard in context.hosted():
         if shard is not None:

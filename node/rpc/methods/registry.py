@@ -1,4 +1,4 @@
-"""Which methods answer at which kind of address."""
+"""The method tables of the shard and beacon endpoints."""
 
 from __future__ import annotations
 
@@ -35,12 +35,12 @@ MODULE_VERSION = "1.0"
 
 
 async def modules(context: Context, arguments: list[object]) -> object:
-    """rpc_modules: Method families that answer at this address."""
+    """rpc_modules: Method namespaces that this endpoint serves."""
     return {name.replace(".", "_").partition("_")[0]: MODULE_VERSION for name in sorted(_table(context))}
 
 
 async def discover(context: Context, arguments: list[object]) -> object:
-    """rpc.discover: OpenRPC document of this address's methods."""
+    """rpc.discover: OpenRPC document of this endpoint's methods."""
     return describe(_table(context), context.version)
 
 
@@ -50,7 +50,7 @@ def _table(context: Context) -> dict[str, Method]:
 
 
 def existing(table: dict[str, Method], parameters: Parameters) -> dict[str, Method]:
-    """Of a table, the methods that there are on a network."""
+    """Return the methods of `table` that exist on this network. Development methods exist only on a devnet."""
     return table if parameters.devnet else {name: method for name, method in table.items() if name not in DEVELOPMENT}
 
 
@@ -69,7 +69,7 @@ EVERYWHERE: dict[str, Method] = (
     | controls.EVERYWHERE
     | subscriptions.EVERYWHERE
 )
-"""At every address, the beacon chain's too."""
+"""Methods that every endpoint serves, including the beacon chain's."""
 SHARD: dict[str, Method] = (
     EVERYWHERE
     | state.METHODS
@@ -87,9 +87,9 @@ SHARD: dict[str, Method] = (
     | controls.SHARD
     | placement.SHARD
 )
-"""At the address of a shard."""
+"""Methods that a shard's endpoint serves."""
 DEVELOPMENT = frozenset({*dev.METHODS, *controls.METHODS})
-"""Of those, what there is on a network for development only."""
+"""Names of the methods that exist only on development networks."""
 SLOW = frozenset({
     "debug_traceBlockByHash", "debug_traceBlockByNumber", "debug_traceCall", "debug_traceTransaction", "eth_call", "eth_createAccessList",
     "eth_estimateGas", "eth_feeHistory", "eth_getLogs", "eth_getProof",
@@ -97,9 +97,9 @@ SLOW = frozenset({
     "ots_getTransactionError", "ots_searchTransactionsAfter", "ots_searchTransactionsBefore", "ots_traceTransaction",
     "shard_getRevenue",
 })  # fmt: skip
-"""Methods that may take a peer long; one that did not answer in time is the last that works on them."""
+"""Methods that may take a peer a long time. If one times out there, it is not retried at another peer."""
 HEAVY = SLOW | {
     "beacon_getBlock", "beacon_getCrosslinks", "beacon_getEvidence", "beacon_getFinality", "eth_getFilterLogs", "shard_getAccountsPage",
     "txpool_content", "txpool_inspect",
 }  # fmt: skip
-"""Methods that cost a node far more than others do (`limits.HEAVY_CALL_COST`)."""
+"""Expensive methods, which count as `node.rpc.limits.HEAVY_CALL_COST` calls against the rate limits."""

@@ -1,4 +1,4 @@
-"""shard: what contracts say that they earned; the same at every address."""
+"""The shard_getRevenue method: income that contracts report in events. Every endpoint serves it."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ _HASH = re.compile(r"0x[0-9a-fA-F]{64}", re.ASCII)
 
 
 def _stream(value: object) -> bytes:
-    """A stream's 32 bytes, of its name or as they are."""
+    """Parse a revenue stream's 32-byte id, given as an ASCII name or in hex."""
     if isinstance(value, str):
         if _HASH.fullmatch(value):
             return bytes.fromhex(value[2:])
@@ -28,13 +28,13 @@ def _stream(value: object) -> bytes:
 
 
 def _name(stream: bytes) -> str | None:
-    """The text that a stream is; None for one that is no text."""
+    """Return a revenue stream's id as text, or None if it is not printable ASCII."""
     text = stream.rstrip(b"\0")
     return text.decode("ascii") if text and all(0x20 <= byte < 0x7F for byte in text) else None
 
 
 async def get_revenue(context: Context, arguments: list[object]) -> object:
-    """shard_getRevenue: Income of contracts by stream, as their `Paid` events in final blocks of an epoch say."""
+    """shard_getRevenue: Contract income by stream, from `Paid` events in an epoch's final blocks."""
     stream = None if arguments[0] is None else _stream(arguments[0])
     head = context.backend.beacon_head()
     epoch = head.epoch if arguments[1] is None else parse_quantity(arguments[1], "argument 1", 32)

@@ -1,4 +1,4 @@
-"""What every method takes and gives, one row a method; rpc.discover tells it as OpenRPC 1.3."""
+"""The arguments and result type of every method. rpc.discover publishes them as OpenRPC 1.3."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ SCHEMAS: dict[str, Json] = {
     "assets": {"type": "array", "items": _ADDRESS},
     "topic": {"type": "string"}, "keys": {"type": "array", "items": _DATA}, "percentiles": {"type": "array", "items": {"type": "number"}},
 }  # fmt: skip
-"""Of arguments, by the name that they have in every method."""
+"""JSON schemas by argument name. A name has the same schema in every method."""
 SIGNATURES: dict[str, str] = {
     "rpc.discover": "-> object",
     "rpc_modules": "-> object",
@@ -185,7 +185,7 @@ SIGNATURES: dict[str, str] = {
     "eth_subscribe": "topic options? -> string",
     "eth_unsubscribe": "id -> boolean",
 }
-"""Arguments by place, those with a question mark may be left out; then the kind of the result."""
+"""Each method's signature: its positional arguments, with `?` after optional ones, then `->` and the result type."""
 
 
 def _parameters(part: str) -> list[Json]:
@@ -202,13 +202,13 @@ def _described(name: str, summary: str) -> Json:
 
 
 def summary(name: str, method: Method) -> str:
-    """What a method returns or does, from the first line of its docstring."""
+    """Return a method's summary, taken from the first line of its handler's docstring."""
     first = (method.handler.__doc__ or "").strip().split("\n")[0]
     described = first.partition(": ")[2] or first
     return described if described.rstrip(".") != name else ""
 
 
 def describe(methods: Mapping[str, Method], version: str) -> Json:
-    """The OpenRPC document of methods; `version` is the client's."""
+    """Return the OpenRPC document for `methods`. `version` is the node's version string."""
     described = [_described(name, summary(name, method)) for name, method in sorted(methods.items())]
     return {"openrpc": OPENRPC_VERSION, "info": {"title": "shardnet JSON-RPC", "version": version}, "methods": described}

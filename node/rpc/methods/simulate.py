@@ -1,4 +1,4 @@
-"""eth_simulateV1: blocks of calls on top of a block, as they would be."""
+"""The eth_simulateV1 method: simulates blocks of calls on top of an existing block."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from primitives.headers import ShardHeader
 from shard.simulations import SimulatedBlock, SimulatedCall, SimulatedTransaction
 
 FAILED = -32015
-"""Of a call that failed without reverting."""
+"""Error code for a simulated call that failed without reverting."""
 
 
 def _transaction(transaction: SimulatedTransaction, block: SimulatedBlock, header: ShardHeader, index: int, chain_id: int) -> Json:

@@ -1,4 +1,4 @@
-"""eth: the chain's identity, accounts, code and storage."""
+"""The eth_* methods for chain id, sync status, accounts, code and storage."""
 
 from __future__ import annotations
 
@@ -38,14 +38,14 @@ async def capabilities(context: Context, arguments: list[object]) -> object:
     """eth_capabilities: Newest block, and the oldest block with state, transactions, logs, receipts and proofs."""
     shard = context.shard()
     latest, first = shard.heads().latest, await first_block(shard)
-    # the state after the block before the first is here, too
+    # The state just before the first stored block is available too.
     oldest = {"state": max(0, first - 1), "tx": first, "logs": first, "receipts": first, "blocks": first, "stateproofs": max(0, first - 1)}
     held = {name: {"disabled": False, "oldestBlock": hex(number)} for name, number in oldest.items()}
     return {"head": {"number": hex(latest.number), "hash": data(latest.hash)}} | held
 
 
 async def accounts(context: Context, arguments: list[object]) -> object:
-    """eth_accounts: Impersonated accounts; a node keeps no keys of users."""
+    """eth_accounts: Impersonated accounts; a node holds no user keys."""
     try:
         return [data(address) for address in context.backend.controls.impersonated.listed()]
     except InvalidControl:
@@ -62,7 +62,7 @@ async def get_balance(context: Context, arguments: list[object]) -> object:
 
 
 async def get_many_balances(context: Context, calls: list[list[object]]) -> list[object]:
-    """Many eth_getBalance at once."""
+    """Handle several eth_getBalance calls with one read from the shard."""
     results: list[object] = []
     wanted: dict[int, tuple[BlockSelector, bytes]] = {}
     for i, arguments in enumerate(calls):

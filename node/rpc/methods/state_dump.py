@@ -1,4 +1,4 @@
-"""dev: a shard's accounts as a file of anvil, written and read (docs/decisions/0015)."""
+"""Developer controls that dump and load a shard's accounts in anvil's format (docs/decisions/0015-developer-controls.md)."""
 
 from __future__ import annotations
 
@@ -18,11 +18,11 @@ from primitives.rules import Rules
 from shard.operations import Operation, OperationKind, is_protected
 
 STATE_BYTES_MAX = 32 * 1024 * 1024
-"""Of a state after it is decompressed."""
+"""Maximum size of a state dump after decompression."""
 STATE_NESTING_MAX = 64
-"""Levels of arrays and objects in a state; the decoder recurses in C, and a deep one would end the process."""
+"""Maximum JSON depth of a state dump. The decoder recurses in C, so deep nesting would crash the process."""
 OPERATIONS_MAX = 10_000
-"""Accounts, codes and words that one call sets."""
+"""Maximum balances, nonces, codes and storage words that one dev_loadState call sets."""
 _GZIP = 16 + zlib.MAX_WBITS
 
 
@@ -33,7 +33,7 @@ async def dump(context: Context, arguments: list[object]) -> object:
 
 
 async def load(context: Context, arguments: list[object]) -> object:
-    """dev_loadState: Sets accounts to those of a state from `anvil_dumpState`; others stay as they are."""
+    """dev_loadState: Loads the accounts of an `anvil_dumpState` result; other accounts are unchanged."""
     raw = parse_data(arguments[0], "argument 0")
     operations = await trio.to_thread.run_sync(_operations, raw, context.backend.genesis.parameters.rules)
     await controls_of(context).load(context.chain, operations)

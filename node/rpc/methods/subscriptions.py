@@ -1,4 +1,4 @@
-"""eth and shard: subscriptions of a WebSocket connection."""
+"""The eth_subscribe and shard_subscribe methods, and their counterparts for unsubscribing. They need a WebSocket connection."""
 
 from __future__ import annotations
 
@@ -23,14 +23,14 @@ async def subscribe(context: Context, arguments: list[object]) -> object:
     """eth_subscribe: Id of a subscription to blocks, logs, pool transactions or sync status (WebSocket)."""
     notifier, name, options = _notifier(context), arguments[0], arguments[1]
     stream = context.hub.streams[context.chain]
-    await stream.source.latest()  # whoever subscribes is told at once where nobody can be asked for the shard
+    await stream.source.latest()  # fails early if no node serves the shard
     match name:
         case "newHeads":
             return notifier.subscribe(stream.heads, "eth_subscription", None)
         case "logs":
             log_filter = parse_filter({} if options is None else options, "argument 1")
             if log_filter.block_hash is not None:
-                raise invalid_params("invalid argument 1, field blockHash: a subscription is to blocks that are yet to come")
+                raise invalid_params("invalid argument 1, field blockHash: a subscription covers only future blocks")
             return notifier.subscribe(stream.logs, "eth_subscription", LogMatcher(log_filter), count_choices(log_filter))
         case "newPendingTransactions":
             topic = stream.pooled_whole if parse_bool(options, "argument 1") else stream.pooled_hashes

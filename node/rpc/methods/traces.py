@@ -1,4 +1,4 @@
-"""debug: what transactions and calls do while they run, in the forms of geth's tracers (docs/reference/json-rpc.md, Traces)."""
+"""The debug_trace* methods, in the formats of geth's tracers (docs/reference/json-rpc.md#debug_tracetransaction)."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ def _options(value: object, where: str) -> dict[str, object]:
 
 
 def parse_config(value: object, where: str) -> TraceConfig:
-    """A trace configuration as geth takes it; what is not known here is ignored, as there."""
+    """Parse a geth trace configuration. Unknown fields are ignored, as in geth."""
     options = _options(value, where)
     tracer = options.get("tracer") or ""
     if tracer not in ("", *TRACERS):

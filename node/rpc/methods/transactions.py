@@ -1,4 +1,4 @@
-"""eth: transactions and what they left, by hash or by their place in a block. What is unknown is null."""
+"""The eth_* methods that look up transactions and receipts by hash or position. An unknown item gives null."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ async def get_transaction_by_hash(context: Context, arguments: list[object]) -> 
         pooled = await shard.pooled_transaction(transaction_hash)
         if pooled is not None:
             return render_pooled(pooled)
-        # It may have left the pool for a block between the two questions.
+        # It may have moved from the pool into a block between the two lookups.
         view = await shard.transaction(transaction_hash)
     return None if view is None else render_transaction(view, context.nonce_base)
 

@@ -1,4 +1,4 @@
-"""Block overrides: what the block of a simulated call is taken to be, by geth's names and by those of older clients."""
+"""Parses block overrides, which replace header fields for a simulated call."""
 
 from __future__ import annotations
 
@@ -7,22 +7,16 @@ from node.rpc.params.forms import kind_of, parse_address, parse_data, parse_quan
 from shard.views import BlockOverride, big
 
 _NAMES = {"coinbase": "feeRecipient", "random": "prevRandao", "baseFee": "baseFeePerGas"}
-"""Former names of geth, which Foundry still sends."""
+"""Maps geth's former field names, which Foundry still sends, to the current ones."""
 _UNSUPPORTED = ("withdrawals", "blobBaseFee")
-"""There are none of them here."""
+"""Override fields that must be empty, because shards have no withdrawals or blobs."""
 _FIELDS = ("number", "time", "gasLimit", "feeRecipient", "prevRandao", "baseFeePerGas", "beaconRoot", "difficulty", *_UNSUPPORTED)
-"""The difficulty is 0 since Ethereum has proof of stake, and geth does not look at it either."""
+"""All accepted override fields. `difficulty` is ignored, as in geth: it is always 0 under proof of stake."""
 _WORD_BYTES = 32
 
 
 def parse_block_override(value: object, where: str, is_simulation: bool = False) -> BlockOverride:
-    """The fields that are given; null stands for one that is not.
-
-    Args:
-        value: the object, or None.
-        where: what to call it in an error.
-        is_simulation: whether it is of a block that is made, and so has a beacon block.
-    """
+    """Parse block overrides; null fields count as absent. `beaconRoot` is allowed only with `is_simulation`, for eth_simulateV1."""
     if value is None:
         return BlockOverride()
     if not isinstance(value, dict):
@@ -34,7 +28,7 @@ def parse_block_override(value: object, where: str, is_simulation: bool = False)
         if given.get(name):
             raise invalid_params(f"invalid {where}, field {name}: a shard has none")
     if "beaconRoot" in given and not is_simulation:
-        raise invalid_params(f"invalid {where}, field beaconRoot: a call is told the block's own: use eth_simulateV1 to replace it")
+        raise invalid_params(f"invalid {where}, field beaconRoot: a call always sees the block's own: use eth_simulateV1 to replace it")
 
     def number(name: str) -> int | None:
         return parse_quantity(given[name], f"{where}, field {name}", 64) if name in given else None
@@ -51,7 +45,7 @@ def parse_block_override(value: object, where: str, is_simulation: bool = False)
 
 
 def _word(value: object, where: str) -> bytes:
-    """A word, as a quantity or as 32 bytes: the specification says one and its examples the other."""
+    """Parse a 32-byte word given as data or as a quantity. The specification uses one form and its examples the other."""
     if isinstance(value, str) and len(value) == 2 + 2 * _WORD_BYTES:
         return parse_data(value, where, _WORD_BYTES)
     return parse_quantity(value, where).to_bytes(_WORD_BYTES, "big")

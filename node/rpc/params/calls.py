@@ -1,4 +1,4 @@
-"""Call objects and what may come with them: access lists, authorizations and state overrides, within bounds."""
+"""Parses call objects with their access lists, authorizations and state overrides, and enforces their size limits."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from shard.views import AccessList, AccountOverride, BlockOverride, CallRequest,
 
 
 def parse_access_list(value: object, where: str) -> AccessList:
-    """An access list (EIP-2930), within bounds."""
+    """Parse an EIP-2930 access list of at most `ACCESS_LIST_ENTRIES_MAX` addresses and keys."""
     if not isinstance(value, list):
         raise invalid_params(f"invalid {where}: want an array, this is {kind_of(value)}")
     entries, count = [], 0
@@ -29,12 +29,12 @@ def parse_access_list(value: object, where: str) -> AccessList:
 _CALL_NUMBERS = {
     "gas": 64, "gasPrice": 256, "maxFeePerGas": 256, "maxPriorityFeePerGas": 256, "value": 256, "chainId": 256, "nonce": 64,
 }  # fmt: skip
-"""Quantities of a call object, and their bits. Fields that are not read, such as `type`, may be anything, as for geth."""
+"""Numeric fields of a call object, with their bit lengths. As in geth, unused fields such as `type` are not validated."""
 NOT_SIMULATED = ("blobVersionedHashes", "blobs", "maxFeePerBlobGas")
 
 
 def parse_numbers(value: dict[str, object], where: str) -> dict[str, int]:
-    """The quantities that a call object has; an empty string stands for none, as clients with forms send it."""
+    """Parse the numeric fields of a call object. An empty string counts as absent, because form-based clients send that."""
     given = {name: (value[name], bits) for name, bits in _CALL_NUMBERS.items() if value.get(name) not in (None, "")}
     return {name: parse_quantity(number, f"{where}, field {name}", bits) for name, (number, bits) in given.items()}
 
@@ -42,15 +42,9 @@ def parse_numbers(value: dict[str, object], where: str) -> dict[str, int]:
 def parse_call(
     value: object, where: str, chain_id: int, base_fee: int, overrides: object = None, block: BlockOverride | None = None
 ) -> CallRequest:
-    """A call object.
+    """Parse a call object, with the raw state `overrides` and the parsed `block` overrides that accompany it.
 
-    Args:
-        value: the argument.
-        where: what to call it in an error.
-        chain_id: that a `chainId` in it must equal.
-        base_fee: wei a gas, from which the effective price of EIP-1559 fields follows.
-        overrides: argument 2 of the method, or None.
-        block: what the call is told of its block.
+    Its `chainId`, if given, must equal `chain_id`. `base_fee`, in wei per gas, determines the effective price from EIP-1559 fields.
     """
     if not isinstance(value, dict):
         raise invalid_params(f"invalid {where}: want a call object, this is {kind_of(value)}")
@@ -78,7 +72,7 @@ def parse_call(
 
 
 def parse_input(value: dict[str, object], where: str) -> bytes:
-    """A call object's `data` and `input`, which are the same where both are there."""
+    """Return a call object's calldata from `input` or `data`. If both are given, they must be equal."""
     given = [parse_data(value[name], f"{where}, field {name}") for name in ("input", "data") if value.get(name) is not None]
     if len(given) == 2 and given[0] != given[1]:
         raise RpcError(SERVER, 'both "data" and "input" are set and not equal. Please use "input" to pass transaction call data')
@@ -99,7 +93,7 @@ def _price(numbers: dict[str, int], base_fee: int) -> int:
 
 
 def parse_authorizations(value: object, where: str) -> tuple[SignedAuthorization, ...]:
-    """Authorizations (EIP-7702), within bounds."""
+    """Parse a list of at most `AUTHORIZATIONS_MAX` EIP-7702 authorizations."""
     if not isinstance(value, list):
         raise invalid_params(f"invalid {where}: want an array, this is {kind_of(value)}")
     if len(value) > AUTHORIZATIONS_MAX:
@@ -123,22 +117,16 @@ def _authorization(value: object, where: str) -> SignedAuthorization:
 
 _OVERRIDE_FIELDS = frozenset({"balance", "nonce", "code", "state", "stateDiff"})
 PRECOMPILE_LAST = 0x11
-"""Contracts 0x1 to this one are built in (Prague)."""
+"""The highest precompile address in Prague. Precompiles start at 0x1."""
 
 
 def is_built_in(address: bytes) -> bool:
-    """Whether a built-in contract lies at an address."""
+    """Return True if the address is a precompile."""
     return 0 < int.from_bytes(address, "big") <= PRECOMPILE_LAST
 
 
 def parse_overrides(value: object, where: str, budget: OverrideBudget | None = None) -> tuple[AccountOverride, ...]:
-    """State overrides: an object of accounts by address, as geth's.
-
-    Args:
-        value: the object.
-        where: what to call it in an error.
-        budget: of a simulation of blocks, in which built-in contracts may be replaced; None: of a call.
-    """
+    """Parse geth-style state overrides. eth_simulateV1 passes a `budget` for all its blocks, which also allows replacing precompiles."""
     if not isinstance(value, dict):
         raise invalid_params(f"invalid {where}: state overrides are an object of accounts by address, this is {kind_of(value)}")
     is_simulation, budget = budget is not None, budget or OverrideBudget(where)
@@ -149,13 +137,13 @@ def parse_overrides(value: object, where: str, budget: OverrideBudget | None = N
 
 
 class OverrideBudget:
-    """What all overrides of one call may hold together."""
+    """Enforces the size limits on all state overrides of one request together."""
 
     def __init__(self, where: str) -> None:
         self._where, self._entries, self._bytes = where, 0, 0
 
     def take(self, entries: int, size: int = 0) -> None:
-        """Counts accounts and words, and bytes of code."""
+        """Count `entries` accounts or storage words and `size` bytes of code. Raise `RpcError` if a limit is exceeded."""
         self._entries, self._bytes = self._entries + entries, self._bytes + size
         if self._entries > OVERRIDE_ENTRIES_MAX:
             raise invalid_params(f"invalid {self._where}: over {OVERRIDE_ENTRIES_MAX} accounts and storage words")
@@ -171,7 +159,7 @@ def _override(key: str, value: object, where: str, budget: OverrideBudget, is_si
     if is_simulation:
         given.pop("movePrecompileToAddress", None)
     if "movePrecompileToAddress" in given:
-        raise invalid_params(f"invalid {where}: movePrecompileToAddress is not supported: built-in contracts stay where they are")
+        raise invalid_params(f"invalid {where}: movePrecompileToAddress is not supported: use eth_simulateV1 to move a precompile")
     for name in given.keys() - _OVERRIDE_FIELDS:
         raise invalid_params(f"invalid {where}: no field {name[:40]}: there are {', '.join(sorted(_OVERRIDE_FIELDS))}")
     if "state" in given and "stateDiff" in given:

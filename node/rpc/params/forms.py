@@ -1,8 +1,4 @@
-"""The forms of JSON-RPC values: quantities in minimal hex, data in whole bytes, block parameters, filters.
-
-Parsing is strict and says in geth's manner which argument is wrong and why.
-Source: the Ethereum execution API specification; EIP-1898 for block parameters.
-"""
+"""Formats and strictly parses quantities, bytes, block parameters (EIP-1898) and log filters. Errors name the argument, as in geth."""
 
 from __future__ import annotations
 
@@ -20,12 +16,12 @@ _SHOWN_CHARACTERS_MAX = 80
 
 
 def quantity(value: bytes) -> str:
-    """A `Big` of shard/views.py as a quantity."""
+    """Format a big-endian integer as a hex quantity."""
     return hex(int.from_bytes(value, "big"))
 
 
 def data(value: bytes) -> str:
-    """Bytes as data."""
+    """Format bytes as a 0x-prefixed hex string."""
     return "0x" + value.hex()
 
 
@@ -35,7 +31,7 @@ def _shown(value: object) -> str:
 
 
 def kind_of(value: object) -> str:
-    """What a value of JSON is, for a sentence."""
+    """Return the name of a value's JSON type, such as "a string", for error messages."""
     if value is None:
         return "null"
     if isinstance(value, bool):
@@ -46,7 +42,7 @@ def kind_of(value: object) -> str:
 
 
 def parse_quantity(value: object, where: str, bits: int = 256) -> int:
-    """An unsigned integer of at most `bits` bits."""
+    """Parse a hex quantity as an unsigned integer of at most `bits` bits."""
     if not isinstance(value, str):
         raise invalid_params(f"invalid {where}: a quantity is a hex string, this is {kind_of(value)}")
     if not _QUANTITY.fullmatch(value):
@@ -65,11 +61,11 @@ def parse_quantity(value: object, where: str, bits: int = 256) -> int:
 
 
 def parse_data(value: object, where: str, size: int | None = None, noun: str = "data") -> bytes:
-    """Bytes; exactly `size` of them if given."""
+    """Parse a hex string into bytes, exactly `size` of them if given. `noun` names the value in error messages."""
     if not isinstance(value, str):
         raise invalid_params(f"invalid {where}: {noun} is a hex string, this is {kind_of(value)}")
     if not value and size is None:
-        return b""  # as geth has it: many clients send "data": ""
+        return b""  # as in geth: many clients send "data": ""
     if not value.startswith("0x"):
         raise invalid_params(f"invalid {where}: hex string without 0x prefix: {_shown(value)}")
     if size is not None and len(value) != 2 + 2 * size:
@@ -82,17 +78,17 @@ def parse_data(value: object, where: str, size: int | None = None, noun: str = "
 
 
 def parse_address(value: object, where: str) -> bytes:
-    """An account's 20 bytes, in any mix of cases."""
+    """Parse a 20-byte address. Letter case is ignored."""
     return parse_data(value, where, 20, "an address")
 
 
 def parse_hash(value: object, where: str) -> bytes:
-    """A hash's 32 bytes."""
+    """Parse a 32-byte hash."""
     return parse_data(value, where, 32, "a hash")
 
 
 def parse_slot(value: object, where: str) -> int:
-    """A storage key: hex of at most 32 bytes, padded or not."""
+    """Parse a storage key: hex of at most 32 bytes, padded or not."""
     if not isinstance(value, str):
         raise invalid_params(f"invalid {where}: a storage key is a hex string, this is {kind_of(value)}")
     if not _HEX.fullmatch(value) or value == "0x":
@@ -103,7 +99,7 @@ def parse_slot(value: object, where: str) -> int:
 
 
 def parse_bool(value: object, where: str) -> bool:
-    """True or false; absent is false."""
+    """Parse a boolean. An absent value is False."""
     if value is None:
         return False
     if not isinstance(value, bool):
@@ -112,7 +108,7 @@ def parse_bool(value: object, where: str) -> bool:
 
 
 def parse_number_or_tag(value: object, where: str) -> int | str:
-    """A height or a tag (`pending` reads as `latest`)."""
+    """Parse a block number or tag. `pending` is treated as `latest`."""
     if isinstance(value, str) and value in TAGS:
         return "latest" if value == "pending" else value
     if isinstance(value, str) and not value.startswith("0x"):
@@ -121,7 +117,7 @@ def parse_number_or_tag(value: object, where: str) -> int | str:
 
 
 def parse_block(value: object, where: str) -> BlockSelector:
-    """A block parameter: number, tag, hash, or EIP-1898 object; absent is `latest`."""
+    """Parse a block parameter: a number, tag, hash or EIP-1898 object. An absent value is `latest`."""
     if value is None:
         return "latest"
     if isinstance(value, dict):
@@ -138,7 +134,7 @@ def parse_block(value: object, where: str) -> BlockSelector:
 
 
 def parse_filter(value: object, where: str) -> LogFilter:
-    """A log filter: a range of blocks or one block's hash, addresses, topics by position."""
+    """Parse a log filter: a block range or block hash, addresses, and topics by position."""
     if not isinstance(value, dict):
         raise invalid_params(f"invalid {where}: want a filter object, this is {kind_of(value)}")
     first, last, block_hash = value.get("fromBlock"), value.get("toBlock"), value.get("blockHash")
@@ -162,7 +158,7 @@ def parse_filter(value: object, where: str) -> LogFilter:
 
 
 def moment(at_ms: int | None) -> dict[str, object] | None:
-    """A time by this node's clock, in seconds like a block's and in milliseconds; None where it is not known."""
+    """Format a time from this node's clock as JSON, in both seconds and milliseconds. Return None if it is unknown."""
     return None if at_ms is None else {"timestamp": hex(at_ms // 1000), "timestampMs": hex(at_ms)}
 
 

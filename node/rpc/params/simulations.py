@@ -1,4 +1,4 @@
-"""The argument of eth_simulateV1: blocks of calls with overrides, put in order (execution API specification)."""
+"""Parses the argument of eth_simulateV1: blocks of calls with overrides, as in the Ethereum execution API."""
 
 from __future__ import annotations
 
@@ -24,14 +24,14 @@ from shard.simulations import BlockToSimulate, CallToSimulate
 from shard.views import BlockOverride, big
 
 SECONDS_BETWEEN = 1
-"""Of blocks whose time is not given: an idle chain's blocks follow no sooner."""
+"""Default time between simulated blocks. An idle chain produces blocks no faster than this."""
 NUMBER_MAX = 2**64 - 1
-"""Of a block's time."""
+"""The largest timestamp that a simulated block may have."""
 
 
 @dataclass(frozen=True, slots=True)
 class SimulationRequest:
-    """What is asked, before it is known what it lies on."""
+    """An eth_simulateV1 request whose blocks are not parsed yet, because that needs the base block."""
 
     blocks: tuple[dict[str, object], ...]
     validation: bool
@@ -40,7 +40,7 @@ class SimulationRequest:
 
 
 def parse_simulation(value: object, where: str) -> SimulationRequest:
-    """The request, with its blocks still to be read by `place`."""
+    """Parse the top level of an eth_simulateV1 request. `place` parses its blocks later."""
     if not isinstance(value, dict):
         raise invalid_params(f"invalid {where}: want an object, this is {kind_of(value)}")
     blocks = value.get("blockStateCalls")
@@ -55,7 +55,7 @@ def parse_simulation(value: object, where: str) -> SimulationRequest:
 
 
 def place(request: SimulationRequest, base: ShardHeader, chain_id: int, where: str) -> tuple[BlockToSimulate, ...]:
-    """The blocks in order on top of `base`, those between them too."""
+    """Parse the requested blocks and number them on top of `base`, filling gaps with empty blocks."""
     number, timestamp, calls = base.number, base.timestamp, 0
     placed: list[BlockToSimulate] = []
     budget = OverrideBudget(where)

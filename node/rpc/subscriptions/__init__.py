@@ -1,10 +1,6 @@
-"""What clients are told without asking again: subscriptions of WebSocket connections, and filters.
+"""WebSocket subscriptions and polled filters (docs/reference/json-rpc.md#websocket).
 
-- `session`: one connection's subscriptions, and what waits to be sent on it
-- `frames`: what it is sent in
-- `turns`: how all are told without holding up the event loop
-- `stream`: a shard's blocks and pooled transactions, read once and told to all
-- `crossings`: finality and the lives of cross-shard receipts
-- `filters`: filters that are polled
-- `live`: all of it, for one node
+`hub` is the entry point. It routes the node's events to one `stream` per shard and to `cross_shard`. A stream reads each block once through
+`source`, encodes each result once, and queues it in every subscriber's `session`. `pacing` keeps this from blocking the event loop.
+A slow subscriber is disconnected when its queue overflows. `filters` store only a position, so they have no queue.
 """

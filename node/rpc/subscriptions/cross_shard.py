@@ -1,4 +1,4 @@
-"""Finality across the network, and the lives of cross-shard receipts, as subscribers are told of them."""
+"""Notifications for shard_subscribe: finalized shard blocks and the progress of cross-shard messages."""
 
 from __future__ import annotations
 
@@ -24,11 +24,11 @@ from shard.views import BlockView, OutgoingReceipt, big
 _encode = msgspec.json.Encoder().encode
 Json = dict[str, object]
 _ITEM_COUNT = SUBSCRIBERS_PER_TURN // ITEMS_PER_TURN
-"""Subscribers that cost as much as decoding a receipt or looking for those it concerns."""
+"""Pacing cost of decoding or matching one receipt, expressed as a number of notified subscribers."""
 
 
 class ReceiptFilter(NamedTuple):
-    """Which receipts a subscriber wants to hear of; None: any."""
+    """Selects the cross-shard receipts that a subscription matches. A field that is None matches anything."""
 
     source: int | None = None
     destination: int | None = None
@@ -37,19 +37,17 @@ class ReceiptFilter(NamedTuple):
 
 
 class ReceiptTopic(Topic[ReceiptFilter]):
-    """Subscriptions to receipts by what they want, so that a receipt finds its own without a look at the others."""
+    """Receipt subscriptions, indexed by filter so that matching a receipt does not scan them all."""
 
     def __init__(self) -> None:
         super().__init__()
         self._by_criteria: dict[ReceiptFilter, dict[str, Subscription[ReceiptFilter]]] = {}
 
     def add(self, subscription: Subscription[ReceiptFilter]) -> None:
-        """See `Topic`."""
         super().add(subscription)
         self._by_criteria.setdefault(subscription.criteria, {})[subscription.id] = subscription
 
     def discard(self, subscription: Subscription[ReceiptFilter]) -> None:
-        """See `Topic`."""
         super().discard(subscription)
         candidates = self._by_criteria.get(subscription.criteria, {})
         candidates.pop(subscription.id, None)
@@ -57,34 +55,34 @@ class ReceiptTopic(Topic[ReceiptFilter]):
             self._by_criteria.pop(subscription.criteria, None)
 
     def matching(self, receipt: CrossShardReceipt | OutgoingReceipt, id: bytes) -> list[Subscription[ReceiptFilter]]:
-        """Those that are to be told of a receipt."""
+        """Return the subscriptions whose filter matches a receipt."""
         choices = product((receipt.source, None), (receipt.destination, None), (receipt.sender, None), (id, None))
         return [subscription for choice in choices for subscription in self._by_criteria.get(ReceiptFilter(*choice), {}).values()]
 
 
 class CrossShardEvents:
-    """Tells of shards' finalized blocks, and of receipts that were sent, crosslinked, received or delivered."""
+    """Notifies subscribers of finalized shard blocks, and of messages as they are sent, crosslinked, received and delivered."""
 
     def __init__(self, backend: NetworkBackend, observe: RpcObserver) -> None:
         self._backend, self._observe = backend, observe
         self.finalized: Topic[int | None] = Topic()
-        """By the shard that is wanted; None: all."""
+        """Subscriptions to finalized blocks. Each names one shard, or None for all."""
         self.receipts = ReceiptTopic()
         shards = range(backend.genesis.parameters.shard_count)
         self._beacon = backend.genesis.parameters.beacon
         self._sent: dict[int, deque[OutgoingReceipt]] = {shard: deque() for shard in shards}
         self._awaited: dict[int, deque[OutgoingReceipt]] = {shard: deque() for shard in shards}
-        """By destination: crosslinked, and not told as received."""
+        """Receipts that are crosslinked but not yet reported as received, by destination shard."""
         self._notified = [crosslink.block.number for crosslink in backend.beacon_head().crosslinks]
 
     def on_revert(self) -> None:
-        """The past is another: receipts of what is no more are forgotten."""
+        """Drop all tracked receipts after the chains were reverted to a snapshot."""
         for receipts in (*self._sent.values(), *self._awaited.values()):
             receipts.clear()
         self._notified = [crosslink.block.number for crosslink in self._backend.beacon_head().crosslinks]
 
     async def on_beacon_head(self) -> None:
-        """The beacon chain has a new final block, and with it shards may have."""
+        """Notify subscribers of the shard blocks and messages that a new final beacon block crosslinks."""
         head, pacer = self._backend.beacon_head(), NotificationPacer()
         for shard, crosslink in enumerate(head.crosslinks):
             if crosslink.block.number <= self._notified[shard]:
@@ -101,7 +99,7 @@ class CrossShardEvents:
     async def on_block(
         self, shard: ShardSource, view: BlockView, header: ShardHeader, sent: Sequence[OutgoingReceipt], pacer: NotificationPacer
     ) -> None:
-        """A block of a shard is final: what it sent, and what it delivered."""
+        """Notify subscribers of the messages that a final shard block sent and delivered."""
         number = shard.number
         place: Json = {"block": _place(BlockRef(header.number, view.hash)), "timestamp": hex(header.timestamp)}
         for receipt in sent:
@@ -142,7 +140,7 @@ class CrossShardEvents:
             await self._notify("crosslinked", receipt, receipt.id, details, pacer)
 
     async def _notify_received(self, destination: int, pacer: NotificationPacer) -> None:
-        """What of the crosslinked receipts has come here, or can no longer come: it has been delivered."""
+        """Notify subscribers of crosslinked receipts that have arrived at this node, and stop tracking those already delivered."""
         waiting, self._awaited[destination] = self._awaited[destination], deque()
         for receipt in waiting:
             at = moment(self._backend.arrived_at(receipt.source, destination, receipt.nonce))

@@ -1,4 +1,4 @@
-"""Filters that are polled: places in the chain or in the order of pooled transactions, so that they hold nothing themselves."""
+"""Polled filters. Each stores only a position in the chain or in the sequence of pool transactions, and buffers no results."""
 
 from __future__ import annotations
 
@@ -27,38 +27,29 @@ from shard.views import LogFilter, LogView
 
 @dataclass(slots=True)
 class Filter:
-    """One filter: of logs if `wanted` is set, of blocks or of pooled transactions otherwise."""
+    """A polled filter: for logs if `criteria` is set, for pool transactions if `is_pool`, and otherwise for blocks."""
 
     owner: str | None
-    """The client that has it; None: nobody whose share is counted."""
+    """Address of the client that created the filter. None for a local client, which has no per-client limit."""
     criteria: LogFilter | None
     is_pool: bool
     next: int
-    """Height, or place among the pooled transactions, from which on nothing was told yet."""
+    """The first block height, or position among the pool transactions, that has not been returned yet."""
     polled_at: float = field(default_factory=trio.current_time)
-    """When it was last asked for its changes."""
+    """Time at which the filter was last polled, on trio's clock."""
     lock: trio.Lock = field(default_factory=trio.Lock)
-    """Held by whoever is being told: the next is told what comes after that, or the same if it failed."""
+    """Serializes polls: each continues where the previous one ended, or repeats its range if it failed."""
 
 
 class Filters:
-    """The filters of one shard, of all clients."""
+    """All clients' filters on one shard."""
 
     def __init__(self, stream: ShardStream, observe: RpcObserver) -> None:
         self._source, self._stream, self._observe = stream.source, stream, observe
         self._filters: dict[str, Filter] = {}
 
     async def add(self, owner: str | None, *, criteria: LogFilter | None = None, is_pool: bool = False) -> str:
-        """A new filter; its id.
-
-        Args:
-            owner: the client that has it; None: a program of this machine.
-            wanted: a filter of logs is of these.
-            of_pool: it is one of pooled transactions.
-
-        Raises:
-            RpcError: there are too many, or the owner has its share, or nobody can be asked for the shard.
-        """
+        """Create a filter and return its id. Raise `RpcError` if a filter limit is reached or no node serves the shard."""
         height = await self._source.latest()
         if is_pool:
             await self._stream.remote_pool.refresh()
@@ -83,16 +74,12 @@ class Filters:
             raise RpcError(BUSY, f"busy: filters {of}with {choices_limit} addresses and topics are in use, {then}")
 
     def remove(self, id: str) -> bool:
-        """Ends a filter; False if there is none of that id."""
+        """Remove a filter. Return False if the id is unknown."""
         self._expire()
         return self._filters.pop(id, None) is not None
 
     def get(self, id: str) -> Filter:
-        """A filter, in use from now.
-
-        Raises:
-            RpcError: there is none of that id.
-        """
+        """Return a filter and restart its expiry timer. Raise `RpcError` if the id is unknown."""
         self._expire()
         found = self._filters.get(id)
         if found is None:
@@ -101,14 +88,14 @@ class Filters:
         return found
 
     def on_revert(self) -> None:
-        """The shard's past is another: every filter of blocks and logs goes on after the head it has now."""
+        """Rewind block and log filters after a revert, so that they continue from the shard's new head."""
         first = self._source.known_height + 1
         for existing in self._filters.values():
             if not existing.is_pool:
                 existing.next = min(existing.next, first)
 
     async def hashes(self, filter_: Filter) -> list[bytes]:
-        """Hashes of blocks or pooled transactions that were not told yet, at most `FILTER_HASHES_MAX`."""
+        """Return the block or pool transaction hashes that are new since the last poll, for blocks at most `FILTER_HASHES_MAX`."""
         if filter_.is_pool:
             await self._stream.remote_pool.refresh()
             found = self._stream.pooled.since(filter_.next)
@@ -122,7 +109,7 @@ class Filters:
             return hashes
 
     async def logs(self, filter_: Filter) -> tuple[LogView, ...]:
-        """Logs that were not told yet; of more than one answer may hold, those of the first blocks, and one block at least."""
+        """Return the logs that are new since the last poll. If there are too many, return those of the earliest blocks, at least one."""
         async with filter_.lock:
             return await self._logs(filter_)
 
@@ -139,7 +126,7 @@ class Filters:
                 logs = await self._source.request(Logs(msgspec.structs.replace(criteria, first=first, last=last)))
             except InvalidQuery as error:
                 if error.reason is QueryReason.BEYOND_HEAD:
-                    break  # another peer than before, which does not have the last block yet
+                    break  # a different peer responded, and it lacks the last block
                 if error.reason is not QueryReason.OVER_LIMIT or first == last:
                     raise
                 last = (first + last) // 2
@@ -156,5 +143,5 @@ class Filters:
 
 
 def count_choices(criteria: LogFilter) -> int:
-    """How many addresses and topics a filter chooses from."""
+    """Return the number of addresses and topics in a log filter."""
     return len(criteria.addresses) + sum(len(choices or ()) for choices in criteria.topics)

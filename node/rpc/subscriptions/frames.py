@@ -1,16 +1,16 @@
-"""Frames as a server sends them (RFC 6455): whole, and not masked."""
+"""Encodes server-side WebSocket frames, which are unfragmented and unmasked (RFC 6455)."""
 
 from __future__ import annotations
 
 TEXT, _CLOSE, _PING, _PONG = 0x1, 0x8, 0x9, 0xA
-"""Opcodes of RFC 6455."""
+"""WebSocket frame opcodes (RFC 6455)."""
 HEAD_BYTES_MAX = 10
 _CLOSE_NO_CODE = 1005
 _REASON_BYTES_MAX = 123
 
 
 def frame_head(opcode: int, size: int) -> bytes:
-    """What precedes a payload in a whole, unmasked frame, as a server sends them (RFC 6455, section 5.2)."""
+    """Return the header of an unfragmented, unmasked frame with a payload of `size` bytes (RFC 6455, section 5.2)."""
     if size < 126:
         return bytes((0x80 | opcode, size))
     if size < 1 << 16:
@@ -23,7 +23,7 @@ def _frame(opcode: int, payload: bytes) -> bytes:
 
 
 def close_frame(code: int, reason: str) -> bytes:
-    """The frame that ends a connection; an answer to one without a code has none either."""
+    """Return a close frame. Code 1005 means that the client sent no code, and gives an empty frame."""
     if code == _CLOSE_NO_CODE:
         return _frame(_CLOSE, b"")
     text = reason.encode()[:_REASON_BYTES_MAX].decode(errors="ignore").encode()
@@ -31,10 +31,10 @@ def close_frame(code: int, reason: str) -> bytes:
 
 
 def ping_frame() -> bytes:
-    """Asks whether the client is there."""
+    """Return an empty ping frame."""
     return _frame(_PING, b"")
 
 
 def pong_frame(payload: bytes) -> bytes:
-    """The answer to a ping."""
+    """Return the pong frame that echoes a ping's payload."""
     return _frame(_PONG, payload)

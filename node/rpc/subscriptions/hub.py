@@ -1,4 +1,4 @@
-"""What goes on in the node, to everyone who wants to be told."""
+"""Routes the node's events to subscriptions and filters."""
 
 from __future__ import annotations
 
@@ -20,12 +20,12 @@ _LOG = logging.getLogger(__name__)
 
 
 class SubscriptionHub:
-    """The streams of all shards, and what is told of the whole network."""
+    """Owns every shard's notification stream and filters, and the network-wide subscriptions."""
 
     def __init__(
         self, backend: NetworkBackend, observe: RpcObserver, call_gate: CallGate | None = None, remote: RemoteShards | None = None
     ) -> None:
-        """What is told goes through `door` as calls do; `elsewhere` is asked for shards that may run elsewhere."""
+        """Notifications wait at `call_gate`, as calls do. `remote` is used to read shards that are not hosted here."""
         self._call_gate = call_gate or CallGate()
         self._backend = backend
         self._beacon = backend.genesis.parameters.beacon
@@ -40,7 +40,7 @@ class SubscriptionHub:
         backend.feed.listen(self._on_event)
 
     async def run(self) -> None:
-        """Tells until cancelled."""
+        """Send notifications until cancelled."""
         async with trio.open_nursery() as nursery:
             for stream in self.streams.values():
                 nursery.start_soon(stream.run)
@@ -52,7 +52,7 @@ class SubscriptionHub:
                         await self.cross_shard.on_beacon_head()
                         await self._notify_syncing()
                 except Exception:
-                    # A fault in telling readers must not stop a validator.
+                    # A bug in notifying subscribers must not stop a validator.
                     _LOG.exception(LogEvent("live_fault", chain=self._beacon))
 
     def _on_event(self, event: FeedEvent) -> None:

@@ -1,4 +1,4 @@
-"""How much is told between two turns of the event loop, and who is waited for."""
+"""Paces bursts of notifications, so that they neither block the event loop nor overflow subscribers' queues."""
 
 from __future__ import annotations
 
@@ -12,9 +12,9 @@ from node.rpc.subscriptions.session import Session, Subscription
 
 
 class NotificationPacer:
-    """Lets the event loop turn while many are told much, and those who read the time to do so.
+    """Yields to the event loop during a burst of notifications, and briefly waits for subscribers whose queues are filling.
 
-    What is told in one go may be more than a connection may leave unread, and comes faster than anybody reads.
+    A burst can be larger than a connection's queue, and is produced faster than any client reads.
     """
 
     def __init__(self) -> None:
@@ -23,7 +23,7 @@ class NotificationPacer:
         self._wait_left_seconds = DRAIN_TIMEOUT_SECONDS
 
     async def spend(self, size: int = 0, count: int = 1) -> None:
-        """One subscriber more was looked at, or told a result of `size` bytes."""
+        """Account for `count` subscribers and `size` bytes. When a turn's budget is used up, yield and wait for slow subscribers."""
         self._count += count
         self._bytes += size
         if self._count < SUBSCRIBERS_PER_TURN and self._bytes < NOTIFIED_BYTES_PER_TURN:
@@ -42,12 +42,12 @@ class NotificationPacer:
             self._behind.clear()
 
     async def notify(self, subscriptions: Iterable[Subscription[Any]], result: bytes) -> None:
-        """Tells subscribers one result, encoded."""
+        """Send one encoded result to each subscription."""
         for subscription in subscriptions:
             await self.notify_one(subscription, result)
 
     async def notify_one(self, subscription: Subscription[Any], result: bytes) -> None:
-        """Tells one of them."""
+        """Send an encoded result to one subscription, and remember its session if its queue is filling."""
         subscription.notify(result)
         if (session := subscription.behind) is not None:
             self._behind.add(session)

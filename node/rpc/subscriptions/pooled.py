@@ -1,4 +1,4 @@
-"""The newest transactions of a shard's pool, in the order they came: of this node's own, or of peers' where the shard may run elsewhere."""
+"""A shard's recent pool transactions in arrival order, from the local pool or, if the shard is not served here, from peers."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ from shard.transactions import read_transaction
 
 
 class PooledTransactions:
-    """Transactions taken into a pool, each with a place in the order they came."""
+    """A bounded log of the transactions that entered a pool, numbered in arrival order."""
 
     def __init__(self, observe: RpcObserver) -> None:
         self._observe = observe
@@ -33,13 +33,13 @@ class PooledTransactions:
         self._hashes: set[bytes] = set()
         self._bytes = 0
         self.end = 0
-        """Place of the next one."""
+        """Position that the next transaction will get."""
 
     def __contains__(self, hash: bytes) -> bool:
         return hash in self._hashes
 
     def add(self, pooled: TransactionPooled) -> None:
-        """One more; the oldest make room."""
+        """Append a transaction, evicting the oldest ones if the log is full."""
         self._entries.append((trio.current_time(), pooled))
         self._hashes.add(pooled.hash)
         self._bytes += len(pooled.transaction.raw)
@@ -50,7 +50,7 @@ class PooledTransactions:
             self._bytes -= len(oldest.transaction.raw)
 
     def since(self, position: int) -> list[TransactionPooled]:
-        """Those from a place on, as far as they are held."""
+        """Return the transactions from `position` on, except those already evicted."""
         count = self.end - position
         if count > len(self._entries):
             self._observe.limit_hit("pooled_queued_max")
@@ -58,7 +58,7 @@ class PooledTransactions:
         return [self._entries[i][1] for i in range(len(self._entries) - count, len(self._entries))]
 
     def within(self, seconds: float) -> tuple[PooledTransaction, ...]:
-        """Those that came within the last so many seconds, the oldest first; of too many bytes, the newest."""
+        """Return the transactions of the last `seconds`, oldest first. If they exceed the size limit, keep the newest."""
         first, found, size = trio.current_time() - seconds, list[PooledTransaction](), 0
         for at, pooled in reversed(self._entries):
             size += len(pooled.transaction.raw)
@@ -72,19 +72,18 @@ class PooledTransactions:
 
 
 class RemotePool:
-    """Learns what peers' pools take, at a bounded rate and only when somebody wants to be told."""
+    """Polls peers for new pool transactions, on demand and at a limited rate."""
 
     def __init__(self, source: ShardSource, notify: Callable[[TransactionPooled], None]) -> None:
-        """`tell` is given each transaction, some of them again."""
+        """`notify` is called for each fetched transaction, possibly more than once."""
         self._source, self._notify = source, notify
         self._refreshed_at = -FILTER_TIMEOUT_SECONDS
         self._lock = trio.Lock()
 
     async def refresh(self) -> None:
-        """Tells of what is new since the last time; of what came long before anybody could have wanted it, nothing.
+        """Fetch and report the transactions since the last poll, skipping any older than a filter's lifetime.
 
-        Raises:
-            RpcError: nobody could be asked.
+        Raise `RpcError` on failure.
         """
         if self._source.is_here:
             return
@@ -93,7 +92,7 @@ class RemotePool:
             since = now - self._refreshed_at
             if since < POOLED_PAUSE_SECONDS:
                 return
-            # peers do not get a transaction at the same moment, and the last answer may be another's
+            # Peers receive a transaction at different times, and the last poll may have gone to another peer.
             age = POOLED_OVERLAP_SECONDS + (since if since < FILTER_TIMEOUT_SECONDS else 0)
             for i, pooled in enumerate(await self._source.pooled(int(1000 * age))):
                 if _is_valid(pooled):

@@ -1,4 +1,4 @@
-"""One WebSocket connection's subscriptions, and what waits to be sent on it."""
+"""The subscriptions and the send queue of one WebSocket connection."""
 
 from __future__ import annotations
 
@@ -26,40 +26,40 @@ from node.rpc.rate_limits import ClientUsage
 from node.rpc.subscriptions.frames import HEAD_BYTES_MAX, TEXT, frame_head
 
 _TAIL = b"}}"
-"""Of a notification, after its result."""
+"""The bytes that close a notification's JSON after its result."""
 CLOSE_TOO_SLOW = 1008
-"""Policy violation: notifications are not taken as fast as they come."""
+"""WebSocket close code (policy violation) for a client that reads its notifications too slowly."""
 Criteria = TypeVar("Criteria")
 
 
 def new_id() -> str:
-    """An id that nobody guesses, as a quantity."""
+    """Return a random, unguessable id as a hex quantity."""
     return hex(secrets.randbits(128) | 1)
 
 
 Notification = tuple[bytes, bytes]
-"""What precedes a result, shared by those of one subscription, and the result, shared by all that are told it.
+"""A queued notification: its subscription's JSON prefix and the encoded result. Both are shared with other notifications.
 
-A plain tuple of bytes: many may wait, and the garbage collector, which stops the event loop, does not look at such.
+It is a plain tuple of bytes because many may be queued, and the garbage collector, which blocks the event loop, skips such tuples.
 """
 
 
 @dataclass(frozen=True, slots=True)
 class Message:
-    """An answer, or a frame of the protocol's own."""
+    """A queued JSON-RPC response or WebSocket control frame."""
 
     head: bytes
     payload: bytes = b""
     written: trio.Event | None = None
-    """Set once it is on its way, or will never be."""
+    """Set when the message has been written or dropped."""
 
 
 Outgoing = Notification | Message
-"""What waits to be sent."""
+"""An entry in a connection's send queue."""
 
 
 def frame_of(outgoing: Outgoing) -> bytes:
-    """As it is sent."""
+    """Return a queue entry as the bytes of a WebSocket frame."""
     if isinstance(outgoing, tuple):
         prefix, result = outgoing
         return b"".join((frame_head(TEXT, len(prefix) + len(result) + len(_TAIL)), prefix, result, _TAIL))
@@ -73,7 +73,7 @@ def _size_of(outgoing: Outgoing) -> int:
 
 
 class Subscription(Generic[Criteria]):
-    """One subscription; what it is told waits until the client has its id."""
+    """One subscription. Its notifications are buffered until the response with its id has been queued."""
 
     def __init__(self, session: Session, topic: Topic[Criteria], method: str, criteria: Criteria, choices: int) -> None:
         self.id = new_id()
@@ -85,7 +85,7 @@ class Subscription(Generic[Criteria]):
         topic.add(self)
 
     def notify(self, result: bytes) -> None:
-        """Sends a result, encoded."""
+        """Queue a notification with an already encoded result."""
         if self._has_ended:
             return
         notification = (self._prefix, result)
@@ -98,17 +98,17 @@ class Subscription(Generic[Criteria]):
 
     @property
     def behind(self) -> Session | None:
-        """The connection, if much waits to be sent on it."""
+        """The subscription's session if its queue is more than half full, otherwise None."""
         return self._session if self._buffered is None and self._session.is_behind else None
 
     def release(self) -> None:
-        """The client's answer with the id is on its way: what was held back follows it."""
+        """Queue the buffered notifications, now that the response with the subscription's id is queued."""
         buffered, self._buffered = self._buffered or [], None
         for notification in buffered:
             self._session.put(notification)
 
     def end(self) -> None:
-        """Nothing more is told."""
+        """Stop the subscription and drop its buffered notifications."""
         self._has_ended = True
         self._topic.discard(self)
         buffered, self._buffered = self._buffered or [], None
@@ -116,7 +116,7 @@ class Subscription(Generic[Criteria]):
 
 
 class Topic(Generic[Criteria]):
-    """Subscriptions to one kind of thing."""
+    """The set of subscriptions to one kind of event."""
 
     def __init__(self) -> None:
         self._all: dict[str, Subscription[Criteria]] = {}
@@ -125,52 +125,46 @@ class Topic(Generic[Criteria]):
         return len(self._all)
 
     def __iter__(self) -> Iterator[Subscription[Criteria]]:
-        """As they are now: subscriptions come and go while they are told."""
+        """Iterate over a snapshot, because subscriptions can be added and removed during notification."""
         return iter(tuple(self._all.values()))
 
     def add(self, subscription: Subscription[Criteria]) -> None:
-        """One more is to be told."""
         self._all[subscription.id] = subscription
 
     def discard(self, subscription: Subscription[Criteria]) -> None:
-        """One is not to be told any more."""
         self._all.pop(subscription.id, None)
 
 
 @dataclass(slots=True)
 class Totals:
-    """What all connections together hold."""
+    """Subscriptions and queued notifications, summed over all connections."""
 
     subscriptions: int = 0
     notification_bytes: int = 0
-    """Of notifications that wait to be sent, or for the client to have its subscription's id."""
+    """Total size of the notifications that are queued, or buffered until their subscription's id is sent."""
     sessions: set[Session] = field(default_factory=set)
-    """Of the connections that are not to be closed."""
+    """The sessions of all connections that are not closing."""
 
 
 class Session:
-    """What the tasks of one connection share: calls and feeds put in, the writer takes out."""
+    """One WebSocket connection's subscriptions and send queue. Calls and notifications fill the queue, and the writer task drains it."""
 
     def __init__(self, observe: RpcObserver, totals: Totals, usage: ClientUsage | None = None) -> None:
-        """`held` is what the client holds by all its connections; None for one of this machine."""
+        """`usage` covers all connections of the client. It is None for a local client."""
         self._observe, self._totals, self._usage = observe, totals, usage
         self._outbox: deque[Outgoing] = deque()
         self._notifications = self._notification_bytes = 0
         self._control: dict[int, bytes] = {}
         self._changed, self._sent = trio.Event(), trio.Event()
         self.closed = trio.Event()
-        """The connection is to be closed."""
+        """Set when the connection starts closing."""
         self._subscriptions: dict[str, Subscription[Any]] = {}
         self.closing: tuple[int, str] | None = None
-        """Code and reason of the close frame to send; None while the connection is to stay."""
+        """Code and reason of the close frame to send. None while the connection is open."""
         totals.sessions.add(self)
 
     def add(self, topic: Topic[Criteria], method: str, criteria: Criteria, choices: int) -> Subscription[Criteria]:
-        """Subscribes; `choices` is how many addresses and topics it chooses from.
-
-        Raises:
-            RpcError: the connection has too many subscriptions or choices, or all together have.
-        """
+        """Create a subscription whose filter has `choices` addresses and topics. Raise `RpcError` if a subscription limit is reached."""
         if len(self._subscriptions) >= SUBSCRIPTIONS_MAX:
             raise self._refused("subscriptions_max", f"a connection has at most {SUBSCRIPTIONS_MAX} subscriptions, end one of them first")
         if choices + sum(s.choices for s in self._subscriptions.values()) > LOG_CHOICES_MAX:
@@ -197,7 +191,7 @@ class Session:
         return RpcError(BUSY, f"busy: {message}")
 
     def remove(self, id: str) -> bool:
-        """Ends a subscription; False if there is none of that id."""
+        """End a subscription. Return False if the id is unknown."""
         subscription = self._subscriptions.pop(id, None)
         if subscription is not None:
             subscription.end()
@@ -205,9 +199,9 @@ class Session:
         return subscription is not None
 
     def reserve(self, notification: Notification) -> bool:
-        """Whether there is room for a notification, which is counted until `done`.
+        """Reserve queue space for a notification until `done` is called. Return False if there is none.
 
-        One too many closes the connection; where all together hold too much, the one that holds most.
+        A full queue closes this connection. If the server-wide limit is reached, the connection with the largest queue is closed.
         """
         if self.closing is not None:
             return False
@@ -226,18 +220,18 @@ class Session:
 
     @property
     def is_behind(self) -> bool:
-        """Whether half of what may wait does."""
+        """True if the notification queue is more than half full."""
         return 2 * self._notifications > NOTIFICATIONS_QUEUED_MAX or 2 * self._notification_bytes > NOTIFICATIONS_QUEUED_BYTES_MAX
 
     async def wait_until_drained(self) -> None:
-        """Returns when that is not so any more, or the connection is to be closed."""
+        """Wait until the notification queue is at most half full, or the connection is closing."""
         while self.is_behind and self.closing is None:
             if self._sent.is_set():
                 self._sent = trio.Event()
             await self._sent.wait()
 
     def report_drain_timeout(self) -> None:
-        """The others are told more now."""
+        """Count a limit hit if the queue is still more than half full after the wait for it timed out."""
         if self.is_behind:
             self._observe.limit_hit("behind_seconds_max")
 
@@ -246,18 +240,18 @@ class Session:
         self._totals.notification_bytes += size
 
     def control(self, frame: bytes) -> None:
-        """Sends a ping or pong before all else; of several that wait, the last of each."""
+        """Queue a ping or pong ahead of all other frames. It replaces an unsent frame of the same kind."""
         if self.closing is None:
             self._control[frame[0]] = frame
             self._changed.set()
 
     def too_slow(self, limit: str) -> None:
-        """The client does not take its notifications."""
+        """Close the connection because the client reads its notifications too slowly, and count a hit of `limit`."""
         self._observe.limit_hit(limit)
         self.close(CLOSE_TOO_SLOW, "notifications are not read as fast as they come")
 
     async def send_response(self, payload: bytes, notifier: Notifier) -> None:
-        """Sends the answer to a call, and after it what the call subscribed to; returns when the client's system has the answer."""
+        """Queue a response, then the notifications of the subscriptions it created. Wait until the response is written."""
         if self.closing is not None:
             return
         written = trio.Event()
@@ -268,7 +262,7 @@ class Session:
             await written.wait()
 
     def close(self, code: int, reason: str) -> None:
-        """Drops what waits and ends all subscriptions; the first code stands."""
+        """Start closing: drop the queue and end all subscriptions. Later calls have no effect."""
         if self.closing is not None:
             return
         self.closing = (code, reason)
@@ -283,7 +277,7 @@ class Session:
         self.closed.set()
 
     async def take(self) -> list[Outgoing]:
-        """What is to be sent next, to be given to `done`; nothing once the connection is to be closed."""
+        """Wait for and return the next entries to send, or [] if the connection is closing. Pass them to `done` afterwards."""
         while not (self._outbox or self._control or self.closing is not None):
             self._changed = trio.Event()
             await self._changed.wait()
@@ -296,7 +290,7 @@ class Session:
         return taken
 
     def done(self, taken: Iterable[Outgoing]) -> None:
-        """What was taken is written, or will never be."""
+        """Release the queue space of entries that were written or dropped, and wake the tasks that wait for them."""
         for outgoing in taken:
             if isinstance(outgoing, tuple):
                 self._notifications -= 1
@@ -306,30 +300,26 @@ class Session:
         self._sent.set()
 
     def put(self, outgoing: Outgoing) -> None:
-        """Queues a message; a notification is one that `takes` had room for."""
+        """Append an entry to the send queue. For a notification, call `reserve` first."""
         self._outbox.append(outgoing)
         self._changed.set()
 
 
 class Notifier:
-    """What one message of a connection subscribes to."""
+    """Collects the subscriptions that one WebSocket message creates, so that their notifications follow its response."""
 
     def __init__(self, session: Session) -> None:
         self.session = session
         self._fresh: list[Subscription[Any]] = []
 
     def subscribe(self, topic: Topic[Criteria], method: str, criteria: Criteria, choices: int = 0) -> str:
-        """Subscribes, see `Session.add`; the id.
-
-        Raises:
-            RpcError: the connection has too many subscriptions.
-        """
+        """Create a subscription and return its id. Raise `RpcError` if a subscription limit is reached."""
         subscription = self.session.add(topic, method, criteria, choices)
         self._fresh.append(subscription)
         return subscription.id
 
     def release(self) -> None:
-        """The message is answered."""
+        """Let the new subscriptions send notifications, now that the response is queued."""
         for subscription in self._fresh:
             subscription.release()
         self._fresh.clear()

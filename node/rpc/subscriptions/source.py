@@ -1,6 +1,6 @@
-"""A shard as subscriptions and filters read it: here if the node answers for it, otherwise at the peer that answers clients' calls.
+"""Reads a shard for subscriptions and filters: locally if this node serves it, otherwise from the peer that serves its calls.
 
-So a client that is told of a block finds it, and nothing changes for it when the node takes the shard up or gives it up.
+So a client that is notified of a block can also fetch it, and notices nothing when the node starts or stops hosting the shard.
 """
 
 from __future__ import annotations
@@ -22,12 +22,12 @@ T = TypeVar("T")
 
 
 class ShardSource:
-    """One shard of the network."""
+    """Reads one shard's blocks and pool, locally or from a peer."""
 
     def __init__(self, backend: NetworkBackend, number: int, peers: RemoteShards | None) -> None:
         self._backend, self.number, self._peers = backend, number, peers
         self.is_permanent = backend.always_hosts(number)
-        """Whether the node runs the shard as long as it lives, but while it joins from a snapshot."""
+        """True if the node hosts this shard permanently, except while it syncs the shard from a snapshot."""
 
     @property
     def _local(self) -> ShardBackend | None:
@@ -35,37 +35,34 @@ class ShardSource:
 
     @property
     def is_here(self) -> bool:
-        """Whether this node answers for the shard."""
+        """True if this node serves the shard's calls itself."""
         return self._local is not None
 
     @property
     def known_height(self) -> int:
-        """Height of the newest block that this node knows of without asking."""
+        """Height of the newest block that this node knows of without contacting a peer."""
         local = self._local
         return self._backend.beacon_head().crosslinks[self.number].block.number if local is None else local.heads().latest.number
 
     async def latest(self) -> int:
-        """Height of `latest`, as calls of clients find it; raises as `ask`."""
+        """Return the height of `latest` as clients' calls see it. Raise `RpcError` if no node can serve the shard."""
         local = self._local
         if local is not None:
             return local.heads().latest.number
         header = await self.request(Header("latest"))
         if header is None:
-            raise RpcError(BUSY, f"busy: the peer that was asked for shard {self.number} has no block of it yet, try again")
+            raise RpcError(BUSY, f"busy: the peer for shard {self.number} has no blocks yet, try again")
         return ShardHeader.decode(header).number
 
     async def request(self, request: ClientRequest[Result]) -> Result:
-        """The shard's answer.
+        """Run a request on the shard's executor, locally or at a peer.
 
-        Raises:
-            InvalidQuery: the shard refuses the question.
-            Unavailable, Interrupted: this node's executor has no answer now.
-            RpcError: nobody else has.
+        Raise `InvalidQuery` if it is rejected, `Unavailable` or `Interrupted` if the local executor fails, `RpcError` if no peer responds.
         """
         return await self._request(request, lambda shard: shard.request(request))
 
     async def receipt(self, hash: bytes) -> ReceiptView | None:
-        """As `ShardBackend.receipt`; raises as `ask`."""
+        """Return a transaction's receipt, locally or from a peer, or None if it is unknown. Errors are those of `request`."""
         return await self._request(Receipt(hash), lambda shard: shard.receipt(hash))
 
     async def _request(self, request: Request[Result], local: Callable[[ShardBackend], Awaitable[Result]]) -> Result:
@@ -83,10 +80,13 @@ class ShardSource:
         return await self._remote_or_local(lambda peers: request_remote(peers, self.number, request), local)
 
     async def pooled(self, age_ms: int) -> tuple[PooledTransaction, ...]:
-        """Transactions that a peer's pool took within the last `age_ms`; none where this node alone runs the shard. Raises as `ask`."""
+        """Return the transactions that entered a peer's pool in the last `age_ms`.
+
+        The result is empty if only this node hosts the shard.
+        """
 
         async def nothing(shard: ShardBackend) -> tuple[PooledTransaction, ...]:
-            return ()  # its own pool tells by itself
+            return ()  # the local pool reports its transactions itself
 
         return await self._remote_or_local(lambda peers: fetch_pooled(peers, self.number, age_ms), nothing)
 

@@ -1,4 +1,4 @@
-"""A shard's blocks and pooled transactions as its subscribers are told of them: read once, encoded once, told to all."""
+"""Notifies a shard's subscribers of blocks, logs and pool transactions. Each item is read and encoded once for all of them."""
 
 from __future__ import annotations
 
@@ -41,11 +41,11 @@ encode = msgspec.json.Encoder().encode
 
 
 class _BlockUnavailableError(Exception):
-    """A block cannot be read now."""
+    """A block cannot be read at the moment."""
 
 
 class ShardStream:
-    """Tells one shard's subscribers."""
+    """Sends notifications to the subscribers of one shard."""
 
     def __init__(self, source: ShardSource, cross_shard: CrossShardEvents, observe: RpcObserver, call_gate: CallGate | None = None) -> None:
         self._call_gate = call_gate or CallGate()
@@ -65,7 +65,7 @@ class ShardStream:
         self._wake = trio.Event()
 
     def on_head(self, event: HeadMoved) -> None:
-        """The shard has a new head."""
+        """Record the shard's new head and wake the notification task."""
         self._newest = event
         if len(self._hashes) >= BLOCK_HASHES_REMEMBERED_MAX:
             del self._hashes[next(iter(self._hashes))]
@@ -73,23 +73,23 @@ class ShardStream:
         self._wake.set()
 
     def on_revert(self) -> None:
-        """The shard's past is another: the next block that is told is the one after the head it has now."""
+        """Reset after a revert, so that notifications continue from the shard's new head."""
         self._newest = None
         self._hashes.clear()
         self._notified_height = self.source.known_height
 
     def on_pooled(self, event: TransactionPooled) -> None:
-        """A transaction was taken into the pool, or into a peer's: that is told once."""
+        """Record a transaction that entered the local or a peer's pool. Duplicates from peers are ignored."""
         if self.source.is_permanent or event.hash not in self.pooled:
             self.pooled.add(event)
             self._wake.set()
 
     def on_pool_subscribed(self) -> None:
-        """Somebody has subscribed to pooled transactions."""
+        """Start polling peers' pools, because a client subscribed to pool transactions."""
         self._pool_subscribed.set()
 
     async def run(self) -> None:
-        """Tells until cancelled."""
+        """Send notifications until cancelled."""
         async with trio.open_nursery() as nursery:
             nursery.start_soon(self._follow_pool)
             await self._notify()
@@ -115,11 +115,11 @@ class ShardStream:
                     await self._notify_pooled(pacer)
                     await self._notify_blocks(pacer)
             except Exception:
-                # A fault in telling readers must not stop a validator.
+                # A bug in notifying subscribers must not stop a validator.
                 _LOG.exception(LogEvent("live_fault", chain=self.source.number))
 
     async def block_hash(self, number: int) -> bytes | None:
-        """Hash of a final block; None for a height not reached."""
+        """Return the hash of the final block at a height, or None if there is none yet."""
         known = self._hashes.get(number)
         if known is None:
             header = await self.source.request(Header(number))
@@ -154,7 +154,7 @@ class ShardStream:
             try:
                 await self._notify_block(number, newest, pacer)
             except _BlockUnavailableError:
-                # nothing of it has been told; with the next head it is asked for again
+                # Nothing was sent for this block, so retry it at the next head.
                 if self._notified_height == number:
                     self._notified_height = number - 1
                 return
@@ -171,7 +171,7 @@ class ShardStream:
         sent, view = None, None
         if self._cross_shard.receipts:
             sent, view = await self._read(OutgoingIn(block_hash)), await self._read(Block(block_hash))
-        # from here on it is told
+        # Notify only after the reads above succeeded, so that a retry sends no duplicates.
         if self.heads:
             await pacer.notify(self.heads, encode(render_header(block_hash, header)))
         await self._notify_logs(logs, candidates, pacer)
@@ -179,7 +179,7 @@ class ShardStream:
             await self._cross_shard.on_block(self.source, view, header, sent, pacer)
 
     async def _log_candidates(self, header: ShardHeader, pacer: NotificationPacer) -> list[Subscription[LogMatcher]]:
-        """Subscriptions that may match a log of a block."""
+        """Return the log subscriptions that may match a block, according to its bloom filter."""
         candidates = []
         for subscription in self.logs:
             if subscription.criteria.may_match(header.logs_bloom):
@@ -198,21 +198,17 @@ class ShardStream:
                     await pacer.spend()
 
     async def notify_syncing(self, result: object) -> None:
-        """The node has caught up, or fallen behind."""
+        """Notify `syncing` subscribers that the node has caught up or fallen behind."""
         await NotificationPacer().notify(self.syncing, encode(result))
 
     async def _read(self, request: ClientRequest[Result]) -> Result:
-        """The shard's answer.
-
-        Raises:
-            _NoAnswerError: it cannot be had for long.
-        """
+        """Run a request on the shard, with retries. Raise `_BlockUnavailableError` if all attempts fail."""
         for _ in range(LIVE_READ_ATTEMPTS_MAX):
             try:
                 found = await self.source.request(request)
                 if found is not None or self.source.is_permanent:
                     return found
-                # a peer told of the block, and whoever answers does not have it yet
+                # One peer announced the block, but the responding peer does not have it yet.
             except (Unavailable, Interrupted, RpcError) as error:
                 _LOG.debug(LogEvent("live_read_failed", chain=self.source.number, error=error))
             await trio.sleep(LIVE_READ_PAUSE_SECONDS)

@@ -1,4 +1,4 @@
-"""The application: addresses, HTTP's own rules, health, and bodies within their bounds."""
+"""The HTTP application: routing, CORS, health endpoints, and limits on requests and responses."""
 
 from __future__ import annotations
 
@@ -57,43 +57,43 @@ _SHARD_PATH = re.compile(r"/shard/[0-9]+/?", re.ASCII)
 _STATUS_PATHS = ("/health", "/ready")
 NO_CONTENT = 204
 BRACKETS_BYTES = 2
-"""Around the answers of a batch."""
+"""Size of the brackets around a batch response."""
 
 
 @dataclass(frozen=True, slots=True)
 class Request:
-    """Everything of an HTTP request except its body."""
+    """An HTTP request without its body."""
 
     method: str
     path: str
     headers: dict[bytes, bytes]
-    """By lower-case name."""
+    """Header values by lower-case name."""
 
 
 class Connection(Protocol):
-    """What the application needs of the connection a request came on."""
+    """The interface through which the application reads a request's body and sends the response."""
 
     @property
     def default_path(self) -> str:
-        """What `/` means on the connection's port."""
+        """The endpoint path that `/` stands for on this connection's port."""
         ...
 
     @property
     def quota(self) -> ConnectionQuota | None:
-        """What its client may ask; None for one of this machine, who may ask anything."""
+        """The connection's rate limits. None for a local client, which has none."""
         ...
 
     async def receive_body(self) -> bytes:
-        """Returns the next part of the request's body, or nothing at its end."""
+        """Return the next chunk of the request body, or empty bytes at its end."""
         ...
 
     async def send_response(self, status: int, headers: list[Header], body: bytes, *, is_last: bool) -> None:
-        """Sends the answer; `is_last` ends the connection after it."""
+        """Send the response. If `is_last`, close the connection afterwards."""
         ...
 
 
 class HttpError(Exception):
-    """A request that is answered by HTTP alone: status, sentence, headers besides the usual."""
+    """A request is rejected with a plain HTTP error: a status, a message and extra headers."""
 
     def __init__(self, status: int, message: str, *headers: Header) -> None:
         super().__init__(message)
@@ -103,11 +103,11 @@ class HttpError(Exception):
 
 
 class DisconnectedError(Exception):
-    """There is nobody left to answer, or the connection is beyond use."""
+    """The client has disconnected, or the connection is no longer usable."""
 
 
 class Application:
-    """One for a node, whatever the number of its ports."""
+    """Routes HTTP requests, WebSocket messages and peers' calls to the endpoints' dispatchers. All ports of a node share one instance."""
 
     def __init__(
         self,
@@ -146,25 +146,21 @@ class Application:
             self._addresses[path] = self._addresses[path + "/"] = dispatcher
 
     async def serve(self, request: Request, connection: Connection) -> None:
-        """Answers a request.
-
-        Raises:
-            GoneError: there is nobody left to answer, or the connection is beyond use.
-        """
+        """Handle an HTTP request and send its response. Raise `DisconnectedError` if the connection is lost or unusable."""
         body = _Body(request.headers, connection, self._observe)
         with self._in_flight(connection.quota) as has_room:
             status, headers, response = await self._respond(request, connection, body, has_room)
             with self._sending(response, connection.quota) as response:
-                if status != NO_CONTENT:  # which has none (RFC 9110, 8.6), and some proxies and clients refuse it
+                if status != NO_CONTENT:  # a 204 has no length (RFC 9110, 8.6), and some proxies and clients reject one
                     headers.append((b"content-length", b"%d" % len(response)))
-                # Looked at here alone: once this is answered, the next request may have made a flood of it, and wants its answer.
+                # Check for flooding only here. Later, the next request may already have caused it, and that request needs its response.
                 await connection.send_response(status, headers, response, is_last=not body.complete or _has_flooded(connection))
         if not body.complete:
             await body.discard()
 
     @contextmanager
     def _in_flight(self, quota: ConnectionQuota | None) -> Iterator[bool]:
-        """A request, counted if its client has room for it: one that is to be refused takes nobody else's meanwhile."""
+        """Count a request as in flight and yield True. If the client is at its limit, yield False without using a shared slot."""
         if quota is not None and quota.usage.requests >= CLIENT_REQUESTS_IN_FLIGHT_MAX:
             yield False
             return
@@ -183,7 +179,7 @@ class Application:
         method, path, headers = request.method, request.path, request.headers
         CLIENT_USAGE.set(None if connection.quota is None else connection.quota.usage)
         try:
-            # A browser takes a refused preflight for a network that is down, and who watches a node for one that is.
+            # Never reject preflights or health checks: browsers and monitors would conclude that the node is down.
             charge: Charge | None = None
             if method == "OPTIONS" or path in _STATUS_PATHS:
                 charge_quota(connection.quota, self._observe)
@@ -208,10 +204,9 @@ class Application:
             return 200, [_JSON, *_CORS], error_response(error)
 
     def admit(self, quota: ConnectionQuota | None) -> Charge | None:
-        """Lets a request in that costs one call; what it costs besides is to be charged.
+        """Charge one call, and return a function that charges further costs, or None for a local client.
 
-        Raises:
-            OverRate: not one is left, now or when it is charged.
+        Both may raise `RateLimitError`.
         """
         if quota is None:
             return None
@@ -236,26 +231,25 @@ class Application:
             raise HttpError(403, "invalid host: use an address, localhost or a name in allowed_hosts")
 
     def websocket(self, headers: dict[bytes, bytes], path: str, connection: Connection) -> Dispatcher:
-        """What answers the messages of a WebSocket connection.
-
-        Raises:
-            HttpError: it is refused.
-        """
+        """Return the dispatcher for a WebSocket handshake. Raise `HttpError` if its host or path is rejected."""
         self._check_host(headers)
         return self._dispatcher(path, connection)
 
     async def handle_peer_request(self, chain: int, body: bytes) -> bytes | None:
-        """The answer to a request that a peer passes on; None for a shard that is not hosted here."""
+        """Handle a request forwarded by a peer. Return the response, or None if the shard is not hosted here."""
         CLIENT_USAGE.set(None)
         dispatcher = self._served.get(chain)
         if dispatcher is None or self._backend.shard(chain) is None:
             return None
         response = await dispatcher.dispatch(body)
-        # given up meanwhile: the next peer answers as if this one had not been asked
+        # If the node stopped hosting the shard meanwhile, the caller tries the next peer.
         return None if self._backend.shard(chain) is None else response
 
     def reserve_bytes(self, count: int, quota: ConnectionQuota | None) -> bool:
-        """Whether there is room for a part of a body or WebSocket message; given back by a negative count."""
+        """Reserve memory for part of a body or WebSocket message.
+
+        Return False if a limit is reached. A negative `count` releases memory.
+        """
         if count > 0:
             if quota is not None and quota.usage.body_bytes + count > CLIENT_BODIES_BYTES_MAX:
                 self._observe.limit_hit("client_bodies_bytes_max")
@@ -269,7 +263,7 @@ class Application:
 
     @asynccontextmanager
     async def handle_message(self, dispatcher: Dispatcher, message: bytes, quota: ConnectionQuota | None) -> AsyncIterator[bytes]:
-        """The answer to a WebSocket message, to be sent meanwhile; empty when the message holds only notifications."""
+        """Handle a WebSocket message and yield its response, which is empty for notifications. Send it inside the `with` block."""
         CLIENT_USAGE.set(None if quota is None else quota.usage)
         with self._in_flight(quota) as has_room:
             try:
@@ -285,11 +279,11 @@ class Application:
 
     @contextmanager
     def _sending(self, response: bytes, quota: ConnectionQuota | None) -> Iterator[bytes]:
-        """An answer that is being sent, or in its place that there is no room for it."""
+        """Count a response's size while it is being sent. Yield the response, or a "busy" error if a size limit is reached."""
         is_share = quota is not None and quota.usage.response_bytes + len(response) > CLIENT_ANSWERS_BYTES_MAX
         if is_share or self._usage.response_bytes + len(response) > ANSWERS_BYTES_MAX:
             self._observe.limit_hit("client_answers_bytes_max" if is_share else "answers_bytes_max")
-            response = error_response(RpcError(BUSY, "busy: too many large answers are being sent, try again"))
+            response = error_response(RpcError(BUSY, "busy: too many large responses are being sent, try again"))
         for usage in self._usages(quota):
             usage.response_bytes += len(response)
         try:
@@ -301,11 +295,11 @@ class Application:
     def _check_in_flight(self, has_room: bool, is_local: bool) -> None:
         if not has_room:
             self._observe.limit_hit("client_requests_in_flight_max")
-            raise RpcError(BUSY, f"busy: {CLIENT_REQUESTS_IN_FLIGHT_MAX} requests of one address are being answered, try again")
+            raise RpcError(BUSY, f"busy: {CLIENT_REQUESTS_IN_FLIGHT_MAX} requests from this client are in flight, try again")
         most = REQUESTS_IN_FLIGHT_MAX if is_local else REQUESTS_IN_FLIGHT_MAX - LOCAL_REQUESTS_IN_FLIGHT
         if self._usage.requests > most:
             self._observe.limit_hit("requests_in_flight_max")
-            raise RpcError(BUSY, f"busy: {most} requests are being answered, try again")
+            raise RpcError(BUSY, f"busy: {most} requests are in flight, try again")
 
     def _without_body(self, method: str, path: str, connection: Connection) -> tuple[int, list[Header], bytes]:
         if method == "OPTIONS":
@@ -334,13 +328,7 @@ class Application:
         return (503 if problems else 200), [_JSON, *_CORS], msgspec.json.encode(status)
 
     async def _read(self, body: _Body, quota: ConnectionQuota | None) -> bytes:
-        """The request's body.
-
-        Raises:
-            HttpError: it is too large.
-            GoneError: the client has far overdrawn its calls.
-            RpcError: there is no room for it now.
-        """
+        """Return the whole body. Raise `HttpError` if it is too large, `RpcError` if the server is busy, `DisconnectedError` on a flood."""
         if body.declared > BODY_BYTES_MAX:
             raise self._too_large()
         chunks: list[bytes] = []
@@ -364,7 +352,7 @@ class Application:
 
 
 class _Body:
-    """A request's body as it comes in."""
+    """Reads a request body chunk by chunk."""
 
     def __init__(self, headers: dict[bytes, bytes], connection: Connection, observe: RpcObserver) -> None:
         self._connection, self._parts = connection, 0
@@ -374,11 +362,7 @@ class _Body:
         self.complete = False
 
     async def chunk(self) -> bytes:
-        """The next part; sets `complete` with the last.
-
-        Raises:
-            GoneError: the client has far overdrawn its calls.
-        """
+        """Return the next chunk, and set `complete` at the end. Raise `DisconnectedError` if the client has used up its overdraft."""
         chunk = await self._connection.receive_body()
         self.complete = not chunk
         self._parts += 1
@@ -389,11 +373,7 @@ class _Body:
         return chunk
 
     async def drain(self) -> None:
-        """Reads and drops what is left, or an answer would be lost with the connection; not of a body that is far too large.
-
-        Raises:
-            GoneError: as for `chunk`.
-        """
+        """Read and drop the rest of the body, or closing the connection could lose the response. Give up on a far too large body."""
         left = BODY_DRAINED_BYTES_MAX - self.declared
         while not self.complete and left >= 0:
             left -= len(await self.chunk())
@@ -401,11 +381,7 @@ class _Body:
             self._observe.limit_hit("body_drained_bytes_max")
 
     async def discard(self) -> None:
-        """Reads and drops what the sender of a far too large body sends until it has read its answer; not for long.
-
-        Raises:
-            GoneError: as for `chunk`.
-        """
+        """Read and drop more of an oversized body, for a limited time and size, so that its sender can read the response."""
         left = BODY_DRAINED_BYTES_MAX
         with trio.move_on_after(DISCARD_TIMEOUT_SECONDS) as scope:
             while not self.complete and left >= 0:
@@ -415,7 +391,7 @@ class _Body:
 
 
 def charge_quota(quota: ConnectionQuota | None, observe: RpcObserver, cost: float = 1) -> None:
-    """Charges a client, even if it has no calls left. Raises GoneError if it has far overdrawn them."""
+    """Charge a client even if it has no tokens left. Raise `DisconnectedError` if it has used up its overdraft."""
     if quota is not None and not quota.spend(cost, trio.current_time()):
         observe.limit_hit("overdraft_bursts_max")
         raise DisconnectedError

@@ -1,6 +1,6 @@
-"""One client's connection: reads requests, has the application answer them one after another, and enforces the time limits.
+"""An HTTP connection: reads requests, passes them to the application one at a time, and enforces timeouts.
 
-Each request gets a new h11 parser. Answers are written without h11, because it would need as long for them as for parsing.
+Each request gets a new h11 parser. Responses are written without h11, which would take as long for them as for parsing.
 """
 
 from __future__ import annotations
@@ -38,7 +38,7 @@ _VERSIONS = (b"1.0", b"1.1")
 
 
 class ClientConnection:
-    """A client's connection, from its first byte to its last."""
+    """Serves one client's HTTP/1.1 connection until it closes."""
 
     def __init__(
         self, stream: trio.SocketStream, default_path: str, quota: ConnectionQuota | None, app: Application, observe: RpcObserver,
@@ -47,48 +47,47 @@ class ClientConnection:
         """`stopping` is set when the server stops."""
         self.default_path, self.quota = default_path, quota
         self.is_working = False
-        """Whether the application is working on a request; False once the answer is being sent."""
+        """True while the application handles a request. False once the response is being sent."""
         self._stream, self._app, self._observe, self._stopping = stream, app, observe, stopping
         self._is_waiting = True
-        """Whether no request is under way: none has come, or its head is not complete."""
+        """True while the connection waits for a request, or for the rest of its headers."""
         self._requests = 0
         self._parser = h11.Connection(h11.SERVER, HEAD_BYTES_MAX)
         self._body_deadline = math.inf
         self._is_head = False
-        """Whether the current request is a HEAD request, whose answer has no body."""
+        """True if the current request is a HEAD request, whose response has no body."""
         self._is_last = False
-        """Whether the connection ends after the current request."""
-        self._scope = trio.CancelScope(shield=True)  # shielded, because a stopping server finishes the answers under way
+        """True if the connection closes after the current request."""
+        self._scope = trio.CancelScope(shield=True)  # shielded, because a stopping server finishes in-flight requests
         self._limit = ""
-        """The limit to count if the connection ends at the scope's deadline."""
+        """Label of the limit to count if the connection's deadline expires."""
 
     @property
     def socket(self) -> trio.socket.SocketType:
-        """The socket of the connection."""
         return self._stream.socket
 
     async def serve(self, websockets: WebSockets) -> None:
-        """Serves the connection to its end."""
+        """Serve requests until the connection closes."""
         with self._scope:
             try:
                 await self._serve(websockets)
             except (DisconnectedError, trio.BrokenResourceError, trio.ClosedResourceError):
-                pass  # there is nobody left to answer
+                pass  # the client has disconnected
         if self._scope.cancelled_caught and self._limit:
             self._observe.limit_hit(self._limit)
 
     def stop_when_idle(self) -> None:
-        """Ends the connection now, or after the request that is under way."""
+        """Close the connection now if it is idle. A busy one closes after its current request, since the server is stopping."""
         if self._is_waiting:
             self.abort()
 
     def abort(self) -> None:
-        """Ends the connection and all that is done for it."""
+        """Close the connection and cancel all work for it."""
         self._limit = ""
         self._scope.cancel()
 
     def _end_at(self, deadline: float, limit: str = "") -> None:
-        """Sets the time at which the connection ends, and the limit to count then. Replaces the previous time."""
+        """Replace the connection's deadline, and set the limit to count if it expires."""
         self._scope.deadline, self._limit = deadline, limit
 
     async def _serve(self, websockets: WebSockets) -> None:
@@ -105,7 +104,7 @@ class ClientConnection:
             received = self._parser.trailing_data[0]
 
     async def _first_part(self) -> bytes:
-        """Returns the first bytes of a request, and the whole head of a GET request, which may be a WebSocket handshake."""
+        """Return the first bytes of a request. For a GET, which may be a WebSocket handshake, read all headers."""
         self._end_at(trio.current_time() + IDLE_TIMEOUT_SECONDS)
         received = await self.receive_some(HTTP_READ_BYTES)
         if received.startswith(b"GET "):
@@ -115,7 +114,7 @@ class ClientConnection:
         return received
 
     async def _exchange(self, received: bytes) -> None:
-        """Answers the request that begins with `received`."""
+        """Read and handle the request that starts with `received`."""
         try:
             head = await self._head(received)
             if head is None or head.http_version not in _VERSIONS:
@@ -126,7 +125,7 @@ class ClientConnection:
             if self._parser.they_are_waiting_for_100_continue:
                 await self.send_all(b"HTTP/1.1 100 \r\n\r\n")
             if request.method == "GET" and request.headers.get(b"upgrade", b"").lower() == b"websocket":
-                await self._refuse(403)  # a handshake that came together with other requests
+                await self._refuse(403)  # a handshake that was pipelined with other requests
             else:
                 await self._app.serve(request, self)
         except h11.RemoteProtocolError as error:
@@ -138,11 +137,7 @@ class ClientConnection:
             await self._refuse(500)
 
     async def _head(self, received: bytes) -> h11.Request | None:
-        """Returns the head of the request that begins with `received`, or None if the client has closed the connection.
-
-        Raises:
-            h11.RemoteProtocolError: the head is malformed or takes too long.
-        """
+        """Parse the request line and headers, or return None at EOF. Raise `h11.RemoteProtocolError` if they are malformed or time out."""
         self._parser = h11.Connection(h11.SERVER, HEAD_BYTES_MAX)
         self._parser.receive_data(received)
         event: object = self._parser.next_event()
@@ -173,11 +168,7 @@ class ClientConnection:
         self._end_at(math.inf)
 
     async def receive_body(self) -> bytes:
-        """Returns the next part of the request's body, or nothing at its end.
-
-        Raises:
-            h11.RemoteProtocolError: the body is malformed or incomplete.
-        """
+        """Return the next chunk of the body, or empty bytes at its end. Raise `h11.RemoteProtocolError` if it is malformed or truncated."""
         event: object = self._parser.next_event()
         if event is h11.NEED_DATA:
             self._end_at(self._body_deadline, "body_seconds_max")
@@ -186,7 +177,7 @@ class ClientConnection:
         return event.data if isinstance(event, h11.Data) else b""
 
     async def _next_event(self) -> object:
-        """Reads until the parser has another event, and returns it."""
+        """Read until the HTTP parser has another event, and return it."""
         event: object = h11.NEED_DATA
         while event is h11.NEED_DATA:
             self._parser.receive_data(await self._receive_more())
@@ -194,17 +185,17 @@ class ClientConnection:
         return event
 
     async def _receive_more(self) -> bytes:
-        """Reads more of a request, and charges the client for it."""
+        """Read more of a request, and charge the client for it."""
         received = await self.receive_some(HTTP_READ_BYTES)
         charge_quota(self.quota, self._observe, PART_COST + len(received) / BYTES_PER_CALL)
         return received
 
     async def receive_some(self, max_bytes: int) -> bytes:
-        """Returns bytes from the client, or nothing if it sends no more."""
+        """Return bytes from the client, or empty bytes at EOF."""
         return bytes(await self._stream.receive_some(max_bytes))
 
     async def send_response(self, status: int, headers: list[Header], body: bytes, *, is_last: bool) -> None:
-        """Sends the answer; `is_last` ends the connection after it."""
+        """Send the response. If `is_last`, close the connection afterwards."""
         self.is_working = False
         self._is_last |= is_last
         if self._is_last:
@@ -215,13 +206,13 @@ class ClientConnection:
             await self._stream.send_eof()
 
     async def _refuse(self, status: int) -> None:
-        """Ends the connection, and sends this status unless an answer has begun."""
+        """Mark the connection for closing, and send `status` unless a response has already started."""
         self._is_last = True
         if self._is_waiting or self.is_working:
             await self.send_response(status, [(b"content-length", b"0")], b"", is_last=True)
 
     async def send_all(self, data: bytes) -> None:
-        """Sends all data. The connection ends if the client reads too slowly."""
+        """Send all data. The connection is closed if the client reads too slowly."""
         view = memoryview(data)
         for start in range(0, len(view), WRITE_CHUNK_BYTES):
             self._end_at(trio.current_time() + WRITE_TIMEOUT_SECONDS, "write_seconds_max")

@@ -1,4 +1,4 @@
-"""What one client may hold of the connections of a port that serves many: one must not keep all others out."""
+"""Connection admission for the JSON-RPC and metrics servers, so that one client cannot lock out the others."""
 
 from __future__ import annotations
 
@@ -13,18 +13,18 @@ import trio
 from node.rpc.rate_limits import Clients, ConnectionQuota, Rates
 
 _IPV6_SITE_BITS = 64
-"""Of an IPv6 address, that name whose it is: whoever has one has all that begin with the same."""
+"""Length of the IPv6 prefix that identifies a client. Whoever has one address usually controls its whole /64."""
 
 
 class ConnectionCounter:
-    """Counts the open connections of each client. One of this machine is no stranger, and not counted: its programs share an address."""
+    """Counts open connections per client. Local clients are not counted, because all local programs share one address."""
 
     def __init__(self) -> None:
         self._held: Counter[str] = Counter()
 
     @contextmanager
     def hold(self, client: str | None, most: int) -> Iterator[bool]:
-        """Holds one more connection of a client; whether that had fewer than `most` before. Otherwise it is to be closed."""
+        """Count a connection and yield True. Yield False if the client already has `most`; the caller must then close it."""
         if client is None:
             yield True
         elif self._held[client] >= most:
@@ -91,12 +91,12 @@ class ConnectionLimiter:
 
 
 def client_of(stream: trio.SocketStream) -> str | None:
-    """Whose a connection is: its address, the /64 of that where it is IPv6; None for this machine's own."""
+    """Return the client that a connection belongs to: its IPv4 address or IPv6 /64. Return None for a loopback address."""
     host = _host_of(stream)
     try:
         address = ipaddress.ip_address(host.partition("%")[0])
     except ValueError:
-        return host  # who is gone already, and may have sent something before, is no friend: all such are one
+        return host  # already disconnected, but it may have sent a request: all such count as one non-local client
     address = getattr(address, "ipv4_mapped", None) or address
     if address.is_loopback:
         return None

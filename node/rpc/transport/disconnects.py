@@ -1,8 +1,4 @@
-"""Clients that go while their request is being answered: what nobody waits for is not worked on any further.
-
-While a request is being answered, or a WebSocket connection is busy, the server does not read from the connection. So it would not notice
-its end, and asks the operating system instead.
-"""
+"""Cancels the requests of disconnected clients. A busy connection is not being read, so its socket is polled for the hang-up instead."""
 
 from __future__ import annotations
 
@@ -17,25 +13,25 @@ from node.rpc.limits import DISCONNECT_CHECK_SECONDS
 
 
 class Watched(Protocol):
-    """A connection."""
+    """A connection that is checked for disconnects."""
 
     @property
     def socket(self) -> trio.socket.SocketType:
-        """The client's."""
+        """The socket that is connected to the client."""
         ...
 
     @property
     def is_working(self) -> bool:
-        """Whether there is a request whose answer has not begun."""
+        """True while a request is being handled and its response has not started."""
         ...
 
     def abort(self) -> None:
-        """Ends the connection and all that is done for it."""
+        """Close the connection and cancel all work for it."""
         ...
 
 
 async def abort_disconnected(connections: Collection[Watched], observe: RpcObserver) -> None:
-    """Looks at the connections every `GONE_SECONDS_MAX`, and aborts those whose client is gone at two looks in a row, until cancelled."""
+    """Abort busy connections whose client is found disconnected at two checks in a row. Run until cancelled."""
     disconnected: set[Watched] = set()
     while True:
         await trio.sleep(DISCONNECT_CHECK_SECONDS)

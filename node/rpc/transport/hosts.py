@@ -1,4 +1,4 @@
-"""The guard against DNS rebinding: which `Host` headers are answered (docs/reference/json-rpc.md, form)."""
+"""Protects against DNS rebinding by validating the `Host` header (docs/reference/json-rpc.md#request-format)."""
 
 from __future__ import annotations
 
@@ -11,17 +11,14 @@ _NEIGHBOUR = re.compile(rb"[a-z0-9_-]+(?::[0-9]+)?", re.IGNORECASE)
 
 
 class HostGuard:
-    """Tells whether a request names this node by an address or by a name it is configured to have.
-
-    A page that rebinds its own name to this machine sends that name, so no name is trusted that was not configured.
-    """
+    """Accepts only an IP address, localhost or a configured name as `Host`. A page that rebinds its domain still sends that domain."""
 
     def __init__(self, names: Iterable[str]) -> None:
         self._names = {name.lower().rstrip(".") for name in names} | {"localhost"}
         self._known: dict[bytes, bool] = {}
 
     def accepts(self, header: bytes) -> bool:
-        """Whether a `Host` header (name or address, with or without port) is one of ours."""
+        """Return True if a `Host` header, with or without a port, is an IP address or an allowed name."""
         known = self._known.get(header)
         if known is None:
             known = "*" in self._names or self._is_ours(header)
@@ -31,7 +28,7 @@ class HostGuard:
         return known
 
     def accepts_neighbour(self, header: bytes) -> bool:
-        """As `accepts`, and names without a dot: containers are called so by those of their own network, pages of the web are not."""
+        """Return True for an allowed host or a name without a dot. Containers use such names for each other, and web pages do not."""
         return self.accepts(header) or _NEIGHBOUR.fullmatch(header) is not None
 
     def _is_ours(self, header: bytes) -> bool:

@@ -1,4 +1,4 @@
-"""The server: its ports, and which connections it takes."""
+"""The JSON-RPC server: opens the ports, accepts connections and shuts down gracefully."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ from primitives.log_events import LogEvent
 _LOG = logging.getLogger(__name__)
 
 Listener = tuple[str, int, str]
-"""Host, port (0: any free one) and what `/` means there."""
+"""A listener's host, its port (0 for any free port), and the endpoint path that `/` stands for on it."""
 
 
 class _Server:
@@ -60,7 +60,7 @@ class _Server:
                     connection.abort()
 
     async def _connection(self, default_path: str, stream: trio.SocketStream, quota: ConnectionQuota | None) -> None:
-        # Programs of this machine have one address, so each connection of theirs is a source of its own.
+        # Local programs share one address, so each local connection counts as a separate source.
         SOURCE.set(stream if quota is None else quota.usage.name)
         connection = ClientConnection(stream, default_path, quota, self._app, self._observe, self._stopping)
         self._open.add(connection)
@@ -68,7 +68,7 @@ class _Server:
         try:
             await connection.serve(self._websockets)
         except Exception:
-            # Whatever a client provokes ends its own connection and no other.
+            # A failure that one client provokes must close only its own connection.
             _LOG.exception(LogEvent("rpc_connection_fault"))
         finally:
             self._open.discard(connection)
@@ -78,11 +78,7 @@ class _Server:
 
 
 def require_free(host: str, port: int, option: str) -> None:
-    """Checks a port before a command does anything that it cannot take back.
-
-    Raises:
-        StartupRefused: the port cannot be opened. The sentence names `option` if it is in use.
-    """
+    """Raise `StartupRefused` unless the port can be opened; the error suggests `option`. Call this before any irreversible step."""
     _bind(host, port, option).close()
 
 
@@ -118,7 +114,7 @@ async def serve(
     port_option: str = "--rpc-port",
     task_status: TaskStatus[list[int]] = trio.TASK_STATUS_IGNORED,
 ) -> None:
-    """Serves one node's JSON-RPC; see `serve_application` and `Application`."""
+    """Create an `Application` for `backend` and serve its JSON-RPC until cancelled."""
     app = Application(backend, version=version, allowed_hosts=allowed_hosts, observe=observe, nonce_base=nonce_base)
     await serve_application(app, listeners, observe, port_option=port_option, task_status=task_status)
 
@@ -131,17 +127,10 @@ async def serve_application(
     port_option: str = "--rpc-port",
     task_status: TaskStatus[list[int]] = trio.TASK_STATUS_IGNORED,
 ) -> None:
-    """Serves JSON-RPC on every listener until cancelled; answers under way then get `SHUTDOWN_SECONDS_MAX`.
+    """Serve JSON-RPC on every listener until cancelled. In-flight requests then get `SHUTDOWN_TIMEOUT_SECONDS` to finish.
 
-    Args:
-        app: what answers.
-        listeners: where to listen, and the path that `/` stands for there (`/shard/0`, `/beacon`).
-        observe: told of calls, connections and limits.
-        port_option: the option to advise if a port is in use.
-        task_status: started, once every port is open, with the ports in the order of `listeners`.
-
-    Raises:
-        StartupRefused: a port cannot be opened; none is left open.
+    Once all ports are open, their numbers are passed to `task_status` in the order of `listeners`. If one cannot be opened, all are closed
+    and `StartupRefused` is raised. Its message suggests `port_option` if the port is in use.
     """
     bound: list[tuple[trio.SocketListener, str]] = []
     try:

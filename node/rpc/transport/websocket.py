@@ -1,6 +1,6 @@
-"""WebSocket connections: the same addresses, methods and limits as over HTTP, and notifications (RFC 6455).
+"""WebSocket connections (RFC 6455). They have the same endpoints, methods and limits as HTTP, plus notifications.
 
-wsproto parses the frames. No extension is agreed on, so a frame is as large as the bytes received.
+wsproto parses the frames. No extension is negotiated, so a frame is never larger than the bytes received.
 """
 
 from __future__ import annotations
@@ -47,32 +47,32 @@ _VERSION = b"13"
 
 
 class Stream(Connection, Protocol):
-    """A client's connection."""
+    """The byte stream of a client connection, over which WebSocket frames are exchanged."""
 
     def abort(self) -> None:
-        """Ends the connection and all that is done for it."""
+        """Close the connection and cancel all work for it."""
         ...
 
     async def receive_some(self, max_bytes: int) -> bytes:
-        """Bytes of the client; empty at their end."""
+        """Return bytes from the client, or empty bytes at EOF."""
         ...
 
     async def send_all(self, data: bytes) -> None:
-        """Sends, as long as the client keeps taking."""
+        """Send all data. The connection is closed if the client reads too slowly."""
         ...
 
 
 class WebSockets:
-    """All WebSocket connections of a server."""
+    """Performs handshakes and serves all WebSocket connections of a server."""
 
     def __init__(self, app: Application, observe: RpcObserver, stopping: Callable[[], Awaitable[None]]) -> None:
-        """`stopping` returns when the server stops."""
+        """`stopping` is an async function that returns when the server stops."""
         self._app, self._observe, self._stopping = app, observe, stopping
         self._open = 0
         self._totals = Totals()
 
     async def serve(self, stream: Stream, received: bytes) -> None:
-        """Serves a connection from its handshake on, of which `received` holds the whole head."""
+        """Perform the handshake and serve the connection. `received` must contain all headers of the handshake request."""
         head, _, rest = received.partition(b"\r\n\r\n")
         try:
             dispatcher, accept = self._handshake(stream, head + b"\r\n\r\n")
@@ -84,7 +84,7 @@ class WebSockets:
             await stream.send_all(accept)
             await _Socket(stream, self._app, dispatcher, self._observe, self._totals).run(rest, self._stopping)
         except (trio.BrokenResourceError, trio.ClosedResourceError):
-            pass  # the client is gone
+            pass  # the client has disconnected
         finally:
             self._open -= 1
 
@@ -153,7 +153,7 @@ def _refusal(refused: HttpError) -> bytes:
 
 
 class _Socket:
-    """One connection after its handshake."""
+    """Runs one WebSocket connection after its handshake: reading, writing, pings and closing."""
 
     def __init__(self, stream: Stream, app: Application, dispatcher: Dispatcher, observe: RpcObserver, totals: Totals) -> None:
         self._stream, self._app, self._dispatcher, self._observe = stream, app, dispatcher, observe
@@ -168,7 +168,7 @@ class _Socket:
         self._peer_closed = trio.Event()
 
     async def run(self, received: bytes, stopping: Callable[[], Awaitable[None]]) -> None:
-        """Serves until either end closes."""
+        """Serve the connection until either side closes it."""
         try:
             async with trio.open_nursery() as nursery:
                 nursery.start_soon(self._read, received, nursery)
@@ -178,7 +178,7 @@ class _Socket:
                 await self._write()
                 nursery.cancel_scope.cancel()
         except* (trio.BrokenResourceError, trio.ClosedResourceError):
-            pass  # the client is gone
+            pass  # the client has disconnected
         finally:
             self._session.close(CLOSE_NORMAL, "")
             self._app.reserve_bytes(-len(self._message), self._quota)
@@ -251,10 +251,10 @@ class _Socket:
                     return
 
         if i < 0:
-            self._spend(PART_COST)  # a frame that comes in many reads
+            self._spend(PART_COST)  # a frame that spans many reads
 
     def _is_late(self) -> bool:
-        """Whether the client goes on long after it was told that the connection closes, which ends it."""
+        """Abort the connection and return True if the client has sent too many frames since the server started closing."""
         if self._session.closing is None:
             return False
         self._frames_after_close += 1
@@ -271,10 +271,10 @@ class _Socket:
             self._close_flood()
 
     def _close_flood(self) -> None:
-        self._session.close(CLOSE_FLOOD, "far more was sent than the limits of calls allow")
+        self._session.close(CLOSE_FLOOD, "the rate limit was exceeded by far")
 
     async def _part(self, part: bytes, is_last: bool, nursery: trio.Nursery) -> None:
-        """A part of a message."""
+        """Append a fragment to the current message, and start handling the message once it is complete."""
         if self._session.closing is not None:
             return
         if self._message_deadline == math.inf:
@@ -296,7 +296,7 @@ class _Socket:
         if self._slots.value == 0:
             self._observe.limit_hit("websocket_calls_max")
             await self._slots.acquire()
-            self._last_received = trio.current_time()  # it was we who did not listen
+            self._last_received = trio.current_time()  # the server paused reading, so the client was not idle
         else:
             self._slots.acquire_nowait()
         nursery.start_soon(self._call, message)

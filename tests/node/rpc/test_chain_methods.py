@@ -108,7 +108,7 @@ async def test_a_full_pool_is_not_listed_whole(method):
     client.shard.pool = PoolCounts(limits.POOL_LISTED_MAX, 1)
     code, message = await client.error(method)
     assert code == -32003
-    assert message.endswith("ask txpool_contentFrom for one account")
+    assert message.endswith("use txpool_contentFrom for one account")
     assert client.observer.limits == ["pool_listed_max"]
     client.shard.pool = PoolCounts(limits.POOL_LISTED_MAX, 0)
     assert "pending" in await client.result(method)

@@ -191,7 +191,7 @@ async def test_of_a_body_without_end_only_so_much_is_read(monkeypatch):
             events.append(100)
             return bytes(100)
 
-        async def answer(self, status, headers, body, *, is_last):
+        async def send_response(self, status, headers, body, *, is_last):
             events.append((status, is_last))
 
     await client.app.serve(POST, Endless("/shard/0"))

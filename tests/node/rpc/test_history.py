@@ -17,7 +17,7 @@ OLD = WHOLE.blocks[5]
 DELIVERED = "0x" + OLD.transactions[1].hash.hex()
 UNKNOWN = "0x" + "77" * 32
 PRUNED = {
-    "code": 4444, "message": f"pruned history unavailable: {BEGINS}: ask for later blocks, or a node with a longer history"
+    "code": 4444, "message": f"pruned history unavailable: {BEGINS}: request later blocks, or use a node with a longer history"
 }  # fmt: skip
 
 

@@ -6,8 +6,8 @@ import random
 import pytest
 import trio
 
-from node.rpc import nesting
 from node.rpc.nesting import is_deeper
+from primitives import json_depth
 from primitives.json_depth import exceeds_depth
 
 PIECES = ["[", "]", "{", "}", '"', "\\", "\\\\", '\\"', "a", "[[", "]]"]
@@ -33,7 +33,7 @@ def levels(body: bytes) -> int:
 
 @pytest.mark.parametrize("size", [1, 2, 3, 7, 64 * 1024])
 async def test_any_body_in_any_slices(monkeypatch, size):
-    monkeypatch.setattr(nesting, "SLICE_BYTES", size)
+    monkeypatch.setattr(json_depth, "SLICE_BYTES", size)
     draw = random.Random(size)
     for _ in range(300):
         body = "".join(draw.choices(PIECES, k=draw.randrange(40))).encode()
@@ -60,4 +60,4 @@ async def test_others_have_their_turn_every_few_bytes():
         nursery.start_soon(count)
         assert not await is_deeper(body, 1)
         nursery.cancel_scope.cancel()
-    assert turns > len(body) // nesting.SLICE_BYTES // 2
+    assert turns > len(body) // json_depth.SLICE_BYTES // 2

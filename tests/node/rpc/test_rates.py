@@ -79,8 +79,7 @@ async def test_over_http_calls_over_the_rate_are_refused_and_say_when_to_come_ag
         assert b"\r\nconnection: close" not in head
         sentence = refusal(await one.answer())
         assert sentence == (
-            "limit exceeded: one connection may make 0.25 calls a second, 3 after a pause; "
-            "nothing of this request was done, send it again in 4 s"
+            "limit exceeded: one connection may make 0.25 calls a second, 3 in a burst; the request was not processed, send it again in 4 s"
         )
         assert it.observer.limits == ["connection_calls_rate"]
         assert result(await ask(await peer(it))) == hex(735_700)  # another connection
@@ -265,7 +264,7 @@ async def test_a_websocket_connection_is_answered_by_id_on_the_same_socket():
         assert (await one.call("eth_chainId"))["result"] == hex(735_700)
         answer = await one.call("eth_chainId")
         assert (answer["id"], answer["error"]["code"]) == (1, -32005)
-        assert "nothing of this request was done, send it again in" in answer["error"]["message"]
+        assert "the request was not processed, send it again in" in answer["error"]["message"]
         await one.raw(masked(TEXT, batch(3)))
         assert [(each["id"], each["error"]["code"]) for each in await one.message()] == [(i, -32005) for i in range(3)]
         for sent in (b'{"jsonrpc":"2.0","method":"eth_chainId"}', b"{", b"[" * 10_000):
@@ -282,7 +281,7 @@ async def test_a_websocket_connection_that_goes_on_is_closed_and_its_subscriptio
         await one.subscribe("eth_subscribe", "newHeads")
         await one.raw(masked(TEXT, CALL) * 100)
         assert await one.closed() == 1008
-        assert one.reason == "far more was sent than the limits of calls allow"
+        assert one.reason == "the rate limit was exceeded by far"
         answers = [json.loads(message) for message in one.messages]
         assert ["result" in answer for answer in answers] == [True] * 8 + [False] * (len(answers) - 8)
         assert len(answers) >= 8 + 5
@@ -328,7 +327,7 @@ async def test_one_address_leaves_room_for_the_requests_of_others(monkeypatch):
             error = json.loads((await ask(await peer(it)))[1]).get("error")
             if error is not None:
                 break
-        assert (error["code"], error["message"]) == (-32005, "busy: 2 requests of one address are being answered, try again")
+        assert (error["code"], error["message"]) == (-32005, "busy: 2 requests from this client are in flight, try again")
         one = await socket(it)
         answer = await one.call("eth_chainId")
         assert (answer["id"], answer["error"]["code"]) == (1, -32005)
@@ -386,7 +385,7 @@ async def test_one_address_leaves_room_for_what_others_have_executed(monkeypatch
             error = json.loads((await ask(await peer(it), call.replace(b"eth_call", b"eth_estimateGas")))[1]).get("error")
             if error is not None:
                 break
-        assert (error["code"], error["message"]) == (-32005, "busy: 6 calls of one address are being executed, try again")
+        assert (error["code"], error["message"]) == (-32005, "busy: 6 calls from this client are running, try again")
         others = [await peer(it, address) for address in (OTHER, "127.0.0.1")]
         for one in others:
             await one.send(request(call))

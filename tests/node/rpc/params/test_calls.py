@@ -58,7 +58,7 @@ async def test_a_fee_is_paid_by_the_base_fee_that_is_given():
     [
         ([], "want an object, this is an array"),
         ({"gasLimits": "0x1"}, "no field gasLimits: there are"),
-        ({"beaconRoot": WORD}, "a call is told the block's own: use eth_simulateV1 to replace it"),
+        ({"beaconRoot": WORD}, "a call always sees the block's own: use eth_simulateV1 to replace it"),
         ({"blobBaseFee": "0x2"}, "a shard has none"),
         ({"time": 5}, "field time: a quantity is a hex string, this is a number"),
     ],

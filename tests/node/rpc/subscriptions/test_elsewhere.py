@@ -256,7 +256,7 @@ def client_of(node: Node, peers: Peers) -> Client:
 
 async def test_filters_go_on_through_every_change(peer, mover):
     async def of_range(request):
-        return tuple(msgspec.structs.replace(log(), block_number=n) for n in range(request.criteria.first, request.criteria.last + 1))
+        return tuple(msgspec.structs.replace(log(), block_number=n) for n in range(request.wanted.first, request.wanted.last + 1))
 
     async def heights(method: str) -> list[int]:
         return [int(found["blockNumber"], 16) for found in await client.result(method, logs)]
@@ -331,5 +331,5 @@ async def test_a_peers_answer_of_the_wrong_form_is_no_answer():
             return [msgspec.Raw(b'"kQ=="')] * len(calls)
 
     for question in (Header(3), Block(3)):
-        with pytest.raises(RpcError, match="sent no valid answer"):
+        with pytest.raises(RpcError, match="sent an invalid response"):
             await request_remote(Liar(), 0, question)

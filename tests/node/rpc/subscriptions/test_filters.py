@@ -83,7 +83,7 @@ async def test_logs_are_asked_for_by_the_blocks_not_told_yet():
     ranges = []
 
     async def logs(request):
-        wanted = request.criteria
+        wanted = request.wanted
         ranges.append((wanted.first, wanted.last, wanted.addresses))
         return ()
 
@@ -101,7 +101,7 @@ async def test_a_filter_s_own_range_is_kept_to():
     ranges = []
 
     async def logs(request):
-        wanted = request.criteria
+        wanted = request.wanted
         ranges.append((wanted.first, wanted.last))
         return ()
 
@@ -120,7 +120,7 @@ async def test_more_logs_than_an_answer_holds_come_in_parts():
     ranges = []
 
     async def logs(request):
-        wanted = request.criteria
+        wanted = request.wanted
         if wanted.last - wanted.first > 1:
             raise InvalidQuery(QueryReason.OVER_LIMIT, "too many")
         ranges.append((wanted.first, wanted.last))
@@ -145,7 +145,7 @@ async def test_what_could_not_be_read_is_told_with_the_next_answer():
     ranges = []
 
     async def logs(request):
-        wanted = request.criteria
+        wanted = request.wanted
         ranges.append((wanted.first, wanted.last))
         return ()
 
@@ -170,7 +170,7 @@ async def test_of_two_that_ask_at_once_each_block_is_told_once_whichever_fails(k
         told.extend(range(first, last + 1))
 
     async def logs(request):
-        wanted = request.criteria
+        wanted = request.wanted
         await read(wanted.first, wanted.last)
         return ()
 
@@ -248,7 +248,7 @@ async def test_after_going_back_a_filter_goes_on_from_the_head_there_is():
     client, asked = make_client(), []
 
     async def find(request):
-        asked.append(request.criteria)
+        asked.append(request.wanted)
         return ()
 
     client.shard.answers[Logs] = find

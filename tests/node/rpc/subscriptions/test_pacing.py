@@ -177,7 +177,7 @@ async def test_several_wait_for_one_connection(monkeypatch, nursery, autojump_cl
     with trio.fail_after(1):
         async with trio.open_nursery() as waiting:
             for _ in range(2):
-                waiting.start_soon(reader.session.caught_up)
+                waiting.start_soon(reader.session.wait_until_drained)
             await trio.testing.wait_all_tasks_blocked()
             nursery.start_soon(reader.read, 0)
 
@@ -231,4 +231,4 @@ def test_receipts_find_those_who_want_them(wanted, is_told):
     client.add(topic, "m", ReceiptFilter(source=1), 0)
     assert topic.matching(outgoing(), b"\x51" * 32) == ([wants] if is_told else [])
     client.close(1000, "")
-    assert (len(topic), topic.matching(outgoing(), b"\x51" * 32), topic._wanting) == (0, [], {})
+    assert (len(topic), topic.matching(outgoing(), b"\x51" * 32), topic._by_criteria) == (0, [], {})
