@@ -39,6 +39,7 @@ from node.executors.link import ExecutorLink
 from node.executors.links import Links
 from node.faults import chaos
 from node.faults.bundle_gate import BundleGate
+from node.faults.personas.persona import Persona
 from node.monitoring.explorer.site import Site
 from node.monitoring.health import health_fields
 from node.monitoring.http_metrics import serve_metrics
@@ -114,7 +115,7 @@ async def _stop_on_signal(signals: object, scope: trio.CancelScope) -> None:
 
 
 async def _run_node(config: NodeConfig, log: QueuedLines, serving: trio.CancelScope) -> None:
-    """Build and run all components of a node until `serving` is cancelled."""
+    """Open the stores, start the executors and the core, and run the node until `serving` is cancelled."""
     identity = wiring.load_identity(config)
     genesis, persona_type = identity.genesis, wiring.persona_type(config, identity)
     snapshots = wiring.recover_snapshots(config, identity)
@@ -128,93 +129,70 @@ async def _run_node(config: NodeConfig, log: QueuedLines, serving: trio.CancelSc
             clock = Clock(store.read(CLOCK_KEY))
             core = wiring.make_core(config, identity, heads, store, clock())
             cores.append(core)
-            persona = None if persona_type is None else persona_type(core, Random())
-            metrics = NodeMetrics(core)
-            log.on_drop = metrics.limit_hit
-
-            async def answer(peer: PeerId, payload: bytes) -> bytes:
-                honest = await server.answer(peer, payload)
-                return honest if persona is None else persona.answer(payload, honest)
-
-            network = Network(
-                config.node_key,
-                config.listen_host,
-                config.p2p_port,
-                answer,
-                metrics.observe,
-                report=lambda peer, reason: loop.penalize(peer, reason),
-            )
-            subscriptions = _ChainSubscriptions(network, genesis, links, metrics)
-            book = _make_book(config, network)
-            metrics.peers = lambda: len(network.peers())
-            feed = Feed(core, identity.shards)
-            gate = BundleGate(genesis.parameters.receipt_form, metrics.observe) if genesis.parameters.devnet else None
-            loop = CoreLoop(
-                core,
-                store,
-                network,
-                links,
-                wiring.topic_names(genesis),
-                metrics.observe,
-                lambda admit: admission.enqueue(admit),
-                after_turn=lambda: _after_turn(backend, rotation, storage_sync),
-                persona=persona,
-                gate=gate,
-                now=clock,
-                bring_storage=lambda shard, parent, seconds_max: storage_sync.bring(shard, parent, seconds_max),
-            )
-            impersonated = Impersonated(genesis.parameters.rules)
-            admission = Admission(core, links, clock, loop.perform_soon, metrics.observe, loop.penalize, feed.pooled, impersonated)
-            peer_client = PeerClient(lambda shard: core.context.fetcher.followers(shard), network.request, metrics.observe, loop.penalize)
-            state_sync = StateSync(core, peer_client, metrics.observe, loop.penalize, admission.enqueue)
-            snapshot_service, call_gate = _make_snapshot_service(
-                config, snapshots, store, links, loop, core, clock, metrics, feed, lambda: backend
-            )
-            controls = Controls(
-                core, clock, feed, loop.tell, loop.perform_soon, lambda shard: backend.shard(shard), snapshot_service, impersonated
-            )
-            backend = NodeBackend(
-                core=core,
-                links=links,
-                store=store,
-                submit=admission.submit,
-                peers=lambda: len(network.peers()),
-                feed=feed,
-                now=clock,
-                controls=controls,
-                kept=frozenset(identity.shards),
-                joining=state_sync.progress,
-                perform=loop.perform_soon,
-            )
-            rotation = _make_rotation(config, identity, core, links, loop, clock, (subscriptions, admission, backend), state_sync)
-            forwarder = Forwarder(network, core, metrics.observe, loop.penalize)
-            storage_sync = StorageSync(
-                core, links, peer_client, metrics.observe, loop.penalize, functools.partial(fetch_leaving, forwarder)
-            )
-            app = Application(
-                backend,
-                version=f"shardnet/v{version('shardnet')}",
-                allowed_hosts=config.allowed_hosts,
-                observe=metrics,
-                remote=forwarder,
-                call_gate=call_gate,
-            )
-            server = Server(core, store, links, book, PeerRpc(app, metrics.observe).answer, loop.hear, gate)
-            await nursery.start(network.run)
-            active_chaos = await _start_chaos(nursery, config, network, loop, gate)
-            more = functools.partial(health_fields, core, gate, active_chaos, state_sync.progress)
-            await _start_servers(nursery, config, genesis, app, backend, metrics, more)
-            nursery.start_soon(admission.run, restart.take(config.data_dir, genesis.root))
-            _LOG.info(LogEvent("started", peer_id=network.peer_id, validators=list(identity.local), rpc_port=config.rpc_port))
-            _freeze_heap()
-            if not genesis.parameters.developer_controls:
-                nursery.start_soon(rotation.run, executors)
-            for part in (loop, storage_sync, snapshot_service, Discovery(network, book, store, metrics.observe, loop.penalize)):
-                nursery.start_soon(part.run)
+            await _start_components(config, identity, persona_type, snapshots, store, links, core, clock, log, nursery, executors)
         await trio.to_thread.run_sync(_save_pools, config, genesis, cores)
     finally:
         store.close()
     _LOG.info(LogEvent("stopped"))
+
+
+async def _start_components(
+    config: NodeConfig, identity: wiring.Identity, persona_type: type[Persona] | None, snapshots: Snapshots, store: NodeStore, links: Links,
+    core: Core, clock: Clock, log: QueuedLines, nursery: trio.Nursery, executors: trio.Nursery,
+) -> None:  # fmt: skip
+    """Build the components around the core and start their tasks in `nursery`. Executors that are added later run in `executors`."""
+    genesis = identity.genesis
+    persona = None if persona_type is None else persona_type(core, Random())
+    metrics = NodeMetrics(core)
+    log.on_drop = metrics.limit_hit
+
+    async def answer(peer: PeerId, payload: bytes) -> bytes:
+        honest = await server.answer(peer, payload)
+        return honest if persona is None else persona.answer(payload, honest)
+
+    network = Network(
+        config.node_key, config.listen_host, config.p2p_port, answer, metrics.observe,
+        report=lambda peer, reason: loop.penalize(peer, reason),
+    )  # fmt: skip
+    subscriptions = _ChainSubscriptions(network, genesis, links, metrics)
+    book = _make_book(config, network)
+    metrics.peers = lambda: len(network.peers())
+    feed = Feed(core, identity.shards)
+    gate = BundleGate(genesis.parameters.receipt_form, metrics.observe) if genesis.parameters.devnet else None
+    loop = CoreLoop(
+        core, store, network, links, wiring.topic_names(genesis), metrics.observe, lambda admit: admission.enqueue(admit),
+        after_turn=lambda: _after_turn(backend, rotation, storage_sync), persona=persona, gate=gate, now=clock,
+        bring_storage=lambda shard, parent, seconds_max: storage_sync.bring(shard, parent, seconds_max),
+    )  # fmt: skip
+    impersonated = Impersonated(genesis.parameters.rules)
+    admission = Admission(core, links, clock, loop.perform_soon, metrics.observe, loop.penalize, feed.pooled, impersonated)
+    peer_client = PeerClient(lambda shard: core.context.fetcher.followers(shard), network.request, metrics.observe, loop.penalize)
+    state_sync = StateSync(core, peer_client, metrics.observe, loop.penalize, admission.enqueue)
+    snapshot_service, call_gate = _make_snapshot_service(config, snapshots, store, links, loop, core, clock, metrics, feed, lambda: backend)
+    controls = Controls(core, clock, feed, loop.tell, loop.perform_soon, lambda shard: backend.shard(shard), snapshot_service, impersonated)
+    backend = NodeBackend(
+        core=core, links=links, store=store, submit=admission.submit, peers=lambda: len(network.peers()), feed=feed, now=clock,
+        controls=controls, kept=frozenset(identity.shards), joining=state_sync.progress, perform=loop.perform_soon,
+    )  # fmt: skip
+    rotation = _make_rotation(config, identity, core, links, loop, clock, (subscriptions, admission, backend), state_sync)
+    forwarder = Forwarder(network, core, metrics.observe, loop.penalize)
+    storage_sync = StorageSync(core, links, peer_client, metrics.observe, loop.penalize, functools.partial(fetch_leaving, forwarder))
+    app = Application(
+        backend, version=f"shardnet/v{version('shardnet')}", allowed_hosts=config.allowed_hosts, observe=metrics, remote=forwarder,
+        call_gate=call_gate,
+    )  # fmt: skip
+    server = Server(core, store, links, book, PeerRpc(app, metrics.observe).answer, loop.hear, gate)
+    await nursery.start(network.run)
+    active_chaos = await _start_chaos(nursery, config, network, loop, gate)
+    more = functools.partial(health_fields, core, gate, active_chaos, state_sync.progress)
+    await _start_servers(nursery, config, genesis, app, backend, metrics, more)
+    nursery.start_soon(admission.run, restart.take(config.data_dir, genesis.root))
+    _LOG.info(LogEvent("started", peer_id=network.peer_id, validators=list(identity.local), rpc_port=config.rpc_port))
+    _freeze_heap()
+    if not genesis.parameters.developer_controls:
+        nursery.start_soon(rotation.run, executors)
+    for part in (loop, storage_sync, snapshot_service, Discovery(network, book, store, metrics.observe, loop.penalize)):
+        nursery.start_soon(part.run)
 
 
 def _save_pools(config: NodeConfig, genesis: Genesis, cores: Sequence[Core]) -> None:

@@ -154,7 +154,7 @@ class NodeMetrics:
         disable_created_metrics()  # type: ignore[no-untyped-call]
         self.registry = CollectorRegistry()
         self.peers: Callable[[], int] = lambda: 0
-        """Returns the number of connected peers. Set once the network exists."""
+        """A function that counts the connected peers. Set once the network exists."""
         parameters = core.context.parameters
         topics = topics_of(parameters.shard_count, parameters.rules_version)
         self._topics = {topic.name(core.context.genesis.root): f"{topic.kind}/{topic.chain}" for topic in topics}

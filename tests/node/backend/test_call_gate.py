@@ -51,7 +51,7 @@ async def test_nobody_waits_for_ever(autojump_clock):
         assert trio.current_time() - began == GATE_TIMEOUT_SECONDS
         passed.set()
     async with gate.closed():
-        with pytest.raises(Busy, match="being copied or put back"):
+        with pytest.raises(Busy, match="being taken or restored"):
             async with gate.passed():
                 raise AssertionError("it is closed")
 
