@@ -38,7 +38,7 @@ class Claim:
     def before(self):
         return Output.of(self.parent, empty_summary(2)).id
 
-    def execute_block(self, transactions=(), calls=1):
+    def judge(self, transactions=(), calls=1):
         """What comes of a block in which the shard calls `CALLED`."""
         receipts = tuple(
             CrossShardReceipt(CONTRACT, ROLLUP, nonce, 2, address(0), CALLED, COIN, 200_000, COIN, address(0), b"")
