@@ -1,6 +1,6 @@
-"""Whether a shard block's body is the one that its header commits to.
+"""Check that a shard block's body matches its header.
 
-What is voted on is the header alone, so whoever delivers a block could change its body: that must not speak against the header.
+Validators vote on the header alone, so a peer that relays a block could alter its body. A bad body must not condemn the header.
 """
 
 from __future__ import annotations
@@ -13,13 +13,9 @@ from shard.engine.list_root import list_root
 
 
 def check_body(header: ShardHeader, block: ShardBlock, form: ReceiptForm) -> None:
-    """Checks that the header's transactions root is that of the body, each receipt in its place (PROTOCOL 5).
-
-    Raises:
-        InvalidBlock: BAD_BODY.
-    """
+    """Raise `InvalidBlock` (BAD_BODY) unless the inbound receipts and user transactions give the header's transactions root."""
     if any(raw[:1] == bytes([form.transaction_type]) for raw in block.transactions):
-        # the same trie as with the receipt among the inbound ones
+        # A receipt listed as a user transaction would give the same root as one listed as inbound.
         raise InvalidBlock(BlockReason.BAD_BODY, "a receipt among the user transactions")
     inbound = (receipt.transaction_bytes(form) for receipt in block.inbound)
     if list_root([*inbound, *block.transactions]) != header.transactions_root:

@@ -1,8 +1,7 @@
-"""Callbacks as Outbox keeps them: what is awaited, and what is left of those that failed (PROTOCOL 6, "Callbacks")."""
+"""Outbox's storage layout for pending and failed callbacks (docs/reference/protocol/receipts.md#callbacks)."""
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from dataclasses import dataclass
 
 from eth_abi import encode as abi_encode
@@ -11,35 +10,34 @@ from primitives.callbacks import Outcome
 from primitives.hashing import keccak256
 from shard.contracts import OUTBOX, OUTBOX_CONTRACT
 from shard.engine.interface import Log
+from shard.system import ReadWord
 
-ReadWord = Callable[[bytes, int], int]
-"""(account, slot) -> word."""
 SELECTOR = keccak256(b"onCrossShardResult(bytes32,bool,bytes)")[:4]
 _MASK32, _MASK160 = 2**32 - 1, 2**160 - 1
 
 
 @dataclass(frozen=True, slots=True)
 class PendingCallback:
-    """A callback that is paid for and still to come."""
+    """A prepaid callback whose cross-shard call has not returned its result yet."""
 
     sender: bytes
-    """Who is called."""
+    """Contract that sent the call and receives the callback."""
     destination: int
-    """The only chain whose result counts."""
+    """Chain that the call was sent to. A result from any other chain is ignored."""
     gas: int
-    """21,000 of it for the delivery, the rest for its code."""
+    """Gas limit of the callback: 21,000 for the delivery, the rest for its code."""
     price: int
-    """Wei a gas in escrow."""
+    """Prepaid gas price, in wei per gas."""
     refund_to: bytes
 
     @property
     def escrow(self) -> int:
-        """Wei that Outbox holds for it."""
+        """Wei that Outbox holds in escrow to pay for this callback."""
         return self.gas * self.price
 
 
 def read_pending_callback(read: ReadWord, call_id: bytes) -> PendingCallback | None:
-    """The callback awaited for a call; None when none is."""
+    """Return the pending callback of a cross-shard call from Outbox's storage, or None if it has none."""
     slot = _slot(call_id)
     first, second = read(OUTBOX, slot), read(OUTBOX, slot + 1)
     if not first:
@@ -49,32 +47,32 @@ def read_pending_callback(read: ReadWord, call_id: bytes) -> PendingCallback | N
 
 
 def closed_words(call_id: bytes) -> dict[int, int]:
-    """Slots of Outbox as `Outbox.close` leaves them."""
+    """Return the Outbox storage writes that clear a pending callback, as `Outbox.close` does."""
     slot = _slot(call_id)
     return {slot: 0, slot + 1: 0}
 
 
 def result_count_words(read: ReadWord, sender: bytes) -> dict[int, int]:
-    """Slots of Outbox once one more result has come for `sender`. Version 1 of the rules does not count them."""
+    """Return the Outbox storage write that counts one more result for `sender`. Version 1 of the rules keeps no such count."""
     slot = int.from_bytes(keccak256(OUTBOX_CONTRACT.slots["callers"].to_bytes(32, "big") + sender.rjust(32, b"\0")), "big")
     return {slot: read(OUTBOX, slot) + (1 << 64)}
 
 
 def failed_words(outcome: Outcome) -> dict[int, int]:
-    """Slots of Outbox as `Outbox.fail` leaves them."""
+    """Return the Outbox storage write that records a failed callback, as `Outbox.fail` does."""
     return {_slot(outcome.call_id) + 1: int.from_bytes(outcome.digest(), "big")}
 
 
 def failed_log(call_id: bytes) -> Log:
-    """The log of `Outbox.fail`."""
+    """Return the CallbackFailed log that `Outbox.fail` emits."""
     return Log(OUTBOX, (OUTBOX_CONTRACT.topics["CallbackFailed"], call_id), b"")
 
 
 def callback_data(outcome: Outcome) -> bytes:
-    """What the sender of a call is called with: `onCrossShardResult(id, success, returnData)`."""
+    """Return the call data of the callback, `onCrossShardResult(id, success, returnData)`."""
     return SELECTOR + abi_encode(("bytes32", "bool", "bytes"), (outcome.call_id, outcome.success, outcome.returned))
 
 
 def _slot(call_id: bytes) -> int:
-    # A HashMap of Vyper: keccak of its slot, then the key.
+    # Vyper stores a HashMap entry at keccak(slot of the map, key).
     return int.from_bytes(keccak256(OUTBOX_CONTRACT.slots["callbacks"].to_bytes(32, "big") + call_id), "big")

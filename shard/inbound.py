@@ -1,7 +1,7 @@
-"""Which inbound receipts a block takes in, and in which order (PROTOCOL 5, "Inbound order").
+"""Selection and ordering of a block's inbound cross-shard receipts (docs/reference/protocol/shards.md#inbound-order).
 
-Nothing here is a proposer's choice but the set of sources it marks missing, so no receipt can be censored and no silent or
-flooding source stops another.
+For the mandatory receipts, a proposer chooses only which sources to mark as missing. So no receipt can be censored, and a silent or
+flooding source cannot block another.
 """
 
 from __future__ import annotations
@@ -16,38 +16,38 @@ from primitives.parameters import Parameters
 from primitives.receipts import CALL_KINDS, RECEIPT_FIXED_BYTES, ChannelTotals, CrossShardReceipt, ReceiptForm, ReceiptKind
 
 CREDIT_GAS = 21_000
-"""Gas counted for a credit, an unknown kind, or a call or callback that does not run."""
+"""Gas counted for a cross-shard receipt that runs no code: a credit, an unknown kind, or a call or callback that is skipped."""
 MOVE_GAS = 100_000
-"""Counted for what Mover tells the Mover of another shard, unless no call may count so much. It takes up to 10 ms."""
+"""Gas counted for delivering a contract move, which takes up to 10 ms. `receipt_gas_max` applies if that is lower."""
 PRICE_FLOOR_QUOTIENT = 8
-"""A call or callback that offers less than this part of the base fee a gas does not run."""
+"""A cross-shard call or callback does not run if its gas price is below the base fee divided by this number."""
 
 PRECOMPILE_GAS_FACTORS: Mapping[int, int] = MappingProxyType(
     {0x07: 3, 0x08: 6, 0x09: 10, 0x0A: 64, 0x0C: 4, 0x0D: 2, 0x0E: 8, 0x0F: 16, 0x11: 6}
 )
-"""What a precompiled contract, by address, costs in a call from another shard: this many times its gas in a user's transaction.
+"""Gas multiplier for slow precompiles in cross-shard calls, by address.
 
-Inbound calls are obligatory and carry no time limit, so that their gas has to bound their time; see docs/decisions/0009.
+Inbound calls are mandatory and have no timeout, so gas must bound their time (docs/decisions/0009-call-receipts-priced-by-time.md).
 """
 
 
 def is_call(receipt: CrossShardReceipt) -> bool:
-    """Whether the receipt may run code: a call, or a result, whose callback has no more gas than the receipt names."""
+    """Return whether a receipt may run code: a call, or a result, whose callback gets at most the receipt's gas limit."""
     return receipt.kind in CALL_KINDS or receipt.kind == ReceiptKind.RESULT
 
 
 def counted_gas(receipt: CrossShardReceipt, receipt_gas_max: int) -> int:
-    """Gas a receipt counts in the inbound order; known before it is executed."""
+    """Return the gas that a receipt counts against the block's inbound limits. It is known before execution."""
     if not is_call(receipt):
         return CREDIT_GAS
     return min(max(receipt.gas_limit, CREDIT_GAS), receipt_gas_max)
 
 
 def is_covered(taken: ChannelTotals, receipt: CrossShardReceipt, recorded: ChannelTotals) -> bool:
-    """Whether what is recorded as sent pays for the next receipt after `taken`.
+    """Return whether the value that the beacon chain recorded for a channel covers `receipt`, on top of the receipts already `taken`.
 
-    The accumulator commits to receipts and not to their sum, so a corrupted source may record another sum than its receipts
-    carry. What it did not pay for is not taken in, or the beacon chain would refuse every crosslink of the shard that did.
+    The accumulator commits to the receipts but not to their sum, so a corrupted source can record another sum than they carry. An uncovered
+    receipt is never delivered, or the beacon chain would reject all later crosslinks of the receiving shard.
     """
     return _covers(recorded, taken.count + 1, taken.value + receipt.amount + receipt.fee)
 
@@ -58,20 +58,20 @@ def _covers(recorded: ChannelTotals, count: int, value: int) -> bool:
 
 @dataclass(slots=True)
 class InboundBudget:
-    """What a block still has left for inbound receipts."""
+    """The gas and bytes that a block still has available for inbound receipts."""
 
     receipt_gas_max: int
     gas: int
     call_gas: int
-    """Part of `gas` that calls may count."""
+    """The part of the remaining gas that receipts which run code may use."""
     size: int
-    """Bytes."""
+    """Remaining space in bytes."""
     has_moves: bool = False
-    """Whether the rules know receipts of Mover."""
+    """True if the network's rules support contract moves."""
 
     @classmethod
     def of(cls, parameters: Parameters) -> InboundBudget:
-        """The room of an empty block."""
+        """Return the full inbound budget of an empty block."""
         return cls(
             parameters.receipt_gas_max,
             parameters.inbound_gas_max,
@@ -82,11 +82,11 @@ class InboundBudget:
 
     @property
     def fits_none(self) -> bool:
-        """Whether no receipt fits, however small."""
+        """True if not even the smallest receipt fits any more."""
         return self.gas < CREDIT_GAS or self.size < RECEIPT_FIXED_BYTES
 
     def take(self, receipt: CrossShardReceipt) -> bool:
-        """Takes a receipt in; False, and nothing happens, where it does not fit."""
+        """Deduct a receipt from the budget. Return False, changing nothing, if it does not fit."""
         gas, size = counted_gas(receipt, self.receipt_gas_max), RECEIPT_FIXED_BYTES + len(receipt.data)
         call_gas = gas if is_call(receipt) else 0
         if receipt.kind == ReceiptKind.MOVE and self.has_moves:
@@ -106,14 +106,14 @@ def choose_inbound(
     available: Mapping[int, Sequence[CrossShardReceipt]],
     parameters: Parameters,
 ) -> tuple[tuple[CrossShardReceipt, ...], int]:
-    """The receipts of a block, in order, and the bit field of the sources passed over because their next receipt is not here.
+    """Return a block's mandatory inbound receipts in order, and a bit field of the sources whose next receipt this node lacks.
 
     Args:
-        height: of the block.
-        taken: by source, what the parent's Inbox holds.
-        recorded: by source, what the referenced beacon block records as sent here (`ShardReference.inbound`).
-        available: by source, receipts held here: contiguous, and known to fold to a recorded accumulator.
-        parameters: give the number of sources (the beacon chain is the last), and the gas and bytes that receipts may count.
+        height: the block's height.
+        taken: by source, the totals delivered up to the parent block.
+        recorded: by source, the totals that the referenced beacon block records as sent to this shard.
+        available: by source, the receipts that this node has. They must be contiguous and proven against a recorded accumulator.
+        parameters: the network's parameters, which set the gas and byte limits.
     """
     missing = 0
 
@@ -135,9 +135,9 @@ def choose_more(
     chosen: Sequence[CrossShardReceipt],
     parameters: Parameters,
 ) -> Iterator[CrossShardReceipt]:
-    """What a block can take in beyond what it has to, in order; the proposer stops where its time ends.
+    """Yield the optional receipts that a block may deliver after the mandatory ones in `chosen`. The proposer may stop at any point.
 
-    Args: as `choose_inbound`, which has given `chosen`.
+    The other arguments are those of `choose_inbound`.
     """
     if not parameters.rules.has_optional_inbound:
         return iter(())
@@ -157,18 +157,15 @@ def check_inbound(
     shard: int,
     available: Mapping[int, Sequence[CrossShardReceipt]],
 ) -> dict[int, int]:
-    """Checks that a block's inbound receipts are genuine, and in the order its `missing` field leaves.
+    """Check that a block's inbound receipts are genuine and in the required order, given its `missing` bit field.
 
-    A source marked missing is passed over from where its receipts in this block end. A receipt is genuine if it is held
-    here, or if with those after it in this block it folds to the recorded accumulator.
-
-    A block known to be final needs no such check; for one that is proposed, what is held here has to decide.
-
-    Args: as `choose_inbound`; further `receipts` and `missing` of the block, and `shard`, its chain.
+    A source marked as missing is skipped after its last receipt in this block. A receipt is genuine if it is in `available`, or if it and
+    its successors in this block fold to the recorded accumulator. Blocks known to be final need no such check. `shard` is the block's
+    chain, and the other arguments are those of `choose_inbound`.
 
     Returns:
-        By source, nonce of the first receipt that must be held here to decide. Empty: valid. Otherwise the block is
-        undecided, not invalid: pull those bundles and check again (PROTOCOL 2, rule 1).
+        By source, the nonce of the first receipt that this node needs in order to decide. Empty if the block is valid. Otherwise the block
+            is undecided, not invalid: fetch those bundles and check again.
 
     Raises:
         InvalidBlock: BAD_INBOUND.
@@ -179,7 +176,7 @@ def check_inbound(
     needed: dict[int, int] = {}
     marked = 0
 
-    # one that is not here may be one that nothing recorded pays for: whether it is rightly left out shows when it is
+    # A receipt that we lack may rightly be left out, because the recorded value does not cover it. That shows only once we have it.
     def next_of(source: int, nonce: int, budget: InboundBudget) -> CrossShardReceipt | None:
         nonlocal marked
         queue = queues.get(source, ())
@@ -209,7 +206,7 @@ def check_inbound(
 
 
 class _Progress:
-    """By source: how much a block has taken in so far, with what its ancestors have."""
+    """Count and value of the receipts delivered from each source, by a block so far and by its ancestors."""
 
     def __init__(self, nonces: list[int], values: list[int]) -> None:
         self.nonces, self.values = nonces, values
@@ -219,7 +216,7 @@ class _Progress:
         return cls([totals.count for totals in taken], [totals.value for totals in taken])
 
     def take(self, receipt: CrossShardReceipt, recorded: ChannelTotals, budget: InboundBudget) -> bool:
-        """Takes in a source's next receipt; False, and nothing happens, where it does not fit or nothing recorded pays for it."""
+        """Count a source's next receipt. Return False, changing nothing, if it exceeds the budget or the value recorded for its channel."""
         source = receipt.source
         count, value = self.nonces[source] + 1, self.values[source] + receipt.amount + receipt.fee
         if not _covers(recorded, count, value) or not budget.take(receipt):
@@ -236,7 +233,7 @@ def _in_order(
     budget: InboundBudget,
     most: int = INBOUND_PER_BLOCK_MAX,
 ) -> Iterator[CrossShardReceipt]:
-    """One receipt a source, round after round; a source that cannot go on is out for the rest of the block."""
+    """Yield receipts round-robin, one per source. A source whose next receipt is missing or does not fit drops out for this block."""
     sources, nonces = len(recorded), progress.nonces
     active = [source for source in ((height + i) % sources for i in range(sources)) if nonces[source] < recorded[source].count]
     while active:
@@ -257,7 +254,7 @@ def _in_order(
 def _beyond(
     taken: Sequence[ChannelTotals], required: Sequence[CrossShardReceipt], parameters: Parameters
 ) -> tuple[_Progress, InboundBudget]:
-    """Where a block stands once it has taken in what it has to: calls may then use all the gas that is left for receipts."""
+    """Return the progress and budget after the mandatory receipts. Optional calls may use all of the remaining inbound gas."""
     progress, budget = _Progress.of(taken), InboundBudget.of(parameters)
     for receipt in required:
         budget.take(receipt)
@@ -271,7 +268,7 @@ def _check_more(
     more: Sequence[CrossShardReceipt], required: Sequence[CrossShardReceipt], taken: Sequence[ChannelTotals],
     recorded: Sequence[ChannelTotals], parameters: Parameters,
 ) -> None:  # fmt: skip
-    """Whether a block has room for what it takes in beyond what it has to. That it is genuine is checked with all the others."""
+    """Raise `InvalidBlock` unless a block's optional receipts fit its budget. Their authenticity is checked elsewhere."""
     if len(required) + len(more) > INBOUND_PER_BLOCK_MAX:
         raise _bad(f"more than {INBOUND_PER_BLOCK_MAX} receipts")
     progress, budget = _beyond(taken, required, parameters)
@@ -305,7 +302,7 @@ def _first_unknown(
     recorded: ChannelTotals,
     form: ReceiptForm,
 ) -> int | None:
-    """Nonce of the first receipt of `queue` that may or may not be what its source sent."""
+    """Return the nonce of the first receipt in `queue` that cannot be verified yet, or None. Raise `InvalidBlock` for a forged one."""
     unknown = None
     for nonce, receipt in enumerate(queue, taken.count):
         known = _lookup(available, receipt.source, nonce)

@@ -1,9 +1,8 @@
-"""What a developer may do to an account of a network of its own: ordinary transactions that the engine itself carries out.
+"""Developer operations, such as setBalance: transactions that the engine applies directly to the state of a development network.
 
-An operation is a transaction from the developer account to itself, whose data is the ABI encoding of one of `_FORMS`. Nobody has
-that account's key: such transactions are not signed (`Transaction.is_impersonated`), and valid only where genesis grants
-`developer_controls`. A balance that is set is taken from the developer account or goes to it, so that no wei comes out of nothing
-(docs/decisions/0015).
+An operation is a transaction from the developer account to itself, with an ABI-encoded call as its data. Nobody has that account's key, so
+operations are unsigned, and valid only if genesis enables `developer_controls`. Setting a balance moves the difference from or to the
+developer account, so that no wei is created (docs/decisions/0015-developer-controls.md).
 """
 
 from __future__ import annotations
@@ -24,24 +23,24 @@ from primitives.rules import Rules
 from shard.contracts import ACCOUNTS, BEACON_ROOTS, BLOCK_HASHES, DEVELOPER, INBOX, MOVER, OUTBOX, SYSTEM_ADDRESS
 
 CODE_BYTES_MAX = 24_576
-"""EIP-170."""
+"""Size limit of a contract's code (EIP-170)."""
 GAS_LIMIT_MIN = 100_000
-"""Least gas limit of a block that can be set: an operation that raises it again still fits."""
+"""Lowest block gas limit that a developer can set. An operation that raises it again still fits."""
 BASE_FEE_MAX = 2**64 - 1
-"""Wei a gas that can be set."""
+"""Highest base fee that a developer can set, in wei per gas."""
 NONCE_MAX = 2**64 - 2
-"""EIP-2681."""
+"""Highest nonce that a developer can set: the last one that a transaction may use (EIP-2681)."""
 BUILT_IN_MAX = 0x11
 """Highest address of a precompiled contract in Prague (EIP-2537)."""
 PROTECTED = frozenset({OUTBOX, INBOX, BEACON_ROOTS, BLOCK_HASHES, SYSTEM_ADDRESS, DEVELOPER})
-"""Accounts on which the supply of all shards rests, or that stand for the protocol: nobody acts as they do, or changes them."""
+"""System accounts that a developer can neither change nor impersonate, because the protocol and the total supply depend on them."""
 
 PROTECTED_SINCE_2 = frozenset({STAKING, MOVER, ACCOUNTS})
-"""Likewise. Version 1 of the rules does not have them."""
+"""System accounts added in version 2 of the rules, which a developer can neither change nor impersonate."""
 
 
 class OperationKind(StrEnum):
-    """What an operation sets."""
+    """The kinds of developer operation. Each value is the function name in the operation's call data."""
 
     BALANCE = "setBalance"
     NONCE = "setNonce"
@@ -51,17 +50,17 @@ class OperationKind(StrEnum):
 
 
 class BlockField(IntEnum):
-    """What a developer may set of the blocks after the operation's."""
+    """The header fields that a developer can override for later blocks."""
 
     GAS_LIMIT = 1
     COINBASE = 2
-    """This and the one above hold until they are set again; those below once."""
+    """Coinbase and gas limit overrides last until they are set again. The other fields are overridden for one block."""
     BASE_FEE = 3
     PREV_RANDAO = 4
 
 
 ONCE = (BlockField.BASE_FEE, BlockField.PREV_RANDAO)
-"""What holds for the next block with a transaction; blocks that only hold operations leave it to the next."""
+"""Header overrides that apply to one block only. A block with nothing but developer operations passes them on to the next."""
 _FORMS = {
     OperationKind.BALANCE: ("address", "uint256"),
     OperationKind.NONCE: ("address", "uint64"),
@@ -75,18 +74,18 @@ _KINDS = {selector: kind for kind, selector in _SELECTORS.items()}
 
 @dataclass(frozen=True, slots=True)
 class Operation:
-    """One change of one account."""
+    """A developer's change to one account, or to a header field of later blocks."""
 
     kind: OperationKind
     address: bytes
     value: int = 0
-    """Wei, the nonce, the word of storage, or what a field of blocks is to be."""
+    """The new balance in wei, nonce, storage word or header field, depending on `kind`."""
     slot: int = 0
-    """For BLOCK the field; its address is the developer account's."""
+    """The storage slot to set. For a BLOCK operation, the `BlockField` to override."""
     code: bytes = b""
 
     def encode(self) -> bytes:
-        """The transaction's data."""
+        """Return the operation as transaction call data."""
         last: dict[OperationKind, tuple[object, ...]] = {
             OperationKind.BALANCE: (self.value,), OperationKind.NONCE: (self.value,), OperationKind.CODE: (self.code,),
             OperationKind.STORAGE: (self.slot, self.value), OperationKind.BLOCK: (self.slot, self.value),
@@ -95,7 +94,7 @@ class Operation:
 
 
 def decode_operation(data: bytes) -> Operation | None:
-    """The operation that a transaction's data is; None where it is none."""
+    """Decode a developer operation from call data. Return None if the data is not a valid one."""
     kind = _KINDS.get(data[:4])
     if kind is None:
         return None
@@ -113,26 +112,20 @@ def decode_operation(data: bytes) -> Operation | None:
 
 
 def is_operation(sender: bytes, to: bytes | None) -> bool:
-    """Whether a transaction is an operation, by whom it goes from and to."""
+    """Return whether a transaction is a developer operation, that is, sent from the developer account to itself."""
     return sender == to == DEVELOPER
 
 
 def is_protected(address: bytes, rules: Rules) -> bool:
-    """Whether an account is no developer's to change or to act as."""
+    """Return whether an address is a system account or a precompile, which developers can neither change nor impersonate."""
     is_built_in = 0 < int.from_bytes(address, "big") <= BUILT_IN_MAX
     return address in PROTECTED or is_built_in or (rules.has_staking and address in PROTECTED_SINCE_2)
 
 
 def operation_error(operation: Operation, *, nonce: int, balance: int, is_empty: bool, bank: int, rules: Rules) -> str:
-    """Why an operation cannot be done, as a sentence; empty where it can.
+    """Return an error message if a developer operation is not allowed, or an empty string if it is.
 
-    Args:
-        operation: to be done.
-        nonce: of its account.
-        balance: of its account, wei.
-        is_empty: whether its account is (EIP-161).
-        bank: balance of the developer account, wei.
-        rules: of the network.
+    `nonce`, `balance` and `is_empty` (EIP-161) describe the target account. `bank` is the developer account's balance. Balances are in wei.
     """
     who = f"0x{operation.address.hex()}"
     if operation.kind is OperationKind.BLOCK:
@@ -166,10 +159,10 @@ def _block_operation_error(operation: Operation, rules: Rules) -> str:
 
 
 def block_slot(field: BlockField, number: int) -> int:
-    """Where the developer account keeps what a field of block `number` is to be: the value and 1, modulo 2^256; 0 where it is not set."""
+    """Return the developer account's storage slot for a header override of block `number`. It holds value + 1 mod 2**256, or 0 if unset."""
     return field if field <= BlockField.COINBASE else field | number << 8
 
 
 def developer_account(parameters: Parameters) -> tuple[GenesisAccount, ...]:
-    """The account in genesis, where there is one."""
+    """Return the funded developer account for genesis, or nothing if `developer_controls` is off."""
     return (GenesisAccount(address=DEVELOPER, balance=BANK_WEI),) if parameters.developer_controls else ()

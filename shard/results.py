@@ -1,4 +1,4 @@
-"""What block work of a shard takes and gives."""
+"""Inputs and results of a shard's block work, as exchanged between the node and its executor."""
 
 from __future__ import annotations
 
@@ -14,108 +14,108 @@ from shard.views import Big
 
 
 class BuildContext(msgspec.Struct, frozen=True):
-    """All a new block takes from outside its shard; `of` makes it."""
+    """All inputs of a new block that come from outside its shard. Create it with `of`."""
 
     reference: bytes
-    """SSZ of ShardReference: what the newest final beacon block says to the shard."""
+    """The SSZ-encoded ShardReference: the newest final beacon block's data for this shard."""
     coinbase: bytes
     """The proposer's registered address."""
     epoch: int
-    """c of the instance."""
+    """Epoch of the consensus instance in which the block is proposed."""
     view: int
     proposer: int
-    """Validator index."""
+    """Validator index of the block's proposer."""
     timestamp: int
-    """Seconds since 1970 when it is due; a parent's later one wins."""
+    """Unix time in seconds at which the block is due. The parent's timestamp is used if it is later."""
     available: dict[int, tuple[bytes, ...]]
-    """SSZ of the inbound receipts held here, by source, from the parent's cursor on."""
+    """The SSZ-encoded inbound receipts that this node has, by source, starting at the first undelivered one."""
     work_ms_max: int | None = None
-    """Processor time after which the block is full, so that others can execute it in time; None: no limit."""
+    """CPU time at which the block counts as full, so that other validators can execute it in time. None for no limit."""
 
     @classmethod
     def of(
         cls, reference: ShardReference, coinbase: bytes, epoch: int, view: int, proposer: int, timestamp: int,
         available: Mapping[int, tuple[CrossShardReceipt, ...]],
     ) -> BuildContext:  # fmt: skip
-        """The same with its containers encoded."""
+        """Create a context from a decoded reference and decoded receipts."""
         encoded = {source: tuple([receipt.encode() for receipt in receipts]) for source, receipts in available.items()}
         return cls(reference.encode(), coinbase, epoch, view, proposer, timestamp, encoded)
 
     def receipts(self) -> dict[int, tuple[CrossShardReceipt, ...]]:
-        """`available`, decoded."""
+        """Decode and return the available inbound receipts, by source."""
         return {source: tuple([CrossShardReceipt.decode(data) for data in receipts]) for source, receipts in self.available.items()}
 
 
 class BlockResult(msgspec.Struct, frozen=True):
-    """A valid, executed block."""
+    """The outcome of executing a valid block, as reported to the node."""
 
     hash: bytes
     parent: bytes
     number: int
     timestamp: int
     header: bytes
-    """RLP of `primitives.headers.ShardHeader`."""
+    """The RLP-encoded `primitives.headers.ShardHeader`."""
     summary: bytes
-    """SSZ of `primitives.receipts.Summary` after the block."""
+    """The SSZ-encoded `primitives.receipts.Summary` after the block."""
     gas_used: int
     base_fee: Big
     next_base_fee: Big
-    """Of a child, wei a gas."""
+    """Base fee of the next block, in wei per gas."""
     transaction_hashes: tuple[bytes, ...]
-    """User transactions, in order."""
+    """Hashes of the block's user transactions, in order."""
     senders: dict[bytes, tuple[int, Big]]
-    """(nonce, balance) after the block of each account that sent in it, or whose nonce rose or balance fell by other means."""
+    """New (nonce, balance) of each account that sent a transaction in the block, or whose nonce rose or balance fell otherwise."""
     execution_ms: int
     supply: Big
-    """Wei of all accounts after the block: the genesis supply and the change of balances of every block since."""
+    """Sum of all balances after the block, in wei: the genesis supply plus every block's balance change."""
 
 
 class RejectedTransaction(msgspec.Struct, frozen=True):
-    """A candidate that cannot be in a child of this parent."""
+    """A candidate transaction that was found invalid while building a block."""
 
     hash: bytes
     code: str
-    """Code of its `TransactionReason`."""
+    """Code of the `TransactionReason` for the rejection."""
     message: str
 
 
 class FillProgress(msgspec.Struct, frozen=True):
-    """How far a block is that takes transactions still."""
+    """Status of a block that is still being filled with transactions."""
 
     waiting: int
-    """Transactions that were offered and have not had their turn."""
+    """Number of queued transactions that have not been tried yet."""
     is_full: bool
     worked_ms: float
-    """Processor time that its user transactions have taken."""
+    """CPU time spent on the block's user transactions so far."""
     rejected: tuple[RejectedTransaction, ...]
     too_slow: tuple[bytes, ...]
-    """Hashes of transactions that alone took too long."""
+    """Hashes of the transactions that exceeded the per-transaction timeout."""
 
 
 class BuiltBlock(msgspec.Struct, frozen=True):
-    """A block this node has built and executed."""
+    """A block that this node has built and executed, with the candidates that it rejected."""
 
     block: bytes
-    """SSZ of `primitives.blocks.ShardBlock`."""
+    """The SSZ-encoded `primitives.blocks.ShardBlock`."""
     result: BlockResult
     rejected: tuple[RejectedTransaction, ...]
     too_slow: tuple[bytes, ...]
-    """As in `Filled`: since that was last told."""
+    """Hashes of the transactions that exceeded the per-transaction timeout since the last progress report."""
     received_more: int = 0
-    """Receipts that it takes in beyond those that it has to."""
+    """Number of optional inbound receipts that the block delivers beyond the mandatory ones."""
 
 
 class EndedMove(msgspec.Struct, frozen=True):
-    """A contract, or a group of them, whose move has ended."""
+    """A finished move of a contract, or a group of contracts, between shards."""
 
     source: int
     target: int
     outcome: str
-    """`opened`: on its new shard. `returned`: it left and came back. `cancelled`: it never opened elsewhere."""
+    """How the move ended: `opened` on the target shard, `returned` to the source after leaving, or `cancelled`."""
 
 
 class FinalizedBlock(msgspec.Struct, frozen=True):
-    """A block made canonical."""
+    """Report of a block that became canonical, for the node's pool, relay and metrics."""
 
     hash: bytes
     number: int
@@ -126,81 +126,81 @@ class FinalizedBlock(msgspec.Struct, frozen=True):
     next_base_fee: Big
     receipts_delivered: int
     sent: dict[int, tuple[int, int]]
-    """Outgoing receipts by destination: [first nonce, end nonce)."""
+    """Nonce range [first, end) of the cross-shard receipts that the block sent, by destination."""
     programs_forgotten: int = 0
-    """Contracts whose translations the engine has forgotten since the last block that told of some, as there were too many."""
+    """Number of contracts evicted from the engine's translation cache since the last report."""
     senders_recovered: int = 0
-    """Senders that the executor has recovered from signatures since it last made blocks canonical."""
+    """Number of senders that the executor recovered from signatures since the last report."""
     gas: tuple[int, int, int] = (0, 0, 0)
-    """Gas of the shard's own users, of credits, and of calls from other shards."""
+    """Gas used by local user transactions, by cross-shard credits, and by cross-shard calls."""
     crossing: tuple[int, int] = (0, 0)
-    """Transactions that sent messages to other shards; of them, those in which a contract called one there."""
+    """Number of transactions that sent cross-shard messages, and how many of them were calls from one contract to another."""
     load_dropped: tuple[int, int] = (0, 0)
-    """Entries of load and affinity that there was no room for, and transactions that the recorded load lacks."""
+    """Number of load statistics entries dropped for lack of space, and of transactions missing from the block's load record."""
     moves: tuple[EndedMove, ...] = ()
 
 
 class HeadInfo(msgspec.Struct, frozen=True):
-    """Where a shard's store is."""
+    """The head and genesis of a shard's stored chain, which the node reads at startup."""
 
     result: BlockResult
-    """Of the newest canonical block; for genesis `parent` is zero."""
+    """Result of the newest canonical block. If that is the genesis block, its `parent` is all zeros."""
     finalized_number: int
-    """Height of the newest crosslinked block that the store was told of."""
+    """Stored height of the newest crosslinked block."""
     genesis_header: bytes
     genesis_supply: Big
 
 
 class JoinStep(msgspec.Struct, frozen=True):
-    """How far the state of a shard is that comes from peers."""
+    """Progress of downloading a shard's state from peers."""
 
     wanted: tuple[tuple[tuple[int, bytes], ...], ...]
-    """What to ask for next, by request: `shard.sync.nodes.Part`s."""
+    """The next requests to send to peers, each a tuple of `shard.sync.nodes.Part`."""
     nodes: int
-    """Nodes and code that have come."""
+    """Number of trie nodes and code entries received so far."""
     share: float
-    """Part of all accounts that is here."""
+    """Fraction of all accounts that has been downloaded."""
     is_done: bool
-    """Whether all is here and the balances are added up."""
+    """True once the whole state is downloaded and its balances are summed."""
 
 
 class CopyState(StrEnum):
-    """Of a contract that moves here."""
+    """Download status of the code and storage of a contract that is moving to this shard."""
 
     UNDER_WAY = "under_way"
     DONE = "done"
-    """Its code and storage are here."""
+    """The contract's code and storage are fully downloaded."""
     REFUSED = "refused"
-    """They are too large, or none. It never opens."""
+    """The contract's code or storage is too large or invalid, so it can never open on this shard."""
 
 
 class CopyStep(msgspec.Struct, frozen=True):
-    """How far the storage of a contract is that moves here."""
+    """Progress of downloading the storage of a contract that is moving to this shard."""
 
     wanted: tuple[tuple[tuple[int, bytes], ...], ...]
-    """As in `JoinStep`."""
+    """The next requests to send to peers, each a tuple of `shard.sync.nodes.Part`."""
     nodes: int
     state: CopyState
 
     @property
     def is_done(self) -> bool:
-        """Whether there is nothing more to ask for."""
+        """True once the download has finished or been rejected."""
         return self.state is not CopyState.UNDER_WAY
 
 
 class Leaving(msgspec.Struct, frozen=True):
-    """A contract that is about to leave a shard."""
+    """A contract that is about to move to another shard."""
 
     target: int
     blocks: int
-    """Until it can leave."""
+    """Number of blocks until the contract may leave."""
     storage: RequiredStorage
-    """As it is now."""
+    """The contract's current storage root and code hash, from which the target shard can start downloading early."""
 
 
 class MovingStorage(msgspec.Struct, frozen=True):
-    """Storage that is on its way from or to a shard."""
+    """The contracts whose storage must be copied to or from this shard because they are moving."""
 
     arrived: tuple[RequiredStorage, ...]
-    """Of contracts that have come without theirs."""
+    """Contracts that have arrived on this shard, but whose storage is not downloaded yet."""
     leaving: tuple[Leaving, ...]

@@ -1,4 +1,4 @@
-"""What eth_simulateV1 asks of a shard and is told: blocks of calls on top of one another, as they travel (see `shard.views`)."""
+"""Requests and results of eth_simulateV1, as exchanged between JSON-RPC and the executor."""
 
 from __future__ import annotations
 
@@ -8,14 +8,14 @@ from shard.views import AccessList, AccountOverride, Big, CallOutcome, LogView, 
 
 
 class CallToSimulate(msgspec.Struct, frozen=True):
-    """A transaction that nobody signed; None where the caller left it out."""
+    """An unsigned transaction to simulate. A field is None if the request omitted it."""
 
     sender: bytes
     to: bytes | None
     nonce: int | None
     gas: int | None
     max_fee: Big
-    """Wei a gas."""
+    """Maximum fee in wei per gas."""
     tip: Big
     value: Big
     data: bytes
@@ -24,26 +24,26 @@ class CallToSimulate(msgspec.Struct, frozen=True):
 
 
 class BlockToSimulate(msgspec.Struct, frozen=True):
-    """A block to make, with what replaces its fields and the state before it."""
+    """A block to simulate: its header fields, its state overrides and its calls."""
 
     number: int
     timestamp: int
     coinbase: bytes | None = None
-    """None: as the block before it has it, as with `gas_limit`."""
+    """Fee recipient of the block. None keeps the previous block's, as it does for `gas_limit`."""
     gas_limit: int | None = None
     base_fee: Big | None = None
-    """Wei a gas; None: what follows from the parent when all is checked, otherwise 0."""
+    """Base fee in wei per gas. None means the EIP-1559 value if validation is on, and 0 otherwise."""
     prev_randao: bytes = bytes(32)
     beacon_root: bytes = bytes(32)
     overrides: tuple[AccountOverride, ...] = ()
-    """At most one an address; of a built-in contract it takes the contract away."""
+    """State overrides, at most one per address. Overriding a precompile's address removes the precompile."""
     moves: tuple[tuple[bytes, bytes], ...] = ()
-    """Built-in contracts, each with the address it moves to."""
+    """Precompiles to relocate, as (old address, new address) pairs."""
     calls: tuple[CallToSimulate, ...] = ()
 
 
 class SimulatedTransaction(msgspec.Struct, frozen=True):
-    """A call as the transaction it makes, without a signature."""
+    """The unsigned transaction that a simulated call turned into, with all defaults filled in."""
 
     hash: bytes
     type: int
@@ -54,7 +54,7 @@ class SimulatedTransaction(msgspec.Struct, frozen=True):
     max_fee: Big
     tip: Big
     price: Big
-    """Wei a gas paid."""
+    """Effective gas price in wei per gas."""
     value: Big
     data: bytes
     access_list: AccessList
@@ -62,7 +62,7 @@ class SimulatedTransaction(msgspec.Struct, frozen=True):
 
 
 class SimulatedCall(msgspec.Struct, frozen=True):
-    """What a call did."""
+    """The outcome and logs of one call in a simulated block."""
 
     outcome: CallOutcome
     gas_before_refunds: int
@@ -70,12 +70,12 @@ class SimulatedCall(msgspec.Struct, frozen=True):
 
 
 class SimulatedBlock(msgspec.Struct, frozen=True):
-    """A block that was made."""
+    """A block produced by eth_simulateV1, with the results of its calls."""
 
     hash: bytes
     header: bytes
-    """RLP of `primitives.headers.ShardHeader`."""
+    """The RLP-encoded `primitives.headers.ShardHeader`."""
     size: int
-    """Bytes of its RLP."""
+    """Size of the RLP-encoded block in bytes."""
     transactions: tuple[SimulatedTransaction, ...]
     calls: tuple[SimulatedCall, ...]

@@ -1,4 +1,4 @@
-"""What the executor says to the system contracts, and what it reads in their storage (PROTOCOL 4 and 6)."""
+"""Genesis state, call data and storage layout of the system contracts (docs/reference/protocol/receipts.md#cross-shard-receipts)."""
 
 from __future__ import annotations
 
@@ -36,18 +36,18 @@ from shard.engine.interface import Log
 from shard.moving.stubs import ACCOUNTS_OPCODE
 
 ReadWord = Callable[[bytes, int], int]
-"""(account, slot) -> word."""
+"""Function that reads a storage word, given an account and a slot."""
 REPLAY_GAS_SLOT = 0
-"""Of Replay's storage: the gas limit of a rollup's block."""
+"""Storage slot of the Replay account that holds the gas limit of rollup blocks."""
 _COUNT_BITS = 64
 _MASK64 = 2**64 - 1
 _SENT_DATA = ("uint8", "address", "address", "uint256", "uint64", "uint256", "address", "bytes")
 _SENT_HEAD_BYTES = 32 * (len(_SENT_DATA) + 1)
-"""With the place and the length of the data."""
+"""Size of the Sent event's data before the message payload, including the payload's offset and length words."""
 
 
 def genesis_contracts(parameters: Parameters, shard: int) -> tuple[GenesisAccount, ...]:
-    """The accounts every shard begins with; nonce 1 keeps them from being empty, or created anew."""
+    """Return a shard's system contracts for genesis. Their nonce of 1 keeps them from counting as empty or being created again."""
     network = parameters.shard_count + 1 | shard << 32 | parameters.chain_id_base << 64
     limits = (
         parameters.receipts_per_block_max
@@ -60,7 +60,7 @@ def genesis_contracts(parameters: Parameters, shard: int) -> tuple[GenesisAccoun
     for destination in range(parameters.shard_count):
         if destination != shard:
             storage[terms + destination] = parameters.base_fee_initial
-    # Only Staking reaches the beacon chain, and does not ask.
+    # Only Staking sends to the beacon chain, and it ignores these terms.
     storage[terms + parameters.beacon] = CLOSED
     return (
         *_staking(parameters),
@@ -81,7 +81,7 @@ def _staking(parameters: Parameters) -> tuple[GenesisAccount, ...]:
 
 
 def blocks_of_moves(parameters: Parameters) -> tuple[int, int]:
-    """How many blocks pass between the request that a contract moves and its departure, and at least between two moves of it."""
+    """Return two delays in blocks: from a move request to the contract's departure, and the minimum between two moves of a contract."""
     return parameters.epoch_length, 10 * parameters.epoch_length
 
 
@@ -104,27 +104,30 @@ def _replay(parameters: Parameters) -> tuple[GenesisAccount, ...]:
 
 
 def without_order(settlement: bytes) -> bytes:
-    """Call data of `Staking.settleOrder` after which no order leaves."""
+    """Rewrite the call data of `Staking.settleOrder` so that no staking order is sent to the beacon chain."""
     return settlement[:4] + bytes(32) + settlement[36:]
 
 
 def call_with_callback(
     rules: Rules, shard: int, to: bytes | str, amount: int, gas: int, callback_gas: int, refund_to: bytes | str, data: bytes
 ) -> bytes:
-    """Call data for Outbox: a call with a callback. In version 1 the receiver gets all that is attached beyond the price."""
+    """Return Outbox call data for a cross-shard call with a callback.
+
+    Version 1 of the rules ignores `amount`: the recipient gets all of the attached value beyond the fee.
+    """
     if not rules.has_call_with_callback:
         return OUTBOX_CONTRACT.encode_call("sendWithCallback", shard, to, gas, callback_gas, refund_to, data)
     return OUTBOX_CONTRACT.encode_call("callWithCallback", shard, to, amount, gas, callback_gas, refund_to, data)
 
 
 def encode_terms(terms: ChannelTerms) -> int:
-    """Terms of a channel as Outbox keeps them; a base fee no honest shard can have is cut to what fits."""
+    """Pack a channel's terms into Outbox's storage word. The base fee is capped at 128 bits, which no honest shard reaches."""
     refusing = (CLOSED if terms.closed & CHANNEL_CLOSED else 0) | (RETURN_CLOSED if terms.closed & RETURN_CHANNEL_CLOSED else 0)
     return min(terms.base_fee, 2**128 - 1) | refusing
 
 
 def changed_terms(read: ReadWord, terms: Sequence[ChannelTerms], shard: int) -> bytes | None:
-    """Call data of `Outbox.begin` for the terms that differ from what Outbox holds; None when none does."""
+    """Return the call data of `Outbox.begin` that updates the changed channel terms, or None if none changed."""
     first = OUTBOX_CONTRACT.slots["terms"]
     changed = {
         destination: word
@@ -135,7 +138,7 @@ def changed_terms(read: ReadWord, terms: Sequence[ChannelTerms], shard: int) -> 
 
 
 def read_terms(read: ReadWord, shard_count: int) -> tuple[ChannelTerms, ...]:
-    """The terms that a state holds: those its block began with, as far as they were other than its parent's."""
+    """Return the terms of each outgoing channel, indexed by destination, from Outbox's storage."""
     words = (read(OUTBOX, OUTBOX_CONTRACT.slots["terms"] + destination) for destination in range(shard_count + 1))
     return tuple(
         ChannelTerms(word & (2**128 - 1), CHANNEL_CLOSED * bool(word & CLOSED) | RETURN_CHANNEL_CLOSED * bool(word & RETURN_CLOSED))
@@ -144,7 +147,7 @@ def read_terms(read: ReadWord, shard_count: int) -> tuple[ChannelTerms, ...]:
 
 
 def advance_call(totals: Mapping[int, ChannelTotals]) -> bytes:
-    """Call data of `Inbox.advance` for the new totals of the sources something was taken in from."""
+    """Return the call data of `Inbox.advance`, which stores the new totals of the sources that a block delivered from."""
     sources = sorted(totals)
     return INBOX_CONTRACT.encode_call(
         "advance",
@@ -155,17 +158,17 @@ def advance_call(totals: Mapping[int, ChannelTotals]) -> bytes:
 
 
 def end_call(burned: int, fees: int) -> bytes:
-    """Call data of `Outbox.end` (wei of this block)."""
+    """Return the call data of `Outbox.end`, which records a block's burned wei and fees."""
     return OUTBOX_CONTRACT.encode_call("end", burned, fees)
 
 
 def refund_call(source: int, to: bytes) -> bytes:
-    """Call data of `Outbox.refund`."""
+    """Return the call data of `Outbox.refund`."""
     return OUTBOX_CONTRACT.encode_call("refund", source, to)
 
 
 def read_channel(read: ReadWord, contract: bytes, chain: int) -> ChannelTotals:
-    """Totals of one channel out of (OUTBOX) or into (INBOX) this shard."""
+    """Return the totals of the channel to `chain` if `contract` is OUTBOX, or from `chain` if it is INBOX."""
     slots = (OUTBOX_CONTRACT if contract == OUTBOX else INBOX_CONTRACT).slots
     totals = read(contract, slots["totals"] + chain)
     accumulator = read(contract, slots["accumulators"] + chain)
@@ -173,7 +176,7 @@ def read_channel(read: ReadWord, contract: bytes, chain: int) -> ChannelTotals:
 
 
 def read_summary(read: ReadWord, shard_count: int) -> Summary:
-    """The Summary that a state holds."""
+    """Read the shard's Summary (channel totals, burned wei and fees) from the storage of Outbox and Inbox."""
     slots = OUTBOX_CONTRACT.slots
     return Summary(
         burned=read(OUTBOX, slots["burned"]),
@@ -184,17 +187,17 @@ def read_summary(read: ReadWord, shard_count: int) -> Summary:
 
 
 def sent_value(read: ReadWord, shard_count: int) -> int:
-    """Wei that ever left in receipts."""
+    """Return the total wei that has ever left the shard in cross-shard receipts."""
     return sum(read(OUTBOX, OUTBOX_CONTRACT.slots["totals"] + chain) >> _COUNT_BITS for chain in range(shard_count + 1))
 
 
 def result_call(shard: int, to: bytes, callback_gas: int, refund_to: bytes, data: bytes) -> bytes:
-    """Call data of `Outbox.result`."""
+    """Return the call data of `Outbox.result`."""
     return OUTBOX_CONTRACT.encode_call("result", shard, to, callback_gas, refund_to, data)
 
 
 def refund_receipt(read: ReadWord, shard: int, receipt: CrossShardReceipt, amount: int) -> CrossShardReceipt:
-    """The credit that takes `amount` wei of a delivered receipt back to its source."""
+    """Build the credit that refunds `amount` wei of a delivered receipt to its source shard."""
     nonce = read_channel(read, OUTBOX, receipt.source).count
     return CrossShardReceipt(
         source=shard, destination=receipt.source, nonce=nonce, kind=ReceiptKind.CREDIT, sender=OUTBOX, to=receipt.refund_to,
@@ -203,7 +206,7 @@ def refund_receipt(read: ReadWord, shard: int, receipt: CrossShardReceipt, amoun
 
 
 def result_receipt(read: ReadWord, shard: int, receipt: CrossShardReceipt, amount: int, outcome: Outcome) -> CrossShardReceipt:
-    """What tells the sender of a delivered call with a callback how it went, and takes `amount` wei back."""
+    """Build the receipt that returns a call's outcome, and `amount` wei, to the sender's callback on the source shard."""
     nonce = read_channel(read, OUTBOX, receipt.source).count
     return CrossShardReceipt(
         source=shard, destination=receipt.source, nonce=nonce, kind=ReceiptKind.RESULT, sender=OUTBOX, to=receipt.sender,
@@ -212,7 +215,7 @@ def result_receipt(read: ReadWord, shard: int, receipt: CrossShardReceipt, amoun
 
 
 def words_of(read: ReadWord, receipt: CrossShardReceipt, form: ReceiptForm) -> dict[int, int]:
-    """Slots of Outbox as `receipt` leaves them."""
+    """Return the Outbox storage writes that append `receipt` to its channel."""
     totals = read_channel(read, OUTBOX, receipt.destination).add([receipt], form)
     slots = OUTBOX_CONTRACT.slots
     return {
@@ -222,7 +225,7 @@ def words_of(read: ReadWord, receipt: CrossShardReceipt, form: ReceiptForm) -> d
 
 
 def sent_log(receipt: CrossShardReceipt, form: ReceiptForm) -> Log:
-    """The log Outbox writes for a receipt."""
+    """Return the Sent log that Outbox emits for a cross-shard receipt."""
     values = (
         receipt.kind, receipt.sender, receipt.to, receipt.amount, receipt.gas_limit, receipt.fee, receipt.refund_to, receipt.data,
     )  # fmt: skip
@@ -236,10 +239,10 @@ def sent_log(receipt: CrossShardReceipt, form: ReceiptForm) -> Log:
 
 
 def receipt_of_log(log: Log, shard: int) -> CrossShardReceipt | None:
-    """The cross-shard receipt that a log tells of; None for any other log."""
+    """Decode the cross-shard receipt from Outbox's Sent log. Return None for any other log."""
     if log.address != OUTBOX or log.topics[:1] != (OUTBOX_CONTRACT.topics["Sent"],):
         return None
-    # Read as Outbox writes it, and nobody else writes such a log: a general decoder takes ten times as long.
+    # Only Outbox emits this log, so its layout is fixed. A general ABI decoder takes ten times as long.
     words = [int.from_bytes(log.data[at : at + 32], "big") for at in range(0, _SENT_HEAD_BYTES, 32)]
     kind, sender, to, amount, gas_limit, fee, refund_to, _, size = words
     return CrossShardReceipt(

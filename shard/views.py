@@ -1,7 +1,6 @@
-"""What a shard tells its readers: frozen structures that travel between executor, node and JSON-RPC as MessagePack.
+"""Immutable query and result structures, passed as MessagePack between the executor, the node and JSON-RPC.
 
-MessagePack has no integers above 64 bits, so wei and other 256-bit quantities travel as `Big` (big-endian bytes, no
-leading zeros) and are made by `big` and read by `small`.
+MessagePack has no integers above 64 bits, so 256-bit quantities are sent as `Big`. `big` encodes them, and `small` decodes them.
 """
 
 from __future__ import annotations
@@ -13,27 +12,27 @@ import msgspec
 Big = bytes
 """A 256-bit quantity: big-endian bytes without leading zeros (empty for 0)."""
 AccessList = tuple[tuple[bytes, tuple[bytes, ...]], ...]
-"""EIP-2930: (address, storage keys of 32 bytes) pairs."""
+"""An EIP-2930 access list: pairs of an address and its 32-byte storage keys."""
 if TYPE_CHECKING:
     BlockSelector = int | bytes | str
     """A height, a block hash, or one of `earliest latest safe finalized` (`pending` reads as `latest`)."""
 else:
-    # MessagePack tells bytes from text, but msgspec declares no union of the two.
+    # MessagePack distinguishes bytes from text, but msgspec does not support a union of the two.
     BlockSelector = Any
 
 
 def big(value: int) -> Big:
-    """`value` as it travels."""
+    """Encode a non-negative integer as minimal big-endian bytes, for MessagePack."""
     return value.to_bytes((value.bit_length() + 7) // 8, "big")
 
 
 def small(value: Big) -> int:
-    """The integer that travelled as `value`."""
+    """Decode the big-endian bytes of a `Big` into an integer."""
     return int.from_bytes(value, "big")
 
 
 class LogView(msgspec.Struct, frozen=True):
-    """One log of a finalized block."""
+    """An EVM log with its position in the chain."""
 
     address: bytes
     topics: tuple[bytes, ...]
@@ -43,30 +42,30 @@ class LogView(msgspec.Struct, frozen=True):
     transaction_hash: bytes
     transaction_index: int
     log_index: int
-    """Position in the block."""
+    """Index of the log within its block."""
     block_timestamp: int
-    """Seconds since 1970."""
+    """The block's Unix time in seconds."""
 
 
 class TransactionView(msgspec.Struct, frozen=True):
-    """A transaction of a finalized block, user (types 0 to 4) or delivered receipt."""
+    """A user transaction (types 0 to 4) or a delivered cross-shard receipt in a canonical block."""
 
     hash: bytes
     raw: bytes
-    """Signed bytes, or the receipt's type and ABI encoding."""
+    """The signed transaction, or for a cross-shard receipt its type byte and ABI encoding."""
     sender: bytes
-    """Recovered signer; the alias for a delivered call, the receipt's sender for a credit."""
+    """The transaction's signer. For a cross-shard call, the sender's alias address, and for a credit, the original sender."""
     block_number: int
     block_hash: bytes
     index: int
     base_fee: Big
-    """Of its block, wei a gas."""
+    """The block's base fee in wei per gas."""
     timestamp: int
-    """Of its block, seconds since 1970."""
+    """The block's Unix time in seconds."""
 
 
 class ReceiptView(msgspec.Struct, frozen=True):
-    """What the EVM left for a transaction."""
+    """An Ethereum transaction receipt, together with its transaction."""
 
     transaction: TransactionView
     status: int
@@ -80,75 +79,75 @@ class ReceiptView(msgspec.Struct, frozen=True):
 
 
 class BlockView(msgspec.Struct, frozen=True):
-    """A finalized block with its transactions in order, inbound receipts first."""
+    """A canonical block with its transactions in order, inbound receipts first."""
 
     hash: bytes
     header: bytes
-    """RLP of `primitives.headers.ShardHeader`."""
+    """The RLP-encoded `primitives.headers.ShardHeader`."""
     size: int
-    """Bytes of the encoded block."""
+    """Size of the encoded block in bytes."""
     transactions: tuple[TransactionView, ...]
 
 
 class AccountView(msgspec.Struct, frozen=True):
-    """An account at one block."""
+    """The state of an account at a given block."""
 
     nonce: int
     balance: Big
     code_hash: bytes
     has_contract_code: bool = False
-    """Code other than an EIP-7702 delegation: such an account cannot send transactions (EIP-3607)."""
+    """True if the account has code other than an EIP-7702 delegation. It then cannot send transactions (EIP-3607)."""
     is_delegated: bool = False
-    """It has an EIP-7702 delegation: others' transactions can spend its balance."""
+    """True if the account has an EIP-7702 delegation, through which other senders' transactions can spend its balance."""
 
 
 class SlotProof(msgspec.Struct, frozen=True):
-    """A storage word, and why it is that."""
+    """A storage word with its Merkle proof."""
 
     word: Big
     nodes: tuple[bytes, ...]
-    """RLP of the storage trie's nodes on the way to it, from the root on; none where the account has no storage."""
+    """RLP of the storage trie nodes from the root to the slot. Empty if the account has no storage."""
 
 
 class AccountProof(msgspec.Struct, frozen=True):
-    """An account at one block, and why it is that (EIP-1186); one that does not exist is empty, and the proof shows its absence."""
+    """An account with its Merkle proof (EIP-1186). For a missing account, the fields are empty and the proof shows its absence."""
 
     nonce: int
     balance: Big
     code_hash: bytes
     storage_root: bytes
     nodes: tuple[bytes, ...]
-    """RLP of the state trie's nodes on the way to it, from the root on."""
+    """RLP of the state trie nodes from the root to the account."""
     slots: tuple[SlotProof, ...]
-    """In the order asked."""
+    """Proofs of the requested storage slots, in the order of the request."""
 
 
 class AccountOverride(msgspec.Struct, frozen=True):
-    """What an account is taken to be in a simulated call; None where it is as the state has it."""
+    """State override of one account for a simulated call. A field that is None keeps its real value."""
 
     address: bytes
     balance: Big | None = None
     nonce: int | None = None
     code: bytes | None = None
     words: tuple[tuple[bytes, bytes], ...] = ()
-    """(slot, word) pairs, 32 bytes each."""
+    """Storage overrides as (slot, value) pairs of 32 bytes each."""
     is_whole_storage: bool = False
-    """`words` are all of the account's storage, and not changes to it."""
+    """True if `words` replaces the account's whole storage, and False if it only patches it."""
 
 
 class BlockOverride(msgspec.Struct, frozen=True):
-    """What a block is taken to be in a simulation; None where it is as it would be."""
+    """Overrides of the block environment for a simulation. A field that is None keeps its default."""
 
     number: int | None = None
     timestamp: int | None = None
-    """Seconds since 1970."""
+    """Unix time in seconds."""
     gas_limit: int | None = None
     coinbase: bytes | None = None
     base_fee: Big | None = None
-    """Wei a gas."""
+    """Base fee in wei per gas."""
     prev_randao: bytes | None = None
     beacon_root: bytes | None = None
-    """Of simulated blocks; a call is told its block's own."""
+    """Parent beacon block root. Only eth_simulateV1 uses this override, and plain calls ignore it."""
 
 
 class SignedAuthorization(msgspec.Struct, frozen=True):
@@ -163,56 +162,56 @@ class SignedAuthorization(msgspec.Struct, frozen=True):
 
 
 class CallRequest(msgspec.Struct, frozen=True):
-    """A message call to simulate; None where the caller left it out."""
+    """A message call to simulate. A field is None if the request omitted it."""
 
     sender: bytes
     to: bytes | None
     gas: int | None
     gas_price: Big
-    """Wei a gas the sender pays; 0 skips the base fee check."""
+    """Gas price in wei per gas. 0 skips the base fee check."""
     value: Big
     data: bytes
     access_list: AccessList = ()
     authorizations: tuple[SignedAuthorization, ...] = ()
     overrides: tuple[AccountOverride, ...] = ()
-    """At most one an address; they hold before the call."""
+    """State overrides applied before the call, at most one per address."""
     block: BlockOverride = BlockOverride()
-    """What the call is told of its block."""
+    """Overrides of the block environment that the call sees."""
 
 
 class CallOutcome(msgspec.Struct, frozen=True):
-    """What a simulated call did."""
+    """The result of a simulated call."""
 
     success: bool
     output: bytes
-    """Return data, or the revert's raw bytes."""
+    """The return data, or the raw revert data."""
     gas_used: int
     error: str
-    """Empty on success; `execution reverted` or the EVM's reason otherwise."""
+    """Empty on success, and otherwise `execution reverted` or the EVM's error text."""
 
 
 class TraceConfig(msgspec.Struct, frozen=True):
-    """What is to be told of a transaction while it runs again."""
+    """The tracer and options of a trace request."""
 
     tracer: str = ""
-    """`callTracer`, `prestateTracer`, `erc7562Tracer`, Otterscan's `flat`, `internal` and `error`; empty: every step."""
+    """Tracer name: `callTracer`, `prestateTracer`, `erc7562Tracer`, or Otterscan's `flat`, `internal` or `error`. Empty for struct logs."""
     only_top_call: bool = False
     with_log: bool = False
     diff_mode: bool = False
     disable_code: bool = False
     disable_storage: bool = False
-    """Of steps and of `prestateTracer`."""
+    """True to omit storage from struct logs and from `prestateTracer` results."""
     disable_stack: bool = False
     enable_memory: bool = False
     enable_return_data: bool = False
     limit: int = 0
-    """Steps told; 0: all."""
+    """Limit on the number of struct logs. 0 means no limit."""
     ignored_opcodes: tuple[int, ...] | None = None
-    """Instructions that `erc7562Tracer` does not count; None: those that geth leaves out."""
+    """Opcodes that `erc7562Tracer` does not count. None selects geth's default list."""
 
 
 class FeeHistoryBlock(msgspec.Struct, frozen=True):
-    """One block's part in eth_feeHistory."""
+    """One block's entry in an eth_feeHistory response."""
 
     number: int
     base_fee: Big
@@ -220,69 +219,69 @@ class FeeHistoryBlock(msgspec.Struct, frozen=True):
     gas_used: int
     gas_limit: int
     rewards: tuple[Big, ...]
-    """Effective priority fees at the asked percentiles, weighted by gas."""
+    """Effective priority fees at the requested percentiles, weighted by gas."""
 
 
 class Estimate(msgspec.Struct, frozen=True):
-    """Least gas limit with which a call succeeds; None when it does not, whatever it is given."""
+    """The result of gas estimation: the lowest sufficient gas limit, or None if the call fails at any limit."""
 
     gas: int | None
     failure: CallOutcome | None
-    """How it fails with all the gas it may have."""
+    """The failed outcome of the call at the highest allowed gas limit. None if the estimate succeeded."""
 
 
 class AccessOutcome(msgspec.Struct, frozen=True):
-    """What a simulated call accesses, and what it does when that is its access list."""
+    """The access list of a simulated call, and the call's outcome when it runs with that list."""
 
     access_list: AccessList
     outcome: CallOutcome
 
 
 class LogFilter(msgspec.Struct, frozen=True):
-    """Which logs are asked for."""
+    """The block range, addresses and topics of a log query."""
 
     first: BlockSelector = "latest"
     last: BlockSelector = "latest"
     block_hash: bytes | None = None
-    """Asks for this one block instead of a range."""
+    """Hash of a single block to search instead of the range."""
     addresses: tuple[bytes, ...] = ()
-    """Any of these; empty: any at all."""
+    """Addresses of which any may have emitted the log. Empty matches every address."""
     topics: tuple[tuple[bytes, ...] | None, ...] = ()
-    """By position: any of these; None or empty: any at all."""
+    """Accepted values for each topic position. None or empty matches any value."""
 
 
 class SearchPage(msgspec.Struct, frozen=True):
-    """Transactions that an account is party to: it sent them, was called or made by them, or logged in them."""
+    """One page of the transactions that involve an account as sender, recipient, created contract or log emitter."""
 
     receipts: tuple[ReceiptView, ...]
-    """In the direction of the search, whole blocks."""
+    """Receipts of the matching transactions, in the direction of the search. A block is never split between pages."""
     is_last: bool
-    """There are none beyond these."""
+    """True if there are no further pages."""
 
 
 class BalancePage(msgspec.Struct, frozen=True):
-    """A part of the walk over all accounts of one block."""
+    """The number and total balance of one page of accounts, in a walk over a block's whole state."""
 
     accounts: int
     balance: Big
-    """Wei of the accounts of this page together."""
+    """Total balance of this page's accounts, in wei."""
     last: bytes | None
-    """Keccak of the last account's address, from which the next page goes on; None: there is no next page."""
+    """Keccak of the last account's address, after which the next page starts. None on the final page."""
 
 
 class OutgoingPath(msgspec.Struct, frozen=True):
-    """A cross-shard receipt that left this shard, and what followed it in its channel up to some count."""
+    """A sent cross-shard receipt with the data that links it to a later accumulator of its channel, for an inclusion proof."""
 
     receipt: bytes
-    """SSZ of CrossShardReceipt."""
+    """The SSZ-encoded CrossShardReceipt."""
     accumulator_before: bytes
-    """Of the channel, before the receipt."""
+    """The channel's hash accumulator before this receipt."""
     following: tuple[bytes, ...]
-    """Ids of the receipts after it, in order."""
+    """Ids of the later receipts in the channel, in order."""
 
 
 class OutgoingReceipt(msgspec.Struct, frozen=True):
-    """Where a cross-shard receipt left this shard."""
+    """A cross-shard receipt that this shard sent, with the block and transaction that sent it."""
 
     id: bytes
     source: int

@@ -1,4 +1,4 @@
-"""Compiled contracts: what a call or a deployment of one looks like, and what its answers and events say."""
+"""Compiled contracts, with ABI encoding of their calls and deployments and decoding of their results and events."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from eth_abi import decode, encode
 from primitives.hashing import keccak256
 
 DEPLOYER = "0x4e59b44847b379578588920ca78fbf26c0b4956c"
-"""Creates a contract at an address that follows from its code alone. Every network has it on each shard."""
+"""Address of the deterministic CREATE2 deployer, which every shard of every network has."""
 
 
 def abi_type(parameter: dict[str, Any]) -> str:
@@ -88,10 +88,10 @@ def _parse(entry: dict[str, Any]) -> _Entry:
 
 @cache
 def artefact(name: str) -> Artefact:
-    """The contract of this name in `shard/contracts`, such as `kit/market`."""
+    """Load and cache the compiled contract `name` from shard/contracts, for example `kit/market`."""
     return Artefact(name)
 
 
 def created_address(salt: bytes, creation: bytes) -> str:
-    """Where `DEPLOYER` puts a contract (EIP-1014)."""
+    """Return the address at which `DEPLOYER` creates a contract with this salt and creation data (EIP-1014)."""
     return "0x" + keccak256(b"\xff" + bytes.fromhex(DEPLOYER[2:]) + salt + keccak256(creation))[12:].hex()

@@ -1,8 +1,7 @@
-"""Compiles the system contracts, those ready for users and those of the examples.
+"""Compile the system contracts, the contracts for users and those of the examples.
 
-`python -m shard.contracts.build` writes the artefacts, `--check` compares them.
-
-The compiler is looked for in SHARDNET_VYPER, then .venv-vyper (made by `make setup-checks`), then on the PATH.
+`python -m shard.contracts.build` writes the JSON artefacts, and `--check` compares them with the sources. The compiler is taken from
+SHARDNET_VYPER, then from .venv-vyper (created by `make setup-checks`), then from the PATH.
 """
 
 from __future__ import annotations
@@ -20,34 +19,34 @@ from typing import Any
 HERE = Path(__file__).parent
 CONTRACTS = ("outbox", "outbox_v1", "inbox", "staking", "mover")
 READY_MADE = ("token", "nft")
-"""For users to deploy; both are built on peer.vy."""
+"""Token contracts for users to deploy. Both build on peer.vy."""
 KIT = HERE / "kit"
 KIT_CONTRACTS = (
     "beacon_light", "bridged", "dao", "deal", "fund", "gateway", "holders", "lock", "lockbox", "market", "meter", "nft", "payments", "pool",
     "rollup", "split", "vault",
 )  # fmt: skip
-"""For users to deploy, too; peer.vy, purse.vy, shares.vy and trie.vy are parts of them."""
+"""Contracts of the kit, for users to deploy. They import the modules peer.vy, purse.vy, shares.vy and trie.vy."""
 EXAMPLES = HERE.parents[1] / "docs" / "examples"
 EXAMPLE_CONTRACTS = (("swap", "pool"), ("swap", "token"), ("callback", "orders"), ("moving", "shop"))
-"""Folder and name of each."""
+"""Folder and name of each example contract under docs/examples."""
 _TYPED_REVERT = re.compile(r'method_id\("(\w+)\(([\w,]*)\)"\)')
 _MODULE = re.compile(r"^import (\w+)$", re.MULTILINE)
 
 
 def find_compiler() -> str | None:
-    """Path of the Vyper compiler, or None."""
+    """Return the path of the Vyper compiler, or None if it is not installed."""
     local = HERE.parents[1] / ".venv-vyper" / "bin" / "vyper"
     return os.environ.get("SHARDNET_VYPER") or (str(local) if local.exists() else shutil.which("vyper"))
 
 
 def compile_contract(compiler: str, name: str) -> str:
-    """The artefact of a system contract, as the text of its file: runtime code, interface and storage slots."""
+    """Compile a system contract and return its JSON artefact: runtime code, ABI and storage slots."""
     code, abi, layout = _vyper(compiler, HERE, name, "bytecode_runtime", "abi", "layout")
     return _artefact(compiler, HERE, name, abi, {"runtime_code": code, "slots": _flat(json.loads(layout)["storage_layout"])})
 
 
 def _flat(layout: dict[str, Any]) -> dict[str, int]:
-    """First slots by variable, those of modules included."""
+    """Flatten Vyper's storage layout into the first slot of each variable, including those of imported modules."""
     slots: dict[str, int] = {}
     for name, place in layout.items():
         slots |= {name: place["slot"]} if "slot" in place else _flat(place)
@@ -55,18 +54,18 @@ def _flat(layout: dict[str, Any]) -> dict[str, int]:
 
 
 def compile_for_users(compiler: str, place: Path, name: str) -> str:
-    """The artefact of a contract that users deploy: creation code and interface."""
+    """Compile a contract that users deploy and return its JSON artefact: creation code and ABI."""
     code, abi = _vyper(compiler, place, name, "bytecode", "abi")
     return _artefact(compiler, place, name, abi, {"bytecode": code})
 
 
 def _search_path(folder: Path) -> tuple[Path, ...]:
-    """Where modules are looked for; the contracts of the kit take some of this folder."""
+    """Return the folders searched for imported Vyper modules. Kit contracts also import from shard/contracts."""
     return (HERE, folder) if folder == KIT else (folder,)
 
 
 def _vyper(compiler: str, folder: Path, name: str, *forms: str) -> list[str]:
-    """What a contract compiles to, in each form."""
+    """Run the Vyper compiler on a contract and return one line per requested output format."""
     search = [option for place in _search_path(folder) for option in ("-p", str(place))]
     run = subprocess.run([compiler, *search, "-f", ",".join(forms), f"{name}.vy"], cwd=folder, capture_output=True, text=True, check=True)
     return run.stdout.splitlines()
@@ -76,11 +75,11 @@ def _artefact(compiler: str, folder: Path, name: str, abi: str, code: dict[str, 
     source = (folder / f"{name}.vy").read_text()
     modules = [place / f"{module}.vy" for module in _MODULE.findall(source) for place in _search_path(folder)]
     source += "".join(module.read_text() for module in modules if module.exists())
-    # The compiler does not know the typed reverts as errors, wallets should.
+    # The compiler leaves typed reverts out of the ABI, but wallets need them to decode errors.
     errors = [
         {"type": "error", "name": error, "inputs": [{"name": "value", "type": kind} for kind in kinds.split(",") if kind]}
         for error, kinds in sorted(set(_TYPED_REVERT.findall(source)))
-        # Functions are named in small letters. The released artefacts of tokens list one as an error, and keep it.
+        # Lower-case names are functions. The released token artefacts list one as an error, and must stay unchanged.
         if error[0].isupper() or (folder == HERE and name in READY_MADE)
     ]
     head = {"contract": name, "compiler": "vyper " + vyper_version(compiler)}
@@ -89,18 +88,18 @@ def _artefact(compiler: str, folder: Path, name: str, abi: str, code: dict[str, 
 
 
 def vyper_version(compiler: str) -> str:
-    """The compiler's version without its commit."""
+    """Return the compiler's version without the commit hash."""
     return subprocess.run([compiler, "--version"], capture_output=True, text=True, check=True).stdout.split("+")[0].strip()
 
 
 def main(arguments: list[str] | None = None) -> int:
-    """Writes or checks the artefacts; returns the exit code."""
+    """Write or check the artefacts and return the exit code."""
     parser = argparse.ArgumentParser(prog="python -m shard.contracts.build", description=__doc__)
-    parser.add_argument("--check", action="store_true", help="compare with what is there instead of writing it")
+    parser.add_argument("--check", action="store_true", help="compare the artefacts with the sources instead of writing them")
     check = parser.parse_args(arguments).check
     compiler = find_compiler()
     if compiler is None:
-        print("No Vyper compiler: run `make setup-checks`, or name one in SHARDNET_VYPER.", file=sys.stderr)
+        print("No Vyper compiler: run `make setup-checks`, or set SHARDNET_VYPER to its path.", file=sys.stderr)
         return 2
     stale = []
     compiled = [(HERE / f"{name}.json", compile_contract(compiler, name)) for name in CONTRACTS]
@@ -113,7 +112,7 @@ def main(arguments: list[str] | None = None) -> int:
         elif not path.exists() or path.read_text() != text:
             stale.append(path.name)
     if stale:
-        print(f"{', '.join(stale)}: not what the sources compile to. Run `python -m shard.contracts.build`.", file=sys.stderr)
+        print(f"{', '.join(stale)}: out of date with the Vyper sources. Run `python -m shard.contracts.build`.", file=sys.stderr)
     return 1 if stale else 0
 
 

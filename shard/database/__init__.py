@@ -1,4 +1,8 @@
-"""Where a shard keeps its state: ordered keys and values behind one Protocol, on disk or in memory."""
+"""The ordered key-value store that holds a shard's state and blocks.
+
+`Database` is the interface. `LevelDatabase` implements it on disk, and `MemoryDatabase` in memory.
+Batches are atomic and reach the disk in order. One thread writes, and any thread may read.
+"""
 
 from shard.database.interface import Database, Item
 from shard.database.level import LevelDatabase

@@ -1,4 +1,4 @@
-"""The one interface to a shard's database."""
+"""The interface to a shard's key-value database."""
 
 from __future__ import annotations
 
@@ -6,20 +6,20 @@ from collections.abc import Iterable, Iterator
 from typing import Protocol
 
 Item = tuple[bytes, bytes | None]
-"""A key and its new value; None deletes it."""
+"""One write of a batch: a key and its new value, or None to delete the key."""
 
 
 class Database(Protocol):
-    """Ordered keys and values; safe to read from several threads while one writes."""
+    """An ordered key-value store. Several threads may read while one writes."""
 
     def get(self, key: bytes) -> bytes | None:
-        """The value of `key`; None where there is none."""
+        """Return the value of `key`, or None if it is absent."""
 
     def iterate(self, start: bytes, stop: bytes, reverse: bool = False) -> Iterator[tuple[bytes, bytes]]:
-        """Keys of [start, stop) with their values, in byte order, as they stand when the iteration begins."""
+        """Yield the (key, value) pairs in [start, stop) in byte order, from a snapshot taken when the iteration starts."""
 
     def write_batch(self, items: Iterable[Item], sync: bool) -> None:
-        """Writes all items or, after a crash, none; with `sync` they are on disk when this returns.
+        """Write all items atomically. With `sync`, they are on disk when this returns.
 
         Batches reach the disk in the order written, so a synced batch makes all earlier ones durable.
 
@@ -28,18 +28,17 @@ class Database(Protocol):
         """
 
     def close(self) -> None:
-        """Ends use; a second call does nothing."""
+        """Close the database. Closing it twice is harmless."""
 
     def reopen(self) -> None:
-        """Begins use again after `close`, of what its files hold now.
+        """Reopen a closed database, whose files may have been replaced.
 
-        Raises:
-            StartupRefused, StorageFailed: as when it was made.
+        Raise `StartupRefused` or `StorageFailed` if it cannot be opened.
         """
 
 
 def prefix_end(prefix: bytes) -> bytes:
-    """First key after all keys that start with `prefix`, which must not be all 0xff."""
+    """Return the first key after all keys that start with `prefix`. The prefix must not consist of 0xff bytes only."""
     stripped = prefix.rstrip(b"\xff")
     assert stripped, "a prefix of 0xff bytes has no end"
     return stripped[:-1] + bytes([stripped[-1] + 1])

@@ -1,4 +1,4 @@
-"""LevelDB as a shard's database, with small caches: a node may host many shards."""
+"""A shard database on LevelDB. Its caches are small, because a node may host many shards."""
 
 from __future__ import annotations
 
@@ -15,33 +15,32 @@ from shard.database.log import valid_length
 
 BLOCK_CACHE_BYTES = 2 * 1024 * 1024
 WRITE_BUFFER_BYTES = 8 * 1024 * 1024
-"""LevelDB holds up to two of these in memory. With 2 MiB it spent half as much time on merging files as blocks took to execute."""
+"""Size of a LevelDB memtable, of which up to two exist. With 2 MiB, compaction took half as long as executing the blocks."""
 OPEN_FILES_MAX = 1000
-"""LevelDB maps so many into memory and keeps no descriptor for them. Reads of a state in more files than this take ten times as long."""
+"""Number of table files that LevelDB memory-maps, which needs no descriptors. Reads are ten times slower if the state has more files."""
 BLOOM_BITS_PER_KEY = 10
 REMEDY = "remove it, and the node syncs it again"
 
 
 class LevelDatabase:
-    """A `Database` in a folder; one process at a time.
+    """A `Database` in a LevelDB folder, which one process at a time may open.
 
     Args:
-        path: the folder, made if it is not there.
-        remedy: what to do when the files are damaged, for the end of a sentence.
+        path: the folder, created if it is missing.
+        remedy: advice appended to the error message when the files are damaged.
 
     Raises:
-        StartupRefused: another process holds the folder, it cannot be opened, or it is damaged.
-        StorageFailed: there is no room on the disk.
+        StartupRefused: the folder is locked by another process, cannot be opened, or is damaged.
+        StorageFailed: the disk is full.
     """
 
     def __init__(self, path: Path, remedy: str = REMEDY) -> None:
         self._path, self._remedy = path, remedy
         self._log: int | None = None
-        """File descriptor of the log that LevelDB writes."""
+        """File descriptor of LevelDB's current write-ahead log."""
         self.reopen()
 
     def reopen(self) -> None:
-        """See `Database.reopen`."""
         path = self._path
         self._failure: StorageFailed | None = None
         try:
@@ -56,10 +55,10 @@ class LevelDatabase:
             if os.strerror(errno.ENOSPC) in str(error):
                 raise self._failed(error) from error
             reason = f"{path} cannot be opened as a database ({_reason(error)})"
-            raise StartupRefused(f"{reason}: put this right and start the node again") from error
+            raise StartupRefused(f"{reason}: fix the cause and restart the node") from error
 
     def _open_repaired(self) -> plyvel.DB:
-        """Opens the files with all checks on. The torn end that a crash leaves in a log is cut off if LevelDB takes it for damage."""
+        """Open LevelDB with all checks on. If it reports the torn log tail of a crash as corruption, truncate the tail and retry."""
         lengths = {log: valid_length(log.read_bytes()) for log in self._path.glob("*.log")}
         for log, length in lengths.items():
             if length is None:
@@ -67,7 +66,7 @@ class LevelDatabase:
         try:
             return self._open()
         except plyvel.CorruptionError:
-            # the lock was free, so no other process writes these files
+            # The lock was free, so no other process is writing these files.
             torn = {log: length for log, length in lengths.items() if length is not None and length < log.stat().st_size}
             if not torn:
                 raise
@@ -90,7 +89,6 @@ class LevelDatabase:
         return os.open(max(self._path.glob("*.log"), key=lambda log: int(log.stem)), os.O_RDONLY)
 
     def get(self, key: bytes) -> bytes | None:
-        """See `Database.get`."""
         try:
             value: bytes | None = self._level.get(key, verify_checksums=True)
         except plyvel.Error as error:
@@ -98,7 +96,6 @@ class LevelDatabase:
         return value
 
     def iterate(self, start: bytes, stop: bytes, reverse: bool = False) -> Iterator[tuple[bytes, bytes]]:
-        """See `Database.iterate`."""
         try:
             with self._level.iterator(start=start, stop=stop, reverse=reverse, verify_checksums=True) as iterator:
                 yield from iterator
@@ -106,11 +103,9 @@ class LevelDatabase:
             raise self._unreadable(error) from error
 
     def write_batch(self, items: Iterable[Item], sync: bool) -> None:
-        """See `Database.write_batch`.
+        """Write all items atomically, or raise `StorageFailed`.
 
-        Raises:
-            StorageFailed: the disk did not take it. Nothing more is written before the database is opened anew: what comes after
-                a torn record in the log would be lost with it.
+        After a failure, every write fails until the database is reopened: anything logged after a torn record would be lost with it.
         """
         if self._failure is not None:
             raise self._failure
@@ -130,15 +125,15 @@ class LevelDatabase:
             raise self._failure from error
 
     def _end_batch(self) -> None:
-        """Has LevelDB begin its next log now if it is due, and syncs the one before.
+        """Make LevelDB rotate its write-ahead log now if the log is full, and sync the old log.
 
-        LevelDB begins a log when a write finds the last one full, and syncs only the log that it writes. So a synced batch in the new log
-        could outlive the batches before it. An empty batch makes LevelDB begin the new log, and then the old one is synced.
+        LevelDB rotates when a write finds the log full, and syncs only the current log. A synced batch in the new log could therefore
+        survive a crash that loses earlier batches. An empty batch triggers the rotation early, so that the old log can be synced.
         """
         assert self._log is not None, "an open database has a log"
         log = os.fstat(self._log)
         if not log.st_nlink:
-            raise StorageFailed(f"{self._path} was deleted while the node ran: start the node again, and its peers give it what it lacks")
+            raise StorageFailed(f"{self._path} was deleted while the node ran: restart the node to sync it from peers")
         before = log.st_size
         self._level.write_batch().write()
         if os.fstat(self._log).st_size == before:
@@ -149,9 +144,7 @@ class LevelDatabase:
     def _failed(self, error: Exception) -> StorageFailed:
         if isinstance(error, plyvel.CorruptionError):
             return StorageFailed(self._damage(error))
-        return StorageFailed(
-            f"{self._path} cannot be written ({_reason(error)}): make room on the disk and start the node again, it goes on where it was"
-        )
+        return StorageFailed(f"{self._path} cannot be written ({_reason(error)}): make room on the disk and start the node again to resume")
 
     def _unreadable(self, error: Exception) -> StorageFailed:
         if isinstance(error, plyvel.CorruptionError):
@@ -162,7 +155,6 @@ class LevelDatabase:
         return f"{self._path} is damaged ({_reason(error)}): {self._remedy}"
 
     def close(self) -> None:
-        """See `Database.close`."""
         self._level.close()
         if self._log is not None:
             os.close(self._log)
@@ -175,6 +167,6 @@ def _reason(error: Exception) -> str:
 
 
 def _is_locked(path: Path, reason: str) -> bool:
-    """Whether LevelDB could not open a folder because another process has its lock, or this one has."""
+    """Return whether LevelDB's error `reason` means that this or another process holds the folder's lock."""
     lock_errors = (os.strerror(errno.EAGAIN), "already held by process")
     return any(reason.endswith(f"lock {path / 'LOCK'}: {why}") for why in lock_errors)

@@ -1,14 +1,12 @@
-"""Looks at a log that LevelDB has left: a torn end is normal after a crash, anything else that cannot be read is damage.
+"""Validation of a LevelDB write-ahead log. A torn tail is normal after a crash, and any other unreadable record is damage.
 
-LevelDB drops some unreadable records without a word, even when it is told to check everything: a wrong length in the last 32 KiB looks
-to it like a write that was cut short. `LevelDatabase` ends every batch with an empty one, so a batch that reached the disk whole has
-a readable record behind it.
+LevelDB silently drops some unreadable records, even with all checks on: it takes a wrong length in the last 32 KiB for an interrupted
+write. `LevelDatabase` follows every batch with an empty one, so a completely written batch has a readable record after it.
 
-A log is a row of blocks of 32 KiB. A record is a checksum (4 bytes), a length (2), a type (1) and as many bytes as the length says. It
-never crosses the end of a block, and fewer than 7 bytes there stay unused.
+A log is a sequence of 32 KiB blocks. A record has a checksum (4 bytes), a length (2), a type (1) and the payload. It never crosses a block
+boundary, and fewer than 7 bytes at the end of a block stay unused.
 
-Anybody can have call data written that looks like records. So nothing within a record is taken for one, and each byte is put through a
-checksum a few times at most.
+Anyone can send call data that looks like records. So a payload is never parsed as records, and each byte is checksummed only a few times.
 """
 
 from __future__ import annotations
@@ -18,9 +16,9 @@ import re
 BLOCK_BYTES = 32 * 1024
 HEADER_BYTES = 7
 TYPES = range(1, 5)
-"""A whole record, or the first, a middle or the last part of one."""
+"""Valid record types: a full record, or the first, middle or last fragment of one."""
 _SHORT_RECORD = re.compile(rb"(?s)(?=.{4}[\x00-\x0c]\x00[\x01-\x04])")
-"""Where a record of an empty batch may start, which has 12 bytes, or a part of one. One is behind every batch."""
+"""Pattern for the header of an empty batch's record (12 bytes) or a fragment of it. One such record follows every batch."""
 
 
 def _table() -> tuple[int, ...]:
@@ -36,7 +34,7 @@ _TABLE = _table()
 
 
 def masked_crc32c(data: bytes) -> int:
-    """The checksum LevelDB keeps: CRC-32C, rotated and shifted by a constant."""
+    """Return the checksum that LevelDB stores: CRC-32C, rotated and offset by a constant."""
     crc = 0xFFFFFFFF
     for byte in data:
         crc = crc >> 8 ^ _TABLE[(crc ^ byte) & 0xFF]
@@ -49,9 +47,9 @@ def _masked(crc: int) -> int:
 
 
 def valid_length(log: bytes) -> int | None:
-    """Bytes up to the end of the last readable record; None if something unreadable is followed by a readable record.
+    """Return the log's length up to the end of its last readable record, or None if a readable record follows an unreadable one.
 
-    Checksums are computed only where the log may be torn. Those of the records before are left to LevelDB.
+    Checksums are computed only where the log may be torn. LevelDB checks the earlier records itself.
     """
     starts, length = _records(log)
     while starts and not _is_readable(log, starts[-1]):
@@ -64,7 +62,7 @@ def valid_length(log: bytes) -> int | None:
 
 
 def _has_wrong_length(log: bytes, start: int) -> bool:
-    """Whether the checksum of an unreadable record is right for another length, at which the next record starts."""
+    """Return whether only the length field of an unreadable record is damaged: its checksum fits another length, and a record follows."""
     expected, crc = int.from_bytes(log[start : start + 4], "little"), 0xFFFFFFFF
     for end, byte in enumerate(log[start + 6 : start - start % BLOCK_BYTES + BLOCK_BYTES], start + 7):
         crc = crc >> 8 ^ _TABLE[(crc ^ byte) & 0xFF]
@@ -74,7 +72,7 @@ def _has_wrong_length(log: bytes, start: int) -> bool:
 
 
 def _records(log: bytes) -> tuple[list[int], int]:
-    """Where records start, going by their lengths, and where the first place is that can hold none."""
+    """Follow the length fields through the log. Return the offsets of the records, and the offset at which they stop."""
     starts, start = [], 0
     while start < len(log):
         room = BLOCK_BYTES - start % BLOCK_BYTES
@@ -90,7 +88,7 @@ def _records(log: bytes) -> tuple[list[int], int]:
 
 
 def _end(log: bytes, start: int) -> int | None:
-    """Where a record ends by its length, which may be behind the end of the log; None if no record can start there."""
+    """Return the end offset of the record at `start`, which may lie past the end of the log, or None if its header is invalid."""
     header = log[start : start + HEADER_BYTES]
     if len(header) < HEADER_BYTES or header[6] not in TYPES:
         return None

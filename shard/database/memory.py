@@ -1,4 +1,4 @@
-"""The in-memory twin of LevelDatabase, for tests, simulation and nodes that need not survive."""
+"""An in-memory shard database, for tests, simulations and nodes that need no persistence."""
 
 from __future__ import annotations
 
@@ -10,20 +10,18 @@ from shard.database.interface import Item
 
 
 class MemoryDatabase:
-    """A `Database` that lives as long as its process."""
+    """A `Database` held in memory and lost when the process exits."""
 
     def __init__(self, items: dict[bytes, bytes] | None = None) -> None:
         self._values: dict[bytes, bytes] = dict(items or {})
         self._keys: list[bytes] | None = None
-        """Sorted keys; None once a batch changed which keys exist."""
+        """Cache of the sorted keys. None after a batch has added or removed a key."""
         self._lock = threading.Lock()
 
     def get(self, key: bytes) -> bytes | None:
-        """See `Database.get`."""
         return self._values.get(key)
 
     def iterate(self, start: bytes, stop: bytes, reverse: bool = False) -> Iterator[tuple[bytes, bytes]]:
-        """See `Database.iterate`."""
         with self._lock:
             if self._keys is None:
                 self._keys = sorted(self._values)
@@ -32,7 +30,6 @@ class MemoryDatabase:
         return reversed(found) if reverse else iter(found)
 
     def write_batch(self, items: Iterable[Item], sync: bool) -> None:
-        """See `Database.write_batch`; `sync` means nothing here."""
         with self._lock:
             for key, value in items:
                 if value is None:
@@ -44,12 +41,12 @@ class MemoryDatabase:
                     self._values[key] = value
 
     def copy(self) -> dict[bytes, bytes]:
-        """All items, as a crash at this moment would leave them."""
+        """Return a copy of all items, as a crash at this moment would leave them."""
         with self._lock:
             return dict(self._values)
 
     def reopen(self) -> None:
-        """See `Database.reopen`."""
+        """Do nothing: an in-memory database is always open."""
 
     def close(self) -> None:
-        """See `Database.close`."""
+        """Do nothing: an in-memory database holds no resources."""

@@ -1,4 +1,4 @@
-"""Transaction receipts, blooms and logs in the forms Ethereum commits to."""
+"""Ethereum's consensus encodings of transaction receipts, logs and bloom filters."""
 
 from __future__ import annotations
 
@@ -13,7 +13,8 @@ EMPTY_BLOOM = b"\0" * 256
 
 
 @functools.lru_cache(maxsize=4096)
-def _bits(value: bytes) -> int:
+def bloom_bits(value: bytes) -> int:
+    """Return the three bits that an address or topic sets in a bloom filter, as an integer mask."""
     digest = keccak256(value)
     bits = 0
     for i in (0, 2, 4):
@@ -22,17 +23,17 @@ def _bits(value: bytes) -> int:
 
 
 def bloom_of(logs: Iterable[Log]) -> bytes:
-    """The 256-byte bloom filter over addresses and topics of `logs` (yellow paper, section 4.3.1)."""
+    """Return the 256-byte bloom filter of the addresses and topics of `logs` (yellow paper, section 4.3.1)."""
     bits = 0
     for log in logs:
-        bits |= _bits(log.address)
+        bits |= bloom_bits(log.address)
         for topic in log.topics:
-            bits |= _bits(topic)
+            bits |= bloom_bits(topic)
     return bits.to_bytes(256, "big") if bits else EMPTY_BLOOM
 
 
 def join_blooms(blooms: Iterable[bytes]) -> bytes:
-    """The bloom filter of a block."""
+    """Combine the bloom filters of a block's transactions into the block's filter."""
     bits = 0
     for bloom in blooms:
         if bloom is not EMPTY_BLOOM:
@@ -46,11 +47,11 @@ _KINDS = [bytes((kind,)) for kind in range(128)]
 _ADDRESS_PREFIX = b"\x94"
 _WORD_PREFIX = b"\xa0"
 _TOPICS_PREFIXES = [encode_list(bytes(33 * count))[: -33 * count or None] + _WORD_PREFIX[:count] for count in range(5)]
-"""What stands before the first topic, by the number of topics."""
+"""RLP bytes that precede a log's first topic, indexed by the number of topics."""
 
 
 def encode_receipt(kind: int, status: int, cumulative_gas_used: int, bloom: bytes, logs: Sequence[Log]) -> bytes:
-    """A transaction receipt (EIP-2718; EIP-658 status)."""
+    """Return the encoding of a transaction receipt for the receipts trie (EIP-2718, with the status of EIP-658)."""
     end = _BLOOM_PREFIX + bloom + encode_list(b"".join([_encode_log(log) for log in logs])) if logs else _NO_LOGS
     encoded = encode_list((b"\x01" if status else b"\x80") + encode_number(cumulative_gas_used) + end)
     return _KINDS[kind] + encoded if kind else encoded

@@ -1,6 +1,6 @@
-"""The engines by name: what they come to is the same, so every node may choose its own.
+"""Engine selection by name. The engines give identical results, so every node may choose its own.
 
-The EVM library takes a second of a processor to load: only a process that executes does so.
+They are imported lazily: py-evm takes a second of CPU time to load, and only processes that execute blocks need it.
 """
 
 from __future__ import annotations
@@ -9,14 +9,14 @@ from primitives.parameters import Parameters
 from shard.engine.interface import Engine, NodeReader
 
 ENGINES = ("reference", "fast")
-"""What `engine` of a node's configuration may be."""
+"""Allowed values of a node's `engine` setting."""
 DEFAULT_ENGINE = "fast"
 ROLLUP_ENGINE = "rollup"
-"""Executes a rollup's blocks as the shard that it settles on would judge them. No node of a network uses it."""
+"""Name of the engine that executes rollup blocks by the same rules as a challenge on their shard. Network nodes do not use it."""
 
 
 def make_engine(name: str, parameters: Parameters, shard: int, reader: NodeReader) -> Engine:
-    """An engine of chain `shard` that reads state from `reader`; `name` is one of `ENGINES`, or `ROLLUP_ENGINE`."""
+    """Create the engine `name`, one of `ENGINES` or `ROLLUP_ENGINE`, for chain `shard`. It reads state from `reader`."""
     from shard.rollup.replay import replay
 
     if name == ROLLUP_ENGINE:

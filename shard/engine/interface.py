@@ -1,7 +1,7 @@
-"""What executes a shard's blocks, behind one interface: same inputs, same bytes out, whichever implementation runs.
+"""The interface of EVM engines. Every implementation gives the same bytes for the same input.
 
-State is content-addressed: every node of a state trie and every contract's code is stored under its keccak, so writes of
-competing blocks never collide, may be stored at any time, and every state root stays readable.
+State is content-addressed: each trie node and each contract's code is stored under its keccak. So the writes of competing blocks never
+collide and can be stored at any time, and every state root stays readable.
 """
 
 from __future__ import annotations
@@ -20,13 +20,13 @@ from shard.transactions import Transaction
 from shard.views import AccessOutcome, AccountProof, CallOutcome, CallRequest, TraceConfig
 
 Meter = Callable[[], None]
-"""Called at every jump, call, hash, storage access and other dear step; raises `Interrupted` to stop the work."""
+"""Callback that an engine calls at every jump and every expensive step. It raises `Interrupted` to abort execution."""
 Call = tuple[bytes, bytes, int, int]
-"""Caller, called contract, number of calls, and the gas that the called code used itself."""
+"""Call statistics for a pair of contracts: (caller, callee, number of calls, gas used by the callee's own code)."""
 CALL_PAIRS_MAX = 64
-"""Pairs of contracts noted for one transaction. The gas of further ones counts for the contract that the transaction calls."""
+"""Limit on the caller-callee pairs recorded per transaction. Gas of further pairs is attributed to the transaction's recipient."""
 ANCESTORS_MAX = 256
-"""Blocks whose hash the BLOCKHASH instruction can ask for."""
+"""Number of recent blocks whose hashes the BLOCKHASH instruction can return."""
 
 
 ReplayFunction = Callable[[int, int, bytes, bytes, bytes, Meter | None], bytes]
@@ -38,37 +38,37 @@ class BadWitness(ValueError):
 
 
 class NodeReader(Protocol):
-    """Where state is read from."""
+    """Read-only source of trie nodes and contract code, keyed by their keccak."""
 
     def get(self, key: bytes) -> bytes | None:
-        """Trie node or code whose keccak is `key`; None when it is not stored."""
+        """Return the trie node or code whose keccak is `key`, or None if it is not stored."""
 
 
 @dataclass(frozen=True, slots=True)
 class BlockContext:
-    """All that execution knows of the block it works on, before any transaction."""
+    """The block environment in which transactions execute."""
 
     number: int
     timestamp: int
-    """Seconds since 1970."""
+    """Unix time in seconds."""
     coinbase: bytes
-    """Receives the tips."""
+    """Address that receives the priority fees."""
     gas_limit: int
     base_fee: int
-    """Wei a gas."""
+    """Base fee in wei per gas."""
     parent_hash: bytes
     reference: ShardReference
-    """Gives prev_randao, parent_beacon_block_root, the terms of the channels and what is deliverable."""
+    """Data from the referenced beacon block: prev_randao, its root, the channel terms and the totals of deliverable receipts."""
     block_hash: Callable[[int], bytes | None]
-    """Hash of the ancestor with a number among the last `ANCESTORS_MAX`; None when there is none."""
+    """Function that returns the hash of a recent ancestor by block number, or None if it is out of range."""
     supply: int | None = None
-    """Wei that the shard holds after the parent by its Summary. No more can leave it. None: there is no such limit."""
+    """The shard's recorded supply after the parent block, in wei. No more than this may leave the shard. None disables the check."""
     is_whole: Callable[[bytes, bytes], bool] = lambda storage_root, code_hash: True
-    """Whether this node has all below a storage root, and the code with a hash. Asked of contracts that come from other shards."""
+    """Function that reports whether this node has the full storage and code of an arriving contract, by storage root and code hash."""
 
 
 class Log(msgspec.Struct, frozen=True, gc=False):
-    """One log of a transaction."""
+    """An EVM log emitted by a transaction."""
 
     address: bytes
     topics: tuple[bytes, ...]
@@ -76,44 +76,44 @@ class Log(msgspec.Struct, frozen=True, gc=False):
 
 
 class TransactionOutcome(msgspec.Struct, frozen=True, gc=False):
-    """What a transaction of a block, user or inbound receipt, did."""
+    """The result of executing a user transaction or delivering an inbound receipt."""
 
     raw: bytes
-    """Signed bytes, or type and ABI encoding."""
+    """The signed transaction, or for a cross-shard receipt its type byte and ABI encoding."""
     hash: bytes
     type: int
     sender: bytes
-    """Recovered signer; the alias for a delivered call, the receipt's sender for a credit."""
+    """The transaction's signer. For a cross-shard call, the sender's alias address, and for a credit, the original sender."""
     to: bytes | None
     status: int
     gas_used: int
-    """Gas counted; of a credit 21,000, which nobody pays."""
+    """Gas counted towards the block. A cross-shard credit counts 21,000, which nobody pays for."""
     cumulative_gas_used: int
     effective_gas_price: int
-    """Wei a gas paid; 0 for a credit."""
+    """Price paid in wei per gas. 0 for a cross-shard credit."""
     logs: tuple[Log, ...]
     logs_bloom: bytes
     contract_address: bytes | None
     receipt: bytes
-    """The transaction receipt as it enters the receipts trie (EIP-2718)."""
+    """The encoded transaction receipt, as stored in the receipts trie (EIP-2718)."""
     calls: tuple[Call, ...] | None = None
-    """Calls between contracts. None if no contract ran."""
+    """Statistics of the calls between contracts. None if no contract code ran."""
 
 
 class AccountState(msgspec.Struct, frozen=True, gc=False):
-    """An account at one state root."""
+    """The state of an account at a given state root."""
 
     nonce: int
     balance: int
     code_hash: bytes
     storage_root: bytes
     has_contract_code: bool
-    """Code other than an EIP-7702 delegation: such an account cannot send transactions (EIP-3607)."""
+    """True if the account has code other than an EIP-7702 delegation. It then cannot send transactions (EIP-3607)."""
 
 
 @dataclass(frozen=True, slots=True)
 class ExecutionResult:
-    """What a block did; all that its header commits to, and what is to be stored."""
+    """The result of executing a block: everything that its header commits to, and the state to store."""
 
     state_root: bytes
     transactions_root: bytes
@@ -122,48 +122,50 @@ class ExecutionResult:
     gas_used: int
     summary: Summary
     requests_hash: bytes
-    """`summary.requests_hash()`."""
+    """The header's `requests_hash`, which commits to `summary`."""
     taken_in: int
-    """Wei minted for inbound receipts in this block."""
+    """Wei minted for this block's inbound receipts."""
     sent: int
-    """Wei that left in cross-shard receipts in this block."""
+    """Wei that left the shard in this block's cross-shard receipts."""
     burned: int
-    """Wei: base fees and what SELFDESTRUCT destroyed, in this block."""
+    """Wei burned in this block, by SELFDESTRUCT and, under rules without a fee pool, as base fees."""
     fees: int
-    """Wei set aside for the beacon chain's fee pool, in this block."""
+    """Wei of base fees that this block set aside for the beacon chain's fee pool."""
     balance_change: int
-    """Wei by which all accounts together hold more than before the block; `imbalance` says whether that is right."""
+    """Change of the sum of all balances in this block, in wei."""
     outcomes: tuple[TransactionOutcome, ...]
-    """Inbound receipts first."""
+    """Outcome of each transaction in block order, inbound receipts first."""
     accounts: Mapping[bytes, AccountState]
-    """Every account whose record this block wrote, as it is now; one that is gone reads as empty."""
+    """New state of every account that this block wrote. A deleted account appears as empty."""
     debited: frozenset[bytes]
-    """Those of them that can send transactions and have another nonce or a lower balance now. An account need not have sent one:
-    authorizations (EIP-7702) and CREATE in delegated code raise its nonce too, and delegated code can pay from its balance."""
+    """Accounts able to send transactions whose nonce changed or whose balance fell in this block.
+
+    They need not have sent one: EIP-7702 authorizations raise the nonce, and delegated code can run CREATE or spend the balance.
+    """
     writes: Mapping[bytes, bytes]
-    """Trie nodes and code by their keccak."""
+    """New trie nodes and code to store, keyed by their keccak."""
     next_base_fee: int | None = None
-    """What a developer wants the next block's base fee to be, wei a gas; None: what follows from this block."""
+    """Base fee that a developer set for the next block, in wei per gas. None if the usual EIP-1559 rule applies."""
 
     @property
     def imbalance(self) -> int:
-        """Wei by which balances changed beyond what went in less what went out: 0, or a bug of ours."""
+        """Wei by which the balance change differs from inflows minus outflows. Anything but 0 is a bug in the engine."""
         return self.balance_change - (self.taken_in - self.sent - self.burned - self.fees)
 
 
 @dataclass(frozen=True, slots=True)
 class GenesisState:
-    """The state before block 1."""
+    """A shard's state at block 0, with the trie nodes and code to store."""
 
     state_root: bytes
     supply: int
-    """Wei of all accounts."""
+    """Sum of all balances, in wei."""
     writes: Mapping[bytes, bytes]
 
 
 @dataclass(frozen=True, slots=True)
 class SimulatedResult:
-    """What a simulated block did; all that its header is made of."""
+    """The result of one block of eth_simulateV1, with everything needed to build its header."""
 
     state_root: bytes
     transactions_root: bytes
@@ -171,64 +173,62 @@ class SimulatedResult:
     logs_bloom: bytes
     gas_used: int
     raws: tuple[bytes, ...]
-    """Encodings of the transactions, signed with zeros."""
+    """The encoded transactions, with all-zero signatures."""
     transactions: tuple[SimulatedTransaction, ...]
     calls: tuple[tuple[CallOutcome, int, tuple[Log, ...]], ...]
-    """What each did, its gas before refunds, and its logs, transfers among them where they are asked for."""
+    """Outcome, gas before refunds and logs of each call. The logs include transfer logs if they were requested."""
 
 
 SimulateBlock = Callable[[bytes, BlockContext, BlockToSimulate], SimulatedResult]
-"""Runs a block on its parent's state root, with its context; see `Engine.simulation`."""
+"""Function that simulates one block, given its parent's state root and its context."""
 
 
 class BlockExecution(Protocol):
-    """One block being executed; inbound receipts come before user transactions. Dropped, it leaves no trace."""
+    """A block being executed: first its inbound receipts, then its user transactions. Discarding it has no side effects."""
 
     @property
     def gas_used(self) -> int:
-        """Gas counted so far."""
+        """Gas used by the block so far."""
 
     @property
     def is_replaying(self) -> bool:
-        """Whether Replay works in the transaction that runs."""
+        """True while the current transaction is re-executing a rollup block through the Replay account."""
 
     def deliver(self, receipt: CrossShardReceipt, meter: Meter | None = None) -> TransactionOutcome:
-        """Delivers the next inbound receipt. Delivery is total: it never fails, whatever a corrupted source wrote (PROTOCOL 6).
+        """Deliver the next inbound receipt. No receipt is ever rejected, even one from a corrupted shard.
 
         Raises:
-            Interrupted: raised by `meter`; nothing changed.
+            Interrupted: raised by `meter`. The block is unchanged.
         """
 
     def apply(self, transaction: Transaction, sender: bytes, meter: Meter | None = None) -> TransactionOutcome:
-        """Executes a user transaction that passed `check_stateless`.
+        """Execute a user transaction that has passed `check_stateless`.
 
         Raises:
-            InvalidTransaction: it must not be in this block; nothing changed.
-            Interrupted: raised by `meter`; nothing changed.
+            InvalidTransaction: the transaction is not valid in this block. The block is unchanged.
+            Interrupted: raised by `meter`. The block is unchanged.
         """
 
     def finish(self, transactions_root: bytes | None = None) -> ExecutionResult:
-        """Ends the block: cursors, burn, Summary, roots. Nothing may be called after it.
+        """Update the system contracts' totals, compute the roots and return the block's result. No other call may follow.
 
-        Args:
-            transactions_root: if it has been computed from the block's receipts and transactions already.
+        Pass `transactions_root` if it is already known, to save computing it again.
         """
 
 
 class Engine(Protocol):
-    """The EVM of one shard."""
+    """The EVM of one shard. It executes blocks, simulates and traces calls, and reads state."""
 
     def genesis(self, accounts: Sequence[GenesisAccount]) -> GenesisState:
-        """The genesis state: the accounts that name this shard, and the system contracts."""
+        """Build the genesis state from the system contracts and those of `accounts` that belong on this shard."""
 
     def begin(self, parent_state_root: bytes, context: BlockContext) -> BlockExecution:
-        """Starts a block: EIP-4788, EIP-2935 and the new terms of the channels are written."""
+        """Start executing a block. This runs the system calls of EIP-4788 and EIP-2935, and updates the channel terms in Outbox."""
 
     def call(self, state_root: bytes, context: BlockContext, request: CallRequest, meter: Meter | None = None) -> CallOutcome:
-        """Simulates a message call or creation on a state; leaves no trace.
+        """Simulate a message call or contract creation without storing anything.
 
-        The request's overrides hold before it. Gas left out of it is the block's gas limit. With a gas price of 0 fees are not
-        looked at.
+        The request's overrides apply first. Gas defaults to the block's gas limit, and a gas price of 0 skips the fee checks.
 
         Raises:
             InvalidTransaction: INSUFFICIENT_FUNDS, FEE_BELOW_BASE, INTRINSIC_GAS, INIT_CODE_SIZE or AUTHORIZATION_LIST.
@@ -236,34 +236,28 @@ class Engine(Protocol):
         """
 
     def access_list(self, state_root: bytes, context: BlockContext, request: CallRequest, meter: Meter | None = None) -> AccessOutcome:
-        """As `call`; tells besides what was accessed, the request's own access list included, apart from what is warm anyway.
+        """Simulate a call, and return its outcome with the accounts and slots that it accessed. Raises the same errors as `call`.
 
-        Raises:
-            InvalidTransaction, Interrupted: as for `call`.
+        The list includes the request's own access list, and omits addresses that are warm anyway.
         """
 
     def simulation(self, validation: bool, transfers: bool, meter: Meter) -> SimulateBlock:
-        """What runs the blocks of one simulation, each on a state that is stored or that one before it left; leaves no trace.
+        """Return a function that runs the blocks of one eth_simulateV1 request, each on top of the last, without storing anything.
 
         Args:
-            validation: whether nonces and base fees must be right; senders and signatures are never looked at.
-            transfers: whether logs tell of transfers of value too.
-            meter: as for `call`.
+            validation: check nonces and base fees. Senders and signatures are never checked.
+            transfers: add a log for each transfer of value.
+            meter: can interrupt the simulation.
 
-        Raises (what it returns does):
-            InvalidTransaction: a call is no transaction that could be in the block: NONCE_TOO_LOW, NONCE_TOO_HIGH, NONCE_MAX,
-                FEE_BELOW_BASE, TIP_ABOVE_FEE, INTRINSIC_GAS, INSUFFICIENT_FUNDS, GAS_LIMIT, INIT_CODE_SIZE or AUTHORIZATION_LIST.
-            InvalidQuery: OVER_LIMIT: what comes of the simulation is too large.
+        Raises (from the returned function):
+            InvalidTransaction: a call would be invalid as a transaction: NONCE_TOO_LOW, NONCE_TOO_HIGH, NONCE_MAX, FEE_BELOW_BASE,
+                TIP_ABOVE_FEE, INTRINSIC_GAS, INSUFFICIENT_FUNDS, GAS_LIMIT, INIT_CODE_SIZE or AUTHORIZATION_LIST.
+            InvalidQuery: OVER_LIMIT, if the result is too large.
             Interrupted: raised by `meter`.
         """
 
     def trace_call(self, state_root: bytes, context: BlockContext, request: CallRequest, config: TraceConfig, meter: Meter) -> bytes:
-        """As `call`; the trace as JSON (docs/reference/json-rpc.md, Traces).
-
-        Raises:
-            InvalidTransaction, Interrupted: as for `call`.
-            InvalidQuery: OVER_LIMIT: the trace is too large.
-        """
+        """Simulate a call and return its trace as JSON. Raises the errors of `call`, and `InvalidQuery` if the trace is too large."""
 
     def trace_block(
         self,
@@ -274,45 +268,35 @@ class Engine(Protocol):
         config: TraceConfig,
         meter: Meter,
     ) -> tuple[bytes, ...]:
-        """Runs a valid block, or its beginning, again; the traces, as JSON, of those of its items that are wanted.
+        """Re-execute a valid block, or a prefix of it, and return the JSON traces of the items at `indices`.
 
-        Args:
-            parent_state_root: of its parent.
-            context: its own.
-            items: its inbound receipts, then its user transactions, each with its sender.
-            wanted: places in `items`.
-            config: of each trace.
-            meter: as for `call`.
+        `items` are the block's inbound receipts, followed by its (transaction, sender) pairs.
 
         Raises:
-            InvalidQuery: OVER_LIMIT: the traces together are too large.
+            InvalidQuery: OVER_LIMIT, if the traces together are too large.
             Interrupted: raised by `meter`.
         """
 
     def terms(self, state_root: bytes) -> tuple[ChannelTerms, ...]:
-        """The terms of the channels by destination, as the block that left this state had them."""
+        """Return the terms of each outgoing channel, indexed by destination, as Outbox holds them at `state_root`."""
 
     def account(self, state_root: bytes, address: bytes) -> AccountState:
-        """An account; one that does not exist reads as empty."""
+        """Return an account's state. An account that does not exist appears as empty."""
 
     def code(self, state_root: bytes, address: bytes) -> bytes:
-        """An account's code."""
+        """Return an account's code."""
 
     def storage(self, state_root: bytes, address: bytes, slot: int) -> int:
-        """A word of an account's storage."""
+        """Return the word in one of an account's storage slots."""
 
     def proof(self, state_root: bytes, address: bytes, slots: Sequence[int], meter: Meter) -> AccountProof:
-        """An account and words of its storage with their Merkle proofs.
-
-        Raises:
-            Interrupted: raised by `meter`, which is asked before each slot.
-        """
+        """Return an account and the given storage slots with their Merkle proofs. `meter` is called before each slot."""
 
     def summary(self, state_root: bytes) -> Summary:
-        """The Summary as Outbox and Inbox hold it."""
+        """Return the shard's Summary (channel totals, burned wei and fees) from the storage of Outbox and Inbox."""
 
     def take_evictions(self) -> int:
-        """How many contracts' translations were forgotten for want of room since this was last asked."""
+        """Return how many contracts were evicted from the translation cache since the last call."""
 
     def iterate_accounts(self, state_root: bytes, after: bytes = b"") -> Iterator[tuple[bytes, AccountState]]:
-        """Accounts by keccak of their address, in trie order, from just above the key `after`: for audits."""
+        """Yield (keccak of the address, account) in trie order, starting after the key `after`."""

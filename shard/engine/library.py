@@ -1,8 +1,7 @@
-"""Saves each executor process the time in which the EVM library prepares contracts that no engine runs.
+"""Speeds up the import of py-evm by deferring its BLS12-381 precompiles, which no engine runs.
 
-The library's own BLS12-381 contracts are pure Python. Importing them computes tables of the curve, which takes a third of all the time
-that the library takes to import. The engines run `shard.engine.precompiles` instead. So this module, which is imported before the library,
-puts functions in their place that import the originals on the first call.
+Importing them computes curve tables in pure Python, a third of py-evm's import time. The engines use `shard.engine.precompiles` instead.
+This module is imported before py-evm, and installs stubs that import the originals on their first call.
 """
 
 from __future__ import annotations
@@ -20,7 +19,7 @@ CONTRACTS = (
 
 
 class _LazyModule(ModuleType):
-    """Stands for the module until one of its contracts runs."""
+    """Placeholder for py-evm's BLS12-381 module until one of its precompiles is called."""
 
 
 def _lazy_contract(name: str) -> Callable[[Any], Any]:

@@ -1,7 +1,7 @@
-"""Roots of lists: what a block header commits its transactions and transaction receipts to.
+"""Trie roots of a block's transactions and transaction receipts.
 
-The list is a Merkle Patricia trie from RLP(index) to the item. All items are known at once, so each node is built a single time, from the
-leaves up. Source: Ethereum yellow paper, appendix D.
+A list is a Merkle Patricia trie from RLP(index) to item (yellow paper, appendix D). All items are known in advance, so each node is built
+once, from the leaves up.
 """
 
 from __future__ import annotations
@@ -16,15 +16,15 @@ from shard.engine.trie import Nibbles, compact, shared_length, to_nibbles
 from shard.transactions.rlp import encode_list, encode_number, encode_text
 
 _HASH_BYTES = 32
-"""A node whose RLP is shorter lies within its parent."""
+"""Size of a node hash. A node with a shorter RLP encoding is embedded in its parent."""
 _NO_CHILD = b"\x80"
 _ONE_BYTE_KEYS = 128
-"""Indices below this have a key of one byte. Among these keys that of index 0 is the last, as RLP encodes 0 as 0x80."""
+"""Number of indices whose RLP key is one byte. Index 0 sorts last among them, because RLP encodes it as 0x80."""
 _LEAF_PREFIXES_MAX = 4096
 
 
 def list_root(values: Sequence[bytes]) -> bytes:
-    """Root of the list; each list of byte strings has a root of its own."""
+    """Return the root of the trie that maps RLP(index) to each value. Different lists have different roots."""
     if not values:
         return EMPTY_TRIE_ROOT
     in_key_order = [*values[1:_ONE_BYTE_KEYS], values[0], *values[_ONE_BYTE_KEYS:]]
@@ -36,19 +36,19 @@ def list_root(values: Sequence[bytes]) -> bytes:
 
 @functools.lru_cache(maxsize=2)
 def _paths(count: int) -> list[Nibbles]:
-    """Keys of the first indices, at least `count` of them, in their order."""
+    """Return the trie paths of at least the first `count` indices, sorted by key."""
     indices = [*range(1, _ONE_BYTE_KEYS), 0, *range(_ONE_BYTE_KEYS, count)]
     return [to_nibbles(encode_number(index)) for index in indices]
 
 
 def _node(paths: list[Nibbles], values: list[bytes], first: int, end: int, depth: int) -> bytes:
-    """RLP of the node over the items first .. end-1, whose paths share `depth` nibbles."""
+    """Return the RLP of the trie node that covers the items in [first, end), whose paths share `depth` nibbles."""
     path, last = paths[first], paths[end - 1]
     if end - first == 1:
         return _leaf(path[depth:], values[first])
     shared = depth + shared_length(path[depth:], last[depth:])
     below = shared + 1
-    # Keys get longer in their order, so if the last one ends below this node, all do.
+    # Later keys are never shorter, so if the last one ends directly below this node, all do.
     are_leaves = len(last) == below
     children = [_NO_CHILD] * 17
     at = first
@@ -68,7 +68,7 @@ def _node(paths: list[Nibbles], values: list[bytes], first: int, end: int, depth
 
 
 def _reference(encoded: bytes) -> bytes:
-    """How a parent holds a node."""
+    """Return a child node as its parent stores it: embedded if it is short, and otherwise as its hash."""
     return encoded if len(encoded) < _HASH_BYTES else b"\xa0" + keccak256(encoded)
 
 
@@ -79,7 +79,7 @@ def _leaf(path: Nibbles, value: bytes) -> bytes:
 
 @functools.lru_cache(_LEAF_PREFIXES_MAX)
 def _leaf_prefix(path: Nibbles, size: int) -> bytes:
-    """What stands before the value, of `size` bytes and more than one, in a leaf's RLP."""
+    """Return the bytes of a leaf's RLP that precede its value, for a value of `size` bytes (more than one)."""
     zeros = bytes(size)
     leaf = encode_list(encode_text(compact(path, is_leaf=True)) + encode_text(zeros))
     return leaf[: len(leaf) - size]

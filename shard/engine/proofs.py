@@ -1,4 +1,4 @@
-"""Merkle proofs: the nodes on a key's path, from which anyone who knows the root sees its value, or that it has none (EIP-1186)."""
+"""Merkle proofs (EIP-1186): the trie nodes on a key's path, which prove its value or its absence to anyone who knows the root."""
 
 from __future__ import annotations
 
@@ -13,12 +13,9 @@ _Node = bytes | list["_Node"]
 
 
 def prove(read: Callable[[bytes], bytes | None], root: bytes, key: bytes) -> tuple[bytes, ...]:
-    """RLP of the nodes from the root towards `key`, as far as there are any; a node that lies within its parent is no item of its own.
+    """Return the RLP of the trie nodes on the path from `root` towards `key`. Nodes embedded in their parent are not listed separately.
 
-    Args:
-        read: gives a node by its keccak.
-        root: of the trie.
-        key: whole; of a state trie the keccak of an address, of a storage trie that of a slot.
+    `read` returns a node by its keccak. `key` is the keccak of an address or of a storage slot.
 
     Raises:
         MissingNodeError: a node is not stored.

@@ -1,7 +1,6 @@
-"""Merkle Patricia tries that hash what changed once per block.
+"""A Merkle Patricia trie that hashes changed nodes only on commit, once per block (yellow paper, appendix D).
 
-Source: Ethereum yellow paper, appendix D. Keys of a state trie are hashes, so all keys of one trie have the same length
-there.
+State and storage tries use hashes as keys, so all of their keys have the same length.
 """
 
 from __future__ import annotations
@@ -13,33 +12,33 @@ from primitives.headers import EMPTY_TRIE_ROOT
 from shard.transactions.rlp import encode_list, encode_text
 
 Nibbles = bytes
-"""One nibble a byte."""
+"""A trie path, stored as one nibble per byte."""
 HASH_BYTES = 32
 _TEXT, _LONG_TEXT, _LIST, _LONG_LIST = 0x80, 0xB8, 0xC0, 0xF8
-"""From which first byte on RLP has what; the long ones have a length of their own."""
+"""First bytes at which RLP's short strings, long strings, short lists and long lists start."""
 _PAIRS = [bytes((i >> 4, i & 15)) for i in range(256)]
 
 
 def to_nibbles(key: bytes) -> Nibbles:
-    """The key's half bytes."""
+    """Split a key into its nibbles."""
     return b"".join([_PAIRS[b] for b in key])
 
 
 def compact(path: Nibbles, *, is_leaf: bool) -> bytes:
-    """The path of a leaf or an extension as it is stored."""
+    """Return the hex-prefix encoding of a leaf's or an extension's path."""
     odd = len(path) & 1
     full = bytes((2 * is_leaf + odd,)) + (b"" if odd else b"\0") + path
     return bytes([full[i] << 4 | full[i + 1] for i in range(0, len(full), 2)])
 
 
 def expand(compact: bytes) -> tuple[Nibbles, bool]:
-    """Path of a stored leaf or extension, and whether it is a leaf."""
+    """Decode a hex-prefix encoded path. Return its nibbles, and whether it belongs to a leaf."""
     path = to_nibbles(compact)
     return path[2 - (path[0] & 1) :], path[0] >= 2
 
 
 def shared_length(a: Nibbles, b: Nibbles) -> int:
-    """How many nibbles two paths have in common at their start."""
+    """Return the length of the common prefix of two paths."""
     size = min(len(a), len(b))
     for i in range(size):
         if a[i] != b[i]:
@@ -48,9 +47,9 @@ def shared_length(a: Nibbles, b: Nibbles) -> int:
 
 
 def split_node(encoded: bytes) -> list[bytes]:
-    """The 2 or 17 items of a node: texts without their length, and the nodes that it contains as they are.
+    """Split a trie node's RLP into its 2 or 17 items. Strings lose their length prefix, and embedded nodes stay encoded.
 
-    Whoever calls Replay chooses the nodes, so that none may take longer than a genuine one.
+    A rollup challenger supplies arbitrary nodes, so no input may take longer to parse than a genuine node.
     """
     first = encoded[0]
     assert first >= _LIST, "a node is a list"
@@ -92,7 +91,7 @@ class _Branch:
 
 
 class _Stored:
-    """A node not read yet: its hash, or its RLP, which is then shorter than 32 bytes."""
+    """A trie node that is not loaded yet: its hash, or its RLP if that is shorter than 32 bytes."""
 
     __slots__ = ("item",)
 
@@ -104,18 +103,18 @@ _Any = _Short | _Branch | _Stored | None
 
 
 class MissingNodeError(AssertionError):
-    """A node of a trie we are to work on is not stored: our database lost something."""
+    """A required trie node or contract code is not stored. Outside a rollup challenge, this means that the database lost data."""
 
 
 class Trie:
-    """A trie opened at a root; changes stay in memory until `commit`."""
+    """A Merkle Patricia trie opened at a root. Changes stay in memory until `commit`."""
 
     def __init__(self, read: Callable[[bytes], bytes | None], root: bytes = EMPTY_TRIE_ROOT) -> None:
         self._read = read
         self._root: _Any = None if root == EMPTY_TRIE_ROOT else _Stored(root)
 
     def get(self, key: bytes) -> bytes | None:
-        """Value of `key`, None when there is none."""
+        """Return the value of `key`, or None if it is absent."""
         path = to_nibbles(key)
         node = self._load(self._root)
         self._root = node
@@ -137,12 +136,12 @@ class Trie:
         return None
 
     def set(self, key: bytes, value: bytes) -> None:
-        """Sets `key`; an empty value removes it."""
+        """Set the value of `key`. An empty value deletes the key."""
         path = to_nibbles(key)
         self._root = self._insert(self._root, path, value) if value else self._remove(self._root, path)
 
     def commit(self, writes: dict[bytes, bytes]) -> bytes:
-        """The root; nodes that are new go to `writes`."""
+        """Hash the changed nodes, add them to `writes`, and return the root hash."""
         if self._root is None:
             return EMPTY_TRIE_ROOT
         if isinstance(self._root, _Stored):
@@ -153,7 +152,10 @@ class Trie:
         return root
 
     def items(self, after: bytes = b"") -> Iterator[tuple[bytes, bytes]]:
-        """(key, value) pairs by rising key, those above `after` alone; keeps no nodes, and reads none that lie wholly below."""
+        """Yield the (key, value) pairs with keys above `after`, in ascending order.
+
+        Nodes are not cached, and skipped subtrees are not read.
+        """
         yield from self._walk(self._root, b"", bytes(nibble for byte in after for nibble in (byte >> 4, byte & 15)))
 
     def _walk(self, node: _Any, path: Nibbles, after: Nibbles) -> Iterator[tuple[bytes, bytes]]:
@@ -264,7 +266,7 @@ class Trie:
 
     @staticmethod
     def _join(path: Nibbles, child: _Any) -> _Any:
-        """What an extension by `path` over `child` becomes."""
+        """Return the node for `child` under the prefix `path`, merging the two if the child is a leaf or an extension."""
         if isinstance(child, _Short):
             return _Short(path + child.path, child.value, child.child)
         return None if child is None else _Short(path, None, child)
@@ -281,7 +283,7 @@ def _encode(node: _Short | _Branch, writes: dict[bytes, bytes]) -> bytes:
 
 
 def _refer(node: _Any, writes: dict[bytes, bytes]) -> bytes:
-    """How a parent holds `node`: its hash, or the node itself when shorter."""
+    """Return a child node as its parent stores it: embedded if it is shorter than 32 bytes, and otherwise as its hash."""
     if isinstance(node, _Stored):
         return encode_text(node.item) if len(node.item) == HASH_BYTES else node.item
     assert node is not None

@@ -1,1 +1,13 @@
-"""A shard's executor: builds, checks and executes blocks, keeps its chain, and answers questions about it."""
+"""A shard's executor: builds, validates and executes blocks, stores the chain and serves reads.
+
+The entry point is `shard.executor.executor.ShardExecutor`. A proposer calls `fill` and `build`, and other nodes call `execute`. Both paths
+store the block under its hash. Once consensus has decided, `finalize` makes it canonical.
+
+`reads`, `history`, `call_simulation`, `block_simulation` and `tracing` serve JSON-RPC from the canonical chain. `schema` lists the tables.
+
+Invariants:
+
+- One thread does all block work. Any thread may read.
+- Each block is written in one batch, and `finalize` syncs, so a crash never leaves half a block.
+- Only `truncate` undoes canonical blocks, and it never undoes a crosslinked one.
+"""

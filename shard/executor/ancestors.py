@@ -1,4 +1,4 @@
-"""Where a block's ancestors are."""
+"""Lookup of a block's ancestor hashes, for the BLOCKHASH instruction."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from shard.executor.store import BlockStore
 
 
 def ancestor_hashes(store: BlockStore, parent: ShardHeader, parent_hash: bytes) -> Callable[[int], bytes | None]:
-    """Hash of an ancestor by number, `parent` included, for BLOCKHASH; reads the store only when asked."""
+    """Return a function that maps a block number to the hash of `parent` or one of its ancestors. It reads the store lazily."""
     known = {parent.number: parent_hash}
     walked = [parent]
 

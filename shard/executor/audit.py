@@ -1,4 +1,4 @@
-"""Walking every account of a block, page by page, so that nothing waits for the whole of it (PROTOCOL 4, Invariant)."""
+"""Paged summation of all balances at a block, for supply audits. Paging keeps other requests from waiting for the whole walk."""
 
 from __future__ import annotations
 
@@ -12,24 +12,20 @@ PAGE_ACCOUNTS_MAX = 2000
 
 
 class Auditor:
-    """Sums balances; a page costs only its own accounts, wherever it starts."""
+    """Sums a shard's balances page by page. The cost of a page does not depend on where it starts."""
 
     def __init__(self, executor: ShardExecutor, reader: ShardReader) -> None:
         self._executor = executor
         self._reader = reader
 
     def page(self, selector: BlockSelector, after: bytes | None, count: int, meter: Meter) -> BalancePage:
-        """The next accounts of the state after a block, in order of the keccak of their address.
+        """Sum the balances of the next `count` accounts, at most `PAGE_ACCOUNTS_MAX`, in the order of their hashed addresses.
 
-        Args:
-            selector: the same block for all pages of a walk, so not a tag.
-            after: `last` of the page before; None starts.
-            count: accounts wanted, at most `PAGE_ACCOUNTS_MAX` are given.
-            meter: called at every account.
+        `after` is the previous page's `last`, or None to start. All pages must use the same block, so `selector` should not be a tag.
 
         Raises:
             InvalidQuery: UNKNOWN_BLOCK.
-            Interrupted: raised by `meter`.
+            Interrupted: raised by `meter`, which is called for every account.
         """
         header = self._reader.header(selector)
         if header is None:

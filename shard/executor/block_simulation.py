@@ -1,4 +1,4 @@
-"""eth_simulateV1: blocks of calls on top of a canonical block, each with a header as it would have."""
+"""eth_simulateV1: simulated blocks of calls on top of a canonical block, each with a realistic header."""
 
 from __future__ import annotations
 
@@ -19,11 +19,11 @@ from shard.transactions.rlp import encode_list, encode_text
 from shard.views import BlockSelector, LogView, small
 
 NO_REQUESTS_HASH = bytes.fromhex("e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855")
-"""Of a block without requests (EIP-7685): what is simulated sends nothing to other shards that anyone could wait for."""
+"""The EIP-7685 hash of an empty request list. Simulated blocks use it, because they send nothing to other shards."""
 
 
 class BlockSimulator:
-    """Makes blocks that are thrown away."""
+    """Serves eth_simulateV1 by building blocks that are never stored."""
 
     def __init__(self, executor: ShardExecutor, reader: ShardReader) -> None:
         self._executor = executor
@@ -32,18 +32,13 @@ class BlockSimulator:
     def simulate(
         self, selector: BlockSelector, blocks: Sequence[BlockToSimulate], validation: bool, transfers: bool, meter: Meter
     ) -> tuple[SimulatedBlock, ...]:
-        """Runs blocks one after another.
+        """Simulate `blocks` in sequence on top of the canonical block `selector`. Their numbers and timestamps must increase.
 
-        Args:
-            selector: the canonical block they are on top of.
-            blocks: of rising numbers and timestamps.
-            validation: whether nonces and base fees must be right.
-            transfers: whether logs tell of transfers of value too.
-            meter: asked at every dear step.
+        `validation` checks nonces and base fees. `transfers` adds a log for each transfer of value.
 
         Raises:
-            InvalidQuery: UNKNOWN_BLOCK, OVER_LIMIT (what comes of it is too large).
-            InvalidTransaction: a call is no transaction that could be in its block.
+            InvalidQuery: UNKNOWN_BLOCK, or OVER_LIMIT if the result is too large.
+            InvalidTransaction: a call would be invalid as a transaction of its block.
             Interrupted: raised by `meter`.
         """
         base = self._reader.resolve(selector)

@@ -1,4 +1,4 @@
-"""Putting a block together: user transactions are executed as they come, until the block is sealed (PROTOCOL 5)."""
+"""Block building: user transactions are executed as they arrive, until the block is sealed."""
 
 from __future__ import annotations
 
@@ -16,35 +16,35 @@ from shard.transactions import Transaction
 from shard.transactions.model import TRANSACTION_GAS
 
 SSZ_OFFSET_BYTES = 4
-"""What an element of variable size costs a list besides itself."""
+"""Size of the offset that SSZ stores for each variable-size element of a list."""
 TRANSACTION_TIMEOUT_MS = 125
-"""Wall-clock time that one transaction may take, or half of `build_budget_ms` where that is more."""
+"""Wall-clock timeout for one transaction during block building. Half of `build_budget_ms` applies if that is longer."""
 CPU_SHARE_DIVISOR = 2
-"""A transaction that was stopped is too slow if the processor was its own for this fraction of its time; else others had the machine."""
+"""A timed-out transaction counts as too slow only if its CPU time reached the timeout divided by this. Otherwise the machine was busy."""
 CPU_READ_INTERVAL_MS = 1
-"""The thread's processor time is read at least so often between transactions, not before each one: reading it is a system call."""
+"""Interval between readings of the thread's CPU time. It is not read before every transaction, because that is a system call."""
 LIGHT_GAS = 100_000
-"""So much gas is used up, and paid for, long before `TRANSACTION_MS_MAX`, however slow the code is."""
+"""Gas limit up to which a transaction cannot time out: even the slowest code runs out of gas, and pays, long before."""
 OVERRUNS_MAX = 2
-"""Overruns in one block after which only light transactions are taken: the work is thrown out, and nobody pays for it."""
+"""Number of timeouts in one block after which only light transactions are accepted, because nobody pays for the discarded work."""
 OPENING_BYTES = 36
-"""What Mover reads of a call of `open`: whatever else is sent along makes no difference."""
+"""Length of the call data that `Mover.open` reads. Any further bytes make no difference."""
 TOO_SLOW_MESSAGE = "execution too slow for this network"
 
 _TRANSIENT_REASONS = {
     TransactionReason.NONCE_TOO_HIGH, TransactionReason.FEE_BELOW_BASE, TransactionReason.STORAGE_MISSING, TransactionReason.REPLAY_TAKEN,
 }  # fmt: skip
-"""Reasons that pass by themselves: the transaction stays in the pool."""
+"""Rejection reasons that can resolve by themselves, so the transaction stays in the pool."""
 
 
 class OpenBlock:
-    """A block that takes user transactions until it is full, or `work` is not called any more.
+    """A block under construction, which executes queued user transactions until it is full.
 
-    A sender one of whose transactions is left out has its later ones left out too: their nonces would not fit.
+    If one of a sender's transactions is skipped, so are the later ones, whose nonces would not fit.
 
-    Once a transaction has overrun its time, those with more than `LIGHT_GAS` wait until the others have had their turn, and then go by
-    rising gas limit, until `OVERRUNS_MAX` have overrun theirs. If another one does nevertheless, only plain transfers are taken. However
-    many endless loops pay better, and whatever their gas limits are, everybody else goes first.
+    After a transaction times out, those with more than `LIGHT_GAS` wait for all others and then run by rising gas limit, until
+    `OVERRUNS_MAX` have timed out. After yet another timeout, only plain transfers are accepted. So endless loops cannot crowd out other
+    users, whatever they pay and whatever their gas limits are.
     """
 
     def __init__(
@@ -58,71 +58,71 @@ class OpenBlock:
         monotonic: Callable[[], float],
         worked: Callable[[], float],
     ) -> None:
-        """Begins with a block whose inbound receipts are delivered.
+        """Wrap a block execution whose inbound receipts are already delivered.
 
         Args:
-            execution: the block.
-            gas_end: gas at which it is full.
-            block_bytes: room for user transactions.
-            work_ms_max: processor time after which it is full; None: no limit.
-            transaction_ms_max: wall-clock time for one of them.
-            decode: decodes and checks without state.
-            monotonic: seconds.
-            worked: seconds of processor time of this thread.
+            execution: the block being executed.
+            gas_end: total gas at which the block is full.
+            block_bytes: bytes available for user transactions.
+            work_ms_max: CPU time at which the block is full, or None for no limit.
+            transaction_timeout_ms: wall-clock timeout for one transaction.
+            decode: decodes a transaction and runs the stateless checks.
+            monotonic: wall clock, in seconds.
+            worked: this thread's CPU clock, in seconds.
         """
         self.execution = execution
         self.transactions: list[bytes] = []
-        """Signed bytes of what is in the block, in order."""
+        """The signed transactions included so far, in order."""
         self.worked_ms = 0.0
-        """Processor time that its user transactions have taken, without those that overran theirs."""
+        """CPU time spent on the block's user transactions, excluding those that timed out."""
         self._rejected: list[RejectedTransaction] = []
         self._too_slow: list[bytes] = []
         self._gas_end, self._bytes_left, self._work_ms_max = gas_end, block_bytes, work_ms_max
         self._decode, self._monotonic, self._cpu_time = decode, monotonic, worked
         self._transaction_timeout_ms = transaction_timeout_ms
         self._deadline = 0.0
-        """Of the transaction that runs."""
+        """Monotonic time at which the current transaction times out."""
         self._cpu_before, self._cpu_read_at = 0.0, 0.0
-        """Processor time before the transaction that runs, and when it was read."""
+        """The last reading of the CPU clock before the current transaction, and the monotonic time of that reading."""
         self._queue: deque[tuple[bytes, bytes]] = deque()
         self._heavy: list[tuple[int, bytes, bytes]] = []
-        """(gas limit, signed bytes, sender) of what waits for the others."""
+        """Transactions deferred for their high gas limit, as (gas limit, signed bytes, sender)."""
         self._gas_max: int | None = None
-        """Gas limit above which transactions wait; None: they do not."""
+        """Gas limit above which transactions are deferred. None if none are."""
         self._overruns = 0
         self._end = 0.0
-        """When the time for the block is over; before it is due, no end is known."""
+        """Monotonic time at which building must stop. Infinite until the block is due."""
         self._skipped_senders: set[bytes] = set()
         self._calls_missing_storage: set[bytes] = set()
-        """Calls of Mover that need storage which is not here. Nobody pays for trying them, so each is tried once, whoever sends it."""
+        """Mover calls that failed because storage is not downloaded yet. Nobody pays for the attempt, so each is tried only once."""
 
     @property
     def waiting(self) -> int:
-        """Transactions that were offered and have not had their turn."""
+        """Number of queued transactions that have not been tried yet."""
         return len(self._queue) + len(self._heavy)
 
     @property
     def is_full(self) -> bool:
-        """Whether no other transaction is taken."""
+        """True if the block has used up its gas or its CPU time."""
         if self._work_ms_max is not None and self.worked_ms >= self._work_ms_max:
             return True
         return self.execution.gas_used + TRANSACTION_GAS > self._gas_end
 
     def offer(self, candidates: Sequence[tuple[bytes, bytes]]) -> None:
-        """Queues (signed bytes, sender) of transactions, in the order to try."""
+        """Queue (signed bytes, sender) pairs, in the order in which to try them."""
         self._queue.extend(candidates)
 
     def take_rejected(self) -> tuple[tuple[RejectedTransaction, ...], tuple[bytes, ...]]:
-        """What was refused since this was last asked: with the reason, and hashes of what was too slow."""
+        """Return and clear the transactions rejected since the last call, and the hashes of those that were too slow."""
         refused = tuple(self._rejected), tuple(self._too_slow)
         self._rejected.clear()
         self._too_slow.clear()
         return refused
 
     def work(self, budget_ms: float, *, leave: int = 0, is_last: bool = False) -> None:
-        """Executes what waits, until only `leave` transactions do, the block is full, or the time is over; one that has begun ends.
+        """Execute queued transactions until only `leave` remain, the block is full or `budget_ms` has passed.
 
-        Where the block `is_last` worked on, it is due: after one has overrun its time, the others are stopped at the end.
+        A running transaction may finish after the budget. The exception is the final call (`is_last`) once a transaction has timed out.
         """
         now = self._monotonic()
         began, end = self._cpu_time(), now + budget_ms / 1000
@@ -164,12 +164,12 @@ class OpenBlock:
             self._deadline = full = now + self._transaction_timeout_ms / 1000
             if self._overruns:
                 self._deadline = min(full, self._end)
-            # A transaction without gas for an instruction is never slow by itself: if its time passes, the machine was busy.
+            # A plain transfer is never slow by itself, so it is not metered: a timeout would only mean that the machine was busy.
             self.execution.apply(transaction, sender, self._check_time if gas > TRANSACTION_GAS else None)
         except InvalidTransaction as error:
             self._skipped_senders.add(sender)
             if error.reason is TransactionReason.REPLAY_TAKEN:
-                # What it did until then is thrown out.
+                # Its work so far is discarded unpaid, as after a timeout.
                 self._note_overrun(raw, had_full_timeout=False)
             if error.reason is TransactionReason.STORAGE_MISSING:
                 self._calls_missing_storage.add(call)
@@ -193,7 +193,10 @@ class OpenBlock:
             self._heavy.clear()
 
     def _check_time(self) -> None:
-        """The meter of the transaction that runs. Its time stands still while Replay works, whose gas bounds its time."""
+        """Raise `Interrupted` if the current transaction has timed out.
+
+        During a rollup replay, which gas bounds, extend the deadline instead.
+        """
         now = self._monotonic()
         if now >= self._deadline:
             if not self.execution.is_replaying:

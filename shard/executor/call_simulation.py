@@ -1,4 +1,4 @@
-"""Questions that run the EVM or many blocks' records: call, estimate_gas, fee_history. Each stops at its meter."""
+"""Expensive read requests: calls, gas estimates, access lists and fee history. Each takes a meter, which can raise `Interrupted`."""
 
 from __future__ import annotations
 
@@ -22,35 +22,28 @@ from shard.views import AccessOutcome, BlockOverride, BlockSelector, CallOutcome
 FEE_HISTORY_BLOCKS_MAX = 1024
 FEE_HISTORY_PERCENTILES_MAX = 100
 ESTIMATE_ERROR = 0.015
-"""An estimate may be above the least gas limit by this share of it, as geth's."""
+"""Fraction by which a gas estimate may exceed the lowest sufficient gas limit, as in geth."""
 CALL_STIPEND = 2300
 
 
 class CallSimulator:
-    """Simulates on the state after a canonical block, with that block's own context, as geth does."""
+    """Simulates calls on the state after a canonical block, in that block's own environment, as geth does."""
 
     def __init__(self, executor: ShardExecutor, reader: ShardReader) -> None:
         self._executor = executor
         self._reader = reader
 
     def call(self, selector: BlockSelector, request: CallRequest, meter: Meter) -> CallOutcome:
-        """Simulates a message call or creation.
-
-        Raises:
-            InvalidQuery: UNKNOWN_BLOCK.
-            InvalidTransaction: what `Engine.call` says.
-            Interrupted: raised by `meter`.
-        """
+        """Simulate a message call or contract creation. Raises `InvalidQuery` (UNKNOWN_BLOCK) and the errors of `Engine.call`."""
         header, context, request = self.prepare(selector, request)
         return self._executor.engine.call(header.state_root, context, request, meter)
 
     def estimate_gas(self, selector: BlockSelector, request: CallRequest, meter: Meter) -> Estimate:
-        """Least gas limit with which a call succeeds, up to `ESTIMATE_ERROR` more.
+        """Search for the lowest gas limit at which a call succeeds, to within `ESTIMATE_ERROR`.
 
         Raises:
             InvalidQuery: UNKNOWN_BLOCK.
-            InvalidTransaction: what `Engine.call` says of the call with all the gas it may have.
-            Interrupted: raised by `meter`.
+            InvalidTransaction: the call is invalid even with the most gas allowed.
         """
         if not request.gas:
             request = _with_gas(request, None)
@@ -78,12 +71,9 @@ class CallSimulator:
         return Estimate(_search_gas_limit(attempt, best.gas_used, allowed), None)
 
     def create_access_list(self, selector: BlockSelector, request: CallRequest, meter: Meter) -> AccessOutcome:
-        """What a call accesses when what it accesses is its access list, as geth finds it: again and again until nothing is added.
+        """Compute a call's access list as geth does, by re-running the call with the last list until it stops changing.
 
-        Raises:
-            InvalidQuery: UNKNOWN_BLOCK.
-            InvalidTransaction: what `Engine.call` says.
-            Interrupted: raised by `meter`, which alone bounds the number of runs.
+        Only `meter` bounds the number of runs. Raises `InvalidQuery` (UNKNOWN_BLOCK) and the errors of `Engine.call`.
         """
         header, context, request = self.prepare(selector, request)
         while True:
@@ -93,11 +83,10 @@ class CallSimulator:
             request = msgspec.structs.replace(request, access_list=found.access_list)
 
     def fee_history(self, count: int, newest: BlockSelector, percentiles: tuple[float, ...], meter: Meter) -> tuple[FeeHistoryBlock, ...]:
-        """Fees of up to `count` blocks that end in `newest`, oldest first.
+        """Return the fee data of up to `count` blocks that end at `newest`, oldest first.
 
         Raises:
-            InvalidQuery: UNKNOWN_BLOCK, BAD_RANGE (percentiles not rising from 0 to 100), OVER_LIMIT (`FEE_HISTORY_PERCENTILES_MAX`).
-            Interrupted: raised by `meter`.
+            InvalidQuery: UNKNOWN_BLOCK, BAD_RANGE unless the percentiles ascend within 0 to 100, or OVER_LIMIT if there are too many.
         """
         if len(percentiles) > FEE_HISTORY_PERCENTILES_MAX:
             raise InvalidQuery(QueryReason.OVER_LIMIT, f"over {FEE_HISTORY_PERCENTILES_MAX} reward percentiles")
@@ -116,13 +105,10 @@ class CallSimulator:
         return tuple(found)
 
     def prepare(self, selector: BlockSelector, request: CallRequest) -> tuple[ShardHeader, BlockContext, CallRequest]:
-        """A canonical block's header, what a call on top of it is told of its block, and the call with the gas that it gets.
+        """Return a canonical block's header, the context for a call on top of it, and the request with its gas limit filled in.
 
-        As geth has it, a call is told of that block itself, but for what the caller replaces. It gets as much gas as a block of the
-        chain has at most, whatever limit it is told of.
-
-        Raises:
-            InvalidQuery: UNKNOWN_BLOCK.
+        As in geth, the call sees that block's own environment, plus the caller's overrides. Its gas is capped at the block's real gas
+        limit, even if that is overridden. Raises `InvalidQuery` (UNKNOWN_BLOCK).
         """
         block = self._reader.resolve(selector)
         if block is None:
@@ -162,7 +148,7 @@ class CallSimulator:
 
 
 def _weighted(paid: list[tuple[int, int]], percentiles: tuple[float, ...]) -> list[int]:
-    """Priority fees at percentiles of the gas of (priority fee, gas) pairs in rising order."""
+    """Return the priority fee at each gas-weighted percentile, given (priority fee, gas) pairs in ascending order."""
     if not paid:
         return [0] * len(percentiles)
     total = sum(gas for _, gas in paid)
@@ -176,7 +162,7 @@ def _weighted(paid: list[tuple[int, int]], percentiles: tuple[float, ...]) -> li
 
 
 def _overridden(context: BlockContext, override: BlockOverride) -> BlockContext:
-    """A context with what replaces its fields."""
+    """Return `context` with a request's block overrides applied."""
     named = {
         "number": override.number, "timestamp": override.timestamp, "gas_limit": override.gas_limit, "coinbase": override.coinbase,
         "base_fee": None if override.base_fee is None else small(override.base_fee),
@@ -199,7 +185,7 @@ def _search_gas_limit(attempt: Callable[[int], CallOutcome | None], gas_used: in
         return outcome is not None and outcome.success
 
     low, high = max(gas_used, TRANSACTION_GAS) - 1, allowed
-    # Refunds hide at most a fifth of what was used, and a call passes on at most 63 of 64 parts.
+    # Refunds hide at most a fifth of the gas used, and a call forwards at most 63/64 of its gas.
     likely = (gas_used * 5 // 4 + CALL_STIPEND) * 64 // 63
     if succeeds(low + 1):
         return low + 1

@@ -1,4 +1,4 @@
-"""All accounts of a shard in the form of anvil's `anvil_dumpState`, where a developer has the network alone."""
+"""Export of a development network's shard state in the format of `anvil_dumpState`."""
 
 from __future__ import annotations
 
@@ -18,23 +18,23 @@ from shard.operations import is_protected
 from shard.views import BlockSelector
 
 DUMP_BYTES_MAX = 16 * 1024 * 1024
-"""Of accounts, code and words, before they are compressed."""
+"""Size limit of a state dump before compression."""
 ACCOUNT_BYTES = 160
 WORD_BYTES = 140
 
 
 class Dumper:
-    """Walks a state, whose keys are hashes: blocks of such networks store what was hashed beside them (`Accounts.preimages`)."""
+    """Exports a shard's state. Trie keys are hashes, so it relies on the preimages that development networks store."""
 
     def __init__(self, executor: ShardExecutor, reader: ShardReader) -> None:
         self._executor, self._reader = executor, reader
         self._read = StateReader(executor.store.database).get
 
     def dump(self, selector: BlockSelector, meter: Meter) -> bytes:
-        """Compressed JSON of the accounts after a block, without those of the protocol.
+        """Return all accounts at a block, except the protocol's own, as gzipped JSON.
 
         Raises:
-            InvalidQuery: UNKNOWN_BLOCK, OVER_LIMIT, NO_PREIMAGE (an account was written by an older release).
+            InvalidQuery: UNKNOWN_BLOCK, OVER_LIMIT, or NO_PREIMAGE if an older release wrote an account.
             Interrupted: raised by `meter`.
         """
         header = self._reader.header(selector)

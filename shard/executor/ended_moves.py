@@ -1,4 +1,4 @@
-"""Moves of contracts that end in a final block."""
+"""Detection of the contract moves that end in a canonical block."""
 
 from __future__ import annotations
 
@@ -21,7 +21,10 @@ _ENDS = LogMatcher(LogFilter(addresses=(MOVER,), topics=((OPENED, CANCELLED),)))
 
 
 def with_moves(finalized: FinalizedBlock, store: BlockStore, engine: Engine, shard: int) -> FinalizedBlock:
-    """Adds the moves that end in a block. Each is counted on one shard: where it opens, or where it was requested if it does not leave."""
+    """Return `finalized` with the contract moves that end in that block.
+
+    Each move is counted on one shard only: where the contract reopens, or on the source shard if the move is cancelled.
+    """
     block = store.block(finalized.hash)
     assert block is not None, "it has just become canonical"
     header = ShardHeader.decode(block.result.header)

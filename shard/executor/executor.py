@@ -1,4 +1,4 @@
-"""One shard's executor: builds, checks and executes blocks, and keeps its chain. Synchronous; block work in one thread."""
+"""One shard's executor, which builds, validates, executes and stores blocks. All of it is synchronous."""
 
 from __future__ import annotations
 
@@ -36,19 +36,19 @@ from shard.transactions import Transaction, check_stateless, decode_transaction
 from shard.views import big, small
 
 BLOCKS_PAGE_MAX = 128
-"""Blocks of one answer to `ShardExecutor.blocks`."""
+"""Limit on the number of blocks that one call of `ShardExecutor.blocks` returns."""
 BLOCKS_PAGE_BYTES_MAX = 16 * 1024 * 1024
 MANY_CANDIDATES = 512
-"""Of so many candidates or more, half may be left for `ShardExecutor.work_ahead`."""
+"""Batch size from which `ShardExecutor.fill` leaves half of the candidates for `ShardExecutor.work_ahead`."""
 AHEAD_MS = 5
-"""How long that goes on before it looks for other work."""
+"""Time slice of one `ShardExecutor.work_ahead` call, after which other work gets a turn."""
 AHEAD_MS_MAX = 250
-"""How long after the last `ShardExecutor.fill` it does: the node may have given the block up."""
+"""Time after the last `ShardExecutor.fill` at which working ahead stops, because the node may have abandoned the block."""
 
 
 @dataclass(slots=True)
 class Draft:
-    """A block that is being put together here."""
+    """The block that this executor is building, with everything needed to seal it."""
 
     parent: BlockResult
     parent_header: ShardHeader
@@ -59,25 +59,25 @@ class Draft:
     timestamp: int
     inbound: tuple[CrossShardReceipt, ...]
     required: int
-    """Of those, the first that the block has to take in."""
+    """Number of receipts at the start of `inbound` that the block is obliged to deliver."""
     block: OpenBlock
     spent_seconds: float
-    """Wall-clock time of the work on it so far."""
+    """Wall-clock time spent on building this block so far."""
 
 
 class ShardExecutor:
-    """Executes one shard. Block work (build, execute, finalize, ...) comes from one thread; reads may come from others.
+    """Builds, executes and stores one shard's blocks. One thread does all block work, and other threads may read.
 
     Args:
-        database: the shard's own.
-        genesis: of the network.
-        shard: its number.
-        engine: reads state through `shard.executor.schema.StateReader` of the same database.
-        monotonic: seconds, for budgets and measurement.
-        worked: seconds of processor time of the thread that executes; None: as `monotonic`, as if the machine were all its own.
+        database: this shard's database.
+        genesis: the network's genesis.
+        shard: the shard's number.
+        engine: must read state through a `shard.executor.schema.StateReader` on the same database.
+        monotonic: wall clock in seconds, for budgets and measurements.
+        worked: CPU clock of the executing thread, in seconds. Defaults to `monotonic`.
 
     Raises:
-        StartupRefused: the database is of another network or shard.
+        StartupRefused: the database belongs to another network or shard.
     """
 
     def __init__(
@@ -94,7 +94,7 @@ class ShardExecutor:
         self.engine = engine
         self.store, self.senders = BlockStore(database), SenderCache()
         self.is_whole = partial(is_whole, database)
-        """Whether a contract from another shard can run here, by its storage root and code hash."""
+        """Function that reports whether an arriving contract is fully downloaded, given its storage root and code hash."""
         self._openings = OpeningThrottle(self.is_whole)
         self._monotonic, self._cpu_time = monotonic, worked or monotonic
         parameters = self.parameters
@@ -104,13 +104,13 @@ class ShardExecutor:
         )  # fmt: skip
         self._genesis = self.store.genesis(genesis, shard) or self._create(genesis)
         self.latest: StoredBlock = self.store.latest()
-        """The newest canonical block; replaced as a whole, so that readers see one or the next."""
+        """The newest canonical block. It is replaced atomically, so reader threads need no lock."""
         self.finalized_number = self.store.finalized_height()
         """Height of the newest crosslinked block."""
         self.load = LoadCounter(self.store, shard, parameters)
         self._draft: Draft | None = None
         self._ahead_until = 0.0
-        """When `work_ahead` ends, in seconds of `monotonic`."""
+        """Monotonic time in seconds at which `work_ahead` stops."""
 
     def _create(self, genesis: Genesis) -> StoredGenesis:
         state = self.engine.genesis(genesis.accounts)
@@ -126,20 +126,19 @@ class ShardExecutor:
         return stored
 
     def head(self) -> HeadInfo:
-        """Where the store is, for the node's start."""
+        """Return the stored chain's head, crosslinked height and genesis, which the node needs at startup."""
         genesis = self.store.block(self._genesis.hash)
         assert genesis is not None, "block 0 is never pruned"
         return HeadInfo(self.latest.result, self.finalized_number, genesis.result.header, self._genesis.supply)
 
     def supply_after(self, summary: Summary) -> int | None:
-        """See `shard.executor.rules.supply_after`."""
+        """Return the shard's recorded supply in wei after the block with this Summary, or None under version 1 of the rules."""
         return supply_after(small(self._genesis.supply), summary, self.parameters)
 
     def begin_at(self, blocks: Sequence[StoredBlock]) -> None:
-        """Goes on from a block whose state came from peers. Before it stand its ancestors, of which only the headers are known.
+        """Start an empty chain at `blocks[0]`, whose state was synced from peers.
 
-        Args:
-            blocks: the block, then its ancestors, the newest first.
+        The other entries are its ancestors' headers, newest first.
         """
         assert self.latest.result.number == 0, "only a shard without blocks begins anew"
         self.store.put_base(blocks)
@@ -147,7 +146,7 @@ class ShardExecutor:
         self.set_finalized(blocks[0].result.number)
 
     def ancestry(self, block_hash: bytes, count: int) -> tuple[tuple[bytes, ...], bytes]:
-        """Headers of a canonical block and of those before it, the newest first, and the Summary after its parent."""
+        """Return up to `count` headers, from a canonical block backwards, and the encoded Summary of that block's parent."""
         headers: list[bytes] = []
         summary = b""
         block = self.store.block(block_hash)
@@ -159,24 +158,24 @@ class ShardExecutor:
         return tuple(headers), summary
 
     def result(self, block_hash: bytes) -> BlockResult | None:
-        """Result of a block that was executed here, canonical or not."""
+        """Return the result of an executed block, canonical or not, or None if it is unknown."""
         block = self.store.block(block_hash)
         return None if block is None else block.result
 
     def fill(self, parent_hash: bytes, context: BuildContext, candidates: Sequence[tuple[bytes, bytes]], budget_ms: float) -> FillProgress:
-        """Executes transactions in the block that is being put together, which is begun where it is another one.
+        """Execute candidate transactions in the open block. If the parent or context has changed, start a new block first.
 
-        Only one block is open at a time, and only here: it leaves no trace unless `build` seals it.
+        Only one block is open at a time, and nothing is stored until `build` seals it.
 
         Args:
-            parent_hash: executed here.
-            context: what the block takes from outside; with the parent it says which block is meant.
-            candidates: (signed bytes, sender) of user transactions in the order to try, after those that wait already.
-            budget_ms: wall-clock time; what is left waits for the next call, or for `work_ahead`. Of many candidates some are always left,
-                so that there is work while the answer travels.
+            parent_hash: hash of a block executed here.
+            context: the block's inputs from outside the shard.
+            candidates: (signed bytes, sender) pairs, to try in order after those already queued.
+            budget_ms: wall-clock budget. The rest stays queued for the next call or `work_ahead`. Part of a large batch always does, so
+                that there is work while the response travels.
 
         Raises:
-            InvalidBlock: WRONG_PARENT: the parent was never executed here.
+            InvalidBlock: WRONG_PARENT, if the parent was never executed here.
         """
         draft = self._draft_of(parent_hash, context)
         self._work_on(draft, candidates, budget_ms, leave=len(candidates) // 2 if len(candidates) >= MANY_CANDIDATES else 0)
@@ -185,7 +184,7 @@ class ShardExecutor:
         return FillProgress(block.waiting, block.is_full, block.worked_ms, *block.take_rejected())
 
     def build(self, parent_hash: bytes, context: BuildContext, candidates: Sequence[tuple[bytes, bytes]], budget_ms: float) -> BuiltBlock:
-        """As `fill`; then seals the block, and keeps it as an executed one."""
+        """Execute the last candidates as `fill` does, then seal the block, store it and return it."""
         draft = self._draft_of(parent_hash, context)
         self._work_on(draft, candidates, budget_ms, is_last=True)
         self._draft = None
@@ -199,7 +198,7 @@ class ShardExecutor:
         return BuiltBlock(body, result, *block.take_rejected(), received_more=len(draft.inbound) - draft.required)
 
     def work_ahead(self) -> bool:
-        """Goes on with the open block for a moment, when nothing else is to be done. Returns whether there is more to do."""
+        """Use a moment of idle time to execute the open block's queued transactions. Return False if there was nothing to do."""
         draft = self._draft
         if draft is None or not draft.block.waiting or draft.block.is_full or self._monotonic() >= self._ahead_until:
             return False
@@ -215,7 +214,7 @@ class ShardExecutor:
         draft.spent_seconds += self._monotonic() - started
 
     def _draft_of(self, parent_hash: bytes, context: BuildContext) -> Draft:
-        """The open block, if it is the one that is meant, or a new one."""
+        """Return the open block if it has this parent and context. Otherwise start a new one and deliver its inbound receipts."""
         draft = self._draft
         if draft is not None and draft.parent.hash == parent_hash and draft.context == context:
             return draft
@@ -246,7 +245,7 @@ class ShardExecutor:
     def _deliver_more(
         self, execution: BlockExecution, receipts: Iterator[CrossShardReceipt], work_ms_max: int | None
     ) -> Iterator[CrossShardReceipt]:
-        """Delivers receipts that could wait, for half of the time that users' transactions have; a call that overruns it is undone."""
+        """Deliver and yield optional inbound receipts, for up to half of the build budget. A delivery that times out is reverted."""
         budget_ms = self.parameters.build_budget_ms if work_ms_max is None else work_ms_max
         deadline = self._monotonic() + budget_ms / 2 / 1000
 
@@ -270,20 +269,20 @@ class ShardExecutor:
         available: Mapping[int, tuple[CrossShardReceipt, ...]] | None = None,
         meter: Meter | None = None,
     ) -> BlockResult:
-        """Checks, executes and keeps a block; one that is known already gives its result again.
+        """Validate, execute and store a block, and return its result. A known block returns its stored result.
 
         Args:
-            block: SSZ of ShardBlock.
-            reference: of the beacon block that its header names.
-            coinbase: registered address of its proposer.
-            available: proven inbound receipts by source, from the parent's cursor on. None: whoever asks has checked the
-                inbound receipts, or knows the block to be final, so that they need no check (PROTOCOL 2, rule 1).
-            meter: asked all through the work, which it can take back; None: it is done to its end.
+            block: the SSZ-encoded ShardBlock.
+            reference: data of the beacon block that the header refers to.
+            coinbase: the proposer's registered address.
+            available: proven inbound receipts by source, from the parent's cursor on. None skips the inbound check, for a block that the
+                caller has checked or knows to be final (docs/reference/protocol/consensus.md#simplex).
+            meter: can interrupt the execution. None runs it to the end.
 
         Raises:
-            InvalidBlock: see `BlockReason`. BAD_BODY: the body is not the header's, of which nothing is said; BAD_INBOUND
-                also when its receipts are not all proven by `available` and itself.
-            Interrupted: raised by `meter`; all is as before.
+            InvalidBlock: BAD_BODY means that the body does not match the header, and says nothing about the header. BAD_INBOUND includes
+                receipts that neither `available` nor the block proves. See `BlockReason` for the others.
+            Interrupted: raised by `meter`. Nothing is stored.
         """
         started = self._monotonic()
         try:
@@ -312,10 +311,10 @@ class ShardExecutor:
         return self._store_block(done, started)
 
     def finalize(self, block_hash: bytes) -> tuple[FinalizedBlock, ...]:
-        """Makes an executed block and its ancestors canonical, synced; returns those that were not, lowest first.
+        """Durably make an executed block and its ancestors canonical. Return the newly canonical blocks, lowest first.
 
         Raises:
-            AssertionError: it was never executed here, or is no descendant of the newest canonical block nor part of its chain.
+            AssertionError: the block was never executed here, or conflicts with the canonical chain.
         """
         path: list[StoredBlock] = []
         block = self.store.block(block_hash)
@@ -340,12 +339,12 @@ class ShardExecutor:
         return tuple(blocks)
 
     def truncate(self, block_hash: bytes) -> tuple[FinalizedBlock, ...]:
-        """Ends the canonical chain in `block_hash`, synced (a forced close, PROTOCOL 3); returns the blocks undone, highest first.
+        """Durably roll the canonical chain back to `block_hash`, after a forced close of an epoch. Return the undone blocks, highest first.
 
-        They stay stored as blocks that lost, for their transactions to be read by hash.
+        They stay stored as non-canonical blocks, so that their transactions can still be read.
 
         Raises:
-            AssertionError: it is not canonical, or below a crosslinked block.
+            AssertionError: the block is not canonical, or lies below a crosslinked block.
         """
         newest = self.store.block(block_hash)
         assert newest is not None, "only a canonical block can become the newest"
@@ -365,21 +364,19 @@ class ShardExecutor:
         return tuple(finalized_of(gone) for gone in undone)
 
     def set_finalized(self, height: int) -> None:
-        """Moves the `finalized` tag to a crosslinked height; a height not yet canonical here is remembered, lower ones are ignored."""
+        """Advance the `finalized` tag to a crosslinked height, even one that is not canonical here yet. Lower heights are ignored."""
         if height > self.finalized_number:
             self.store.set_finalized_height(height)
             self.finalized_number = height
 
     def body(self, block_hash: bytes) -> bytes | None:
-        """SSZ of a block that was executed here."""
+        """Return the SSZ encoding of an executed block, or None if it is unknown."""
         return self.store.body(block_hash)
 
     def blocks(self, first_height: int, count: int) -> tuple[bytes, ...]:
-        """SSZ of canonical blocks from a height on, as far as they are here.
+        """Return up to `count` consecutive SSZ-encoded canonical blocks from `first_height`, stopping at the first one that is missing.
 
-        Args:
-            first_height: of the first block; block 0 has no body anyone asks for.
-            count: blocks wanted, at most `BLOCKS_PAGE_MAX` and `BLOCKS_PAGE_BYTES_MAX` are given, but always the first.
+        `BLOCKS_PAGE_MAX` and `BLOCKS_PAGE_BYTES_MAX` limit the page, but the first block is returned whatever its size.
         """
         found: list[bytes] = []
         size = 0
@@ -393,17 +390,14 @@ class ShardExecutor:
         return tuple(found)
 
     def user_transactions(self, block_hash: bytes) -> tuple[tuple[bytes, bytes], ...]:
-        """(signed bytes, sender) of an executed block's user transactions, in order."""
+        """Return the (signed bytes, sender) pairs of an executed block's user transactions, in order."""
         block = self.store.block(block_hash)
         return () if block is None else tuple((t.raw, t.sender) for t in self.store.transactions(block_hash))[block.received :]
 
     def outgoing(self, destination: int, first_nonce: int, count: int) -> Bundle | None:
-        """A page of canonical receipts to a destination, as far as they are here; None when the first is not.
+        """Return a bundle of the canonical receipts sent to chain `destination`, from `first_nonce`, or None if that one is not stored.
 
-        Args:
-            destination: chain number.
-            first_nonce: of the page's first receipt.
-            count: receipts wanted, at most `BUNDLE_RECEIPTS_MAX` are given.
+        The bundle holds at most `count` receipts, and at most `BUNDLE_RECEIPTS_MAX`.
         """
         found = self.store.channel(destination, first_nonce, first_nonce + min(count, BUNDLE_RECEIPTS_MAX))
         if not found:
@@ -411,11 +405,11 @@ class ShardExecutor:
         return Bundle(self.shard, destination, first_nonce, found[0].accumulator_before, tuple(sent.decoded() for sent in found))
 
     def prune_outgoing(self, destination: int, below_nonce: int) -> None:
-        """Forgets the bodies a destination has taken in; where each receipt was sent stays known."""
+        """Drop the receipts below `below_nonce`, which `destination` has delivered, from its queue. They can still be looked up by id."""
         self.store.prune_channel(destination, below_nonce)
 
     def close(self) -> None:
-        """Ends use; the database is closed with it."""
+        """Stop the sender recovery threads and close the database."""
         self.senders.close()
         self.store.database.close()
 
@@ -434,17 +428,9 @@ class ShardExecutor:
     ) -> BlockExecution:  # fmt: skip
         ancestors = ancestor_hashes(self.store, parent, parent_hash)
         context = BlockContext(
-            parent.number + 1,
-            timestamp,
-            terms.coinbase,
-            terms.gas_limit,
-            terms.base_fee,
-            parent_hash,
-            terms.reference,
-            ancestors,
-            self.supply_after(before),
-            may_open,
-        )
+            parent.number + 1, timestamp, terms.coinbase, terms.gas_limit, terms.base_fee, parent_hash, terms.reference, ancestors,
+            self.supply_after(before), may_open,
+        )  # fmt: skip
         return self.engine.begin(parent.state_root, context)
 
     def _decode(self, raw: bytes) -> Transaction:

@@ -1,4 +1,4 @@
-"""What an account has to do with a chain: searches by the index, and by halving, as every block's state is there to look at."""
+"""Searches of an account's history, through the index or by bisecting over past states."""
 
 from __future__ import annotations
 
@@ -17,25 +17,20 @@ from shard.views import ReceiptView, SearchPage
 
 
 class AccountHistory:
-    """Answers of one shard, of its canonical chain."""
+    """Finds an account's transactions and its creator in one shard's canonical chain."""
 
     def __init__(self, executor: ShardExecutor, reader: ShardReader, tracing: BlockTracer) -> None:
         self._executor, self._reader = executor, reader
         self._tracing = tracing
 
     def search(self, address: bytes, height: int, count: int, meter: Meter, *, before: bool) -> SearchPage:
-        """Transactions that an account is party to.
+        """Return a page of the transactions that involve `address`, in the blocks before or after `height`.
 
-        Args:
-            address: of the account.
-            height: the search begins with the block before it, or after it.
-            count: transactions wanted; those of a block are never parted, so there may be more.
-            meter: asked at every block.
-            before: whether to look at earlier blocks, the nearest and in it the last first; or else at later ones in chain order.
+        With `before`, the newest transaction comes first, and otherwise the oldest. Blocks are never split, so a page may exceed `count`.
 
         Raises:
-            InvalidQuery: HISTORY_BEGINS: there may be more in blocks that are not here.
-            Interrupted: raised by `meter`.
+            InvalidQuery: HISTORY_BEGINS, if there may be more in blocks that this node does not have.
+            Interrupted: raised by `meter`, which is called for every block.
         """
         latest = self._executor.latest.result.number
         first, last = (0, min(height - 1, latest)) if before else (height + 1, latest)
@@ -57,11 +52,7 @@ class AccountHistory:
         return [receipt_view(block, i, transaction) for i, transaction in read if transaction and _is_party(transaction, address)]
 
     def sent_by(self, address: bytes, nonce: int, meter: Meter) -> bytes | None:
-        """Hash of the transaction an account sent with a nonce; None when there is none.
-
-        Raises:
-            Interrupted: raised by `meter`.
-        """
+        """Return the hash of the transaction that `address` sent with `nonce`, or None if there is none."""
         block = self._first(address, lambda account: account.nonce > nonce, meter)
         if block is None:
             return None
@@ -70,23 +61,23 @@ class AccountHistory:
             is_sent = transaction.sender == address and transaction.raw[0] not in RECEIPT_TYPES
             if is_sent and read_transaction(transaction.raw).nonce == nonce:
                 return transaction.hash
-        # an EIP-7702 authorization took it
+        # An EIP-7702 authorization used this nonce.
         return None
 
     def creator(self, address: bytes, meter: Meter) -> tuple[bytes, bytes] | None:
-        """(transaction, account) that made a contract; None for one of genesis, or where there is no contract.
+        """Return the (transaction hash, creator address) of a contract, or None for a genesis contract or an address without one.
 
         Raises:
-            InvalidQuery: OVER_LIMIT: the block it was made in is too much to trace.
+            InvalidQuery: OVER_LIMIT, if the creating block is too large to trace.
             Interrupted: raised by `meter`.
         """
         block = self._first(address, lambda account: account.has_contract_code, meter)
         return None if block is None else self._tracing.creation(block, address, meter)
 
     def _first(self, address: bytes, holds: Callable[[AccountState], bool], meter: Meter) -> StoredBlock | None:
-        """The first block, after genesis, with whose state it holds of an account; None when it does not hold now, or did in genesis.
+        """Bisect for the first block after which the account satisfies `holds`. Return None if it does not now, or did at genesis.
 
-        What ceases to hold and holds again later is found at one of the times it began to.
+        If the condition became true more than once, any of those blocks may be returned.
         """
         low, high = max(0, self._executor.store.begins - 1), self._executor.latest.result.number
         if not self._holds(high, address, holds):

@@ -1,6 +1,6 @@
-"""Which transactions of which canonical blocks an address or a topic is in, so that questions over many blocks read only those.
+"""Index from addresses and log topics to canonical transactions, so that queries over many blocks read only the relevant ones.
 
-A value is kept as a digest cut to `DIGEST_BYTES`: two that collide cost a reader a look too many, as it compares what it finds.
+Keys hold a short digest of the value. A collision costs only an extra read, because readers check what they find.
 """
 
 from __future__ import annotations
@@ -15,18 +15,18 @@ from shard.executor.schema import StoredTransaction
 
 DIGEST_BYTES = 12
 PARTY = 0x70
-"""Accounts that sent a transaction, were called or made by it, or logged in it."""
+"""Index kind for the addresses that a transaction involves: its sender, recipient, created contract and log emitters."""
 EMITTER = 0x65
-"""Accounts that logged; topics are kept under their position."""
+"""Index kind for the addresses that emitted a log. Topics use their position, 0 to 3, as their kind."""
 _HEIGHT_BYTES, _PLACE_BYTES = 8, 4
 _TABLES = [b"X" + bytes((kind,)) for kind in range(256)]
 _digest = hashlib.blake2b
 _KEYS_PER_METER_CALL = 256
-"""Keys read between two looks at the meter."""
+"""Number of index keys read between two calls of the meter."""
 
 
 def entry_key(kind: int, value: bytes, height: int = 0) -> bytes:
-    """Key of what is known of a value at a height: places of transactions in that block."""
+    """Return the database key of the index entry for an address or topic at a block height."""
     return _prefix(kind, value) + height.to_bytes(_HEIGHT_BYTES, "big")
 
 
@@ -35,10 +35,10 @@ def _prefix(kind: int, value: bytes) -> bytes:
 
 
 def entries_of(height: int, transactions: Iterable[StoredTransaction]) -> list[Item]:
-    """What the index keeps of a block."""
+    """Return the index entries of a block's transactions, as database writes."""
     found: dict[tuple[int, bytes], list[int]] = {}
     for place, transaction in enumerate(transactions):
-        # a dict keeps the order in which values come up, which a set would not
+        # A dict, unlike a set, keeps the order deterministic.
         values = {(PARTY, party): None for party in (transaction.sender, transaction.to, transaction.contract_address) if party}
         for log in transaction.logs:
             values[PARTY, log.address] = values[EMITTER, log.address] = None
@@ -61,7 +61,7 @@ def _unpack(value: bytes) -> tuple[int, ...]:
 def occurrences(
     database: Database, kind: int, value: bytes, first: int, last: int, *, reverse: bool = False
 ) -> Iterator[tuple[int, tuple[int, ...]]]:
-    """(height, places) where a value is in the canonical blocks first .. last, by rising height or, in reverse, by falling."""
+    """Yield (height, transaction indices) for each canonical block from `first` to `last` in which an address or topic occurs."""
     for key, packed in database.iterate(entry_key(kind, value, first), entry_key(kind, value, last + 1), reverse):
         yield int.from_bytes(key[-_HEIGHT_BYTES:], "big"), _unpack(packed)
 
@@ -69,17 +69,10 @@ def occurrences(
 def places(
     database: Database, constraints: Sequence[tuple[int, frozenset[bytes]]], first: int, last: int, meter: Meter
 ) -> list[tuple[int, tuple[int, ...]]]:
-    """(height, places) of the transactions that may have a log with one of the values of each constraint, by rising height.
+    """Return (height, transaction indices) of the transactions that may match all constraints, from height `first` to `last`.
 
-    What the rarest constraint gives decides, and how rare each is shows as all are read side by side until one ends; so a topic
-    that every block has costs no more than the address asked for with it.
-
-    Args:
-        database: of the index.
-        wanted: at least one constraint: a kind, and the values of which any will do.
-        first: height.
-        last: height.
-        meter: called before each value is looked up and after every so many keys read.
+    Each constraint is an index kind and a set of alternative values, and there must be at least one. All are read in turns until one is
+    exhausted, and that rarest one drives the search. So a topic that occurs in every block costs no more than the address beside it.
     """
     readers = [_Reader(database, kind, values, first, last, meter) for kind, values in constraints]
     rarest = next(reader for reader in itertools.cycle(readers) if reader.read_part())
@@ -89,7 +82,7 @@ def places(
         if read % _KEYS_PER_METER_CALL == 0:
             meter()
         for kind, value in others:
-            # a transaction that has all values has each of them, though perhaps in different logs
+            # The values may be in different logs of the transaction, so callers still match each log.
             at = at.intersection(_unpack(database.get(entry_key(kind, value, height)) or b"")) if at else at
         if at:
             found.append((height, tuple(sorted(at))))
@@ -97,7 +90,7 @@ def places(
 
 
 class _Reader:
-    """Reads one constraint's entries part by part."""
+    """Reads the index entries of one filter constraint in chunks."""
 
     def __init__(self, database: Database, kind: int, values: Iterable[bytes], first: int, last: int, meter: Meter) -> None:
         self.kind = kind
@@ -111,7 +104,7 @@ class _Reader:
             yield from occurrences(database, self.kind, value, first, last)
 
     def read_part(self) -> bool:
-        """Whether all is read now."""
+        """Read the next chunk of entries. Return True once all have been read."""
         self._meter()
         read = 0
         for height, at in itertools.islice(self._entries, _KEYS_PER_METER_CALL):

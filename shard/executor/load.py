@@ -1,4 +1,4 @@
-"""The load of a shard: counted as blocks become final, and recorded with them."""
+"""Measurement of a shard's load, from the record stored with each canonical block."""
 
 from __future__ import annotations
 
@@ -13,13 +13,13 @@ from shard.placement.record import RecordedPage
 from shard.results import FinalizedBlock
 
 RECOUNTED_BLOCKS = 256
-"""Newest blocks that are counted again when the store is opened or blocks were undone."""
+"""Number of recent blocks whose load is counted again after startup or a rollback."""
 PAGE_BLOCKS_MAX, PAGE_BYTES_MAX = 256, 512 * 1024
-"""Of one page of records. The last block of a page may exceed the bytes."""
+"""Limits on the blocks and bytes in one page of load records. The page's last block may exceed the byte limit."""
 
 
 class LoadCounter:
-    """Counts the final blocks of a store, beginning with the newest ones that are there."""
+    """Accumulates load statistics as blocks become canonical, starting from the most recent stored blocks."""
 
     def __init__(self, store: BlockStore, shard: int, parameters: Parameters) -> None:
         self._store = store
@@ -32,10 +32,10 @@ class LoadCounter:
                 self._measure.see(height, load)
 
     def finalized(self, block: StoredBlock) -> FinalizedBlock:
-        """Counts a block that became canonical. Returns what is told of it."""
+        """Count a newly canonical block, and return its `FinalizedBlock` with the load figures filled in."""
         event, load = finalized_of(block), self._store.load(block.result.hash)
         if load is None:
-            # executed by an earlier release
+            # An earlier release executed this block.
             return event
         dropped = self._measure.dropped
         self._measure.see(event.number, load)
@@ -45,7 +45,7 @@ class LoadCounter:
         )  # fmt: skip
 
     def recorded(self, first: int, count: int) -> RecordedPage:
-        """Records of final blocks from a height on, as many as fit one page. Blocks whose records are gone are left out."""
+        """Return one page of the load records of canonical blocks, from height `first`. Blocks without a record are skipped."""
         latest = self._store.latest().result.number
         blocks, size = list[tuple[int, bytes]](), 0
         height = max(first, latest - LOAD_RETENTION_HEIGHTS + 1, 1)
@@ -60,5 +60,5 @@ class LoadCounter:
         return RecordedPage(tuple(blocks), height if height <= latest else None)
 
     def read(self) -> ShardLoad:
-        """What has been counted. Any thread may ask."""
+        """Return the load statistics so far. Safe to call from any thread."""
         return self._measure.load()

@@ -1,4 +1,4 @@
-"""What a shard tells its readers of its canonical chain, as `shard.views` (PROTOCOL 3, Tags)."""
+"""Read access to a shard's canonical chain, returning the structures of `shard.views` (docs/reference/json-rpc.md#block-tags)."""
 
 from __future__ import annotations
 
@@ -7,11 +7,11 @@ from collections.abc import Iterable, Iterator, Sequence
 from primitives.errors import InvalidQuery, QueryReason
 from primitives.hashing import keccak256
 from primitives.headers import ShardHeader
+from shard.engine.encoding import EMPTY_BLOOM
 from shard.engine.interface import Meter
 from shard.executor.executor import ShardExecutor
 from shard.executor.index import places
 from shard.executor.logs import LogMatcher
-from shard.executor.rules import EMPTY_BLOOM
 from shard.executor.schema import BlockLocation, StoredBlock, StoredOutgoing, StoredTransaction
 from shard.views import (
     AccountProof,
@@ -29,19 +29,19 @@ from shard.views import (
 
 NO_CODE_HASH = keccak256(b"")
 LOG_BLOCKS_MAX = 10_000
-"""Blocks of one range of a log query for any log at all."""
+"""Limit on the block range of a log query without address or topic filters."""
 INDEXED_BLOCKS_MAX = 100_000
-"""The same where addresses or topics are asked for."""
+"""Limit on the block range of a log query that filters by address or topic."""
 UNINDEXED_BLOCKS_MAX = 16
-"""Of so few blocks the blooms are quicker than the index."""
+"""Largest block range for which scanning bloom filters is faster than using the index."""
 LOG_RESULTS_MAX = 10_000
-"""Logs that a query of several blocks gives. One block alone is answered whole, as nobody could ask for less: its gas bounds it."""
+"""Limit on the logs returned by a query over several blocks. A single block is exempt: it cannot be narrowed, and gas bounds it."""
 LOG_BYTES_MAX = 8 * 1024 * 1024
-"""Their data and topics; those of a block of 60 million gas are less, at 8 gas a byte."""
+"""Limit on the bytes of log data and topics returned by a query over several blocks. One block of 60 million gas holds less."""
 
 
 class ShardReader:
-    """Reads of one shard, from any thread; a block that is not canonical is unknown."""
+    """Reads one shard's blocks, receipts, logs and state from any thread. Non-canonical blocks count as unknown."""
 
     def __init__(self, executor: ShardExecutor) -> None:
         self._executor = executor
@@ -49,7 +49,7 @@ class ShardReader:
         self._engine = executor.engine
 
     def resolve(self, selector: BlockSelector) -> StoredBlock | None:
-        """The canonical block a selector names; None when there is none."""
+        """Return the canonical block for a height, hash or tag, or None if there is none."""
         latest = self._executor.latest
         if isinstance(selector, bytes):
             block = self._store.block(selector)
@@ -71,34 +71,30 @@ class ShardReader:
         if not 0 <= selector <= latest.result.number:
             return None
         if selector:
-            self.check_history(selector + 1)  # the state of the block before the first is here, too
+            self.check_history(selector + 1)  # the state just before the first full block is stored too
         block_hash = self._store.canonical(selector)
         return None if block_hash is None else self._store.block(block_hash)
 
     def _whole(self, selector: BlockSelector) -> StoredBlock | None:
-        """As `resolve`, of a block whose transactions are asked for."""
+        """Resolve a block whose transactions are needed. Raise `InvalidQuery` if this node has only its header."""
         block = self.resolve(selector)
         if block is not None and block.result.number:
             self.check_history(block.result.number)
         return block
 
     def check_history(self, first: int) -> None:
-        """Refuses a question about the blocks from a height on, some of which are not here, because the shard joined from a snapshot.
-
-        Raises:
-            InvalidQuery: HISTORY_BEGINS.
-        """
+        """Raise `InvalidQuery` (HISTORY_BEGINS) if this node lacks blocks from height `first` on, because it synced from a snapshot."""
         begins = self._store.begins
         if first < begins:
             raise InvalidQuery(QueryReason.HISTORY_BEGINS, f"the history of shard {self._executor.shard} begins at block {begins} here")
 
     def header(self, selector: BlockSelector) -> ShardHeader | None:
-        """Header of a canonical block."""
+        """Return the header of a canonical block, or None if it is unknown."""
         block = self.resolve(selector)
         return None if block is None else ShardHeader.decode(block.result.header)
 
     def block(self, selector: BlockSelector) -> BlockView | None:
-        """A block with its transactions."""
+        """Return a canonical block with its transactions, or None if it is unknown."""
         block = self._whole(selector)
         if block is None:
             return None
@@ -106,35 +102,34 @@ class ShardReader:
         return BlockView(block.result.hash, block.result.header, block.size, transactions)
 
     def transaction(self, transaction_hash: bytes) -> TransactionView | None:
-        """A transaction by its hash; a delivered cross-shard receipt by its id, which is its transaction's hash."""
+        """Return a canonical transaction by hash, or None. A delivered cross-shard receipt's id serves as its hash."""
         found = self._locate(transaction_hash)
         return None if found is None else _transaction_view(*found)
 
     def transaction_at(self, selector: BlockSelector, index: int) -> TransactionView | None:
-        """A transaction by its place in a block."""
+        """Return the transaction at `index` in a canonical block, or None."""
         block = self._whole(selector)
         transaction = None if block is None else self._store.transaction(block.result.hash, index)
         return None if block is None or transaction is None else _transaction_view(block, index, transaction)
 
     def receipt(self, transaction_hash: bytes) -> ReceiptView | None:
-        """What a transaction, or a delivered cross-shard receipt by its id, left."""
+        """Return the transaction receipt for a transaction hash or a delivered cross-shard receipt's id, or None."""
         found = self._locate(transaction_hash)
         return None if found is None else receipt_view(*found)
 
     def block_receipts(self, selector: BlockSelector) -> tuple[ReceiptView, ...] | None:
-        """What every transaction of a block left, in order."""
+        """Return the transaction receipts of a canonical block in order, or None if the block is unknown."""
         block = self._whole(selector)
         if block is None:
             return None
         return tuple(receipt_view(block, i, t) for i, t in enumerate(self._store.transactions(block.result.hash)))
 
     def logs(self, query: LogFilter, meter: Meter) -> tuple[LogView, ...]:
-        """Logs that match, in chain order.
+        """Return the logs that match a filter, in chain order.
 
         Raises:
-            InvalidQuery: UNKNOWN_BLOCK, BAD_RANGE, BEYOND_HEAD, or OVER_LIMIT (`LOG_BLOCKS_MAX`, `INDEXED_BLOCKS_MAX`,
-                `LOG_RESULTS_MAX`, `LOG_BYTES_MAX`).
-            Interrupted: raised by `meter`, which is called as the range is looked through and at every transaction that is read.
+            InvalidQuery: UNKNOWN_BLOCK, BAD_RANGE, BEYOND_HEAD, or OVER_LIMIT if the range or the result is too large.
+            Interrupted: raised by `meter`, which is called during the scan and for every transaction read.
         """
         matcher = LogMatcher(query)
         found: list[LogView] = []
@@ -152,7 +147,7 @@ class ShardReader:
         return tuple(found)
 
     def block_logs(self, block_hash: bytes) -> tuple[LogView, ...]:
-        """All logs of an executed block, canonical or not: what subscribers are told of a block that was undone."""
+        """Return all logs of an executed block, even a non-canonical one. Subscribers need those of blocks that were rolled back."""
         block = self._store.block(block_hash)
         if block is None:
             return ()
@@ -160,12 +155,12 @@ class ShardReader:
         return tuple(log for i, t in enumerate(self._store.transactions(block_hash)) for log in _log_views(at, i, t))
 
     def account(self, selector: BlockSelector, address: bytes) -> AccountView | None:
-        """An account at a block; None when the block is unknown. An account that does not exist is empty."""
+        """Return an account at a block, or None if the block is unknown. An account that does not exist appears as empty."""
         header = self.header(selector)
         return None if header is None else self._account(header.state_root, address)
 
     def accounts(self, query: Iterable[tuple[BlockSelector, bytes]]) -> tuple[AccountView | None, ...]:
-        """Many accounts, each at a block of its own; a block is looked up once."""
+        """Return the account for each (block, address) pair, or None where the block is unknown. Each block is resolved only once."""
         roots: dict[BlockSelector, bytes | None] = {}
         found: list[AccountView | None] = []
         for selector, address in query:
@@ -182,48 +177,42 @@ class ShardReader:
         return AccountView(account.nonce, big(account.balance), account.code_hash, account.has_contract_code, is_delegated)
 
     def code(self, selector: BlockSelector, address: bytes) -> bytes | None:
-        """An account's code at a block; None when the block is unknown."""
+        """Return an account's code at a block, or None if the block is unknown."""
         header = self.header(selector)
         return None if header is None else self._engine.code(header.state_root, address)
 
     def storage(self, selector: BlockSelector, address: bytes, slot: int) -> bytes | None:
-        """A storage word, 32 bytes, at a block; None when the block is unknown."""
+        """Return a 32-byte storage word at a block, or None if the block is unknown."""
         header = self.header(selector)
         return None if header is None else self._engine.storage(header.state_root, address, slot).to_bytes(32, "big")
 
     def proof(self, selector: BlockSelector, address: bytes, slots: Sequence[int], meter: Meter) -> AccountProof | None:
-        """An account and words of its storage with their Merkle proofs; None when the block is unknown.
-
-        Raises:
-            Interrupted: raised by `meter`.
-        """
+        """Return an account and the given storage slots with their Merkle proofs, or None if the block is unknown."""
         header = self.header(selector)
         return None if header is None else self._engine.proof(header.state_root, address, slots, meter)
 
     def outgoing_receipt(self, receipt_id: bytes) -> OutgoingReceipt | None:
-        """Where a cross-shard receipt left this shard, by its id."""
+        """Return a cross-shard receipt that this shard sent, with its block and transaction, or None if the id is unknown."""
         sent = self._store.locate_outgoing(receipt_id)
         return None if sent is None else _outgoing_view(sent)
 
     def outgoing_of(self, transaction_hash: bytes) -> tuple[OutgoingReceipt, ...]:
-        """Cross-shard receipts that a canonical transaction sent, in order."""
+        """Return the cross-shard receipts that a canonical transaction sent, in order."""
         place = self._store.locate(transaction_hash)
         if place is None:
             return ()
         return tuple(_outgoing_view(sent) for sent in self._store.block_outgoing(place[0]) if sent.transaction_hash == transaction_hash)
 
     def outgoing_in(self, block_hash: bytes) -> tuple[OutgoingReceipt, ...]:
-        """Cross-shard receipts that a canonical block sent, in order; none for a block not known here."""
+        """Return the cross-shard receipts that a canonical block sent, in order. An unknown block has none."""
         block = self._whole(block_hash)
         return () if block is None else tuple(_outgoing_view(sent) for sent in self._store.block_outgoing(block.result.hash))
 
     def outgoing_path(self, receipt_id: bytes, count: int, meter: Meter) -> OutgoingPath | None:
-        """A cross-shard receipt that left this shard, and the ids after it in its channel, up to the channel's first `count` receipts.
+        """Return a sent cross-shard receipt and the ids that follow it among the first `count` receipts of its channel.
 
-        None for a receipt that is not known, or while there are fewer canonical receipts than that.
-
-        Raises:
-            Interrupted: raised by `meter`, which is called at every block looked at.
+        Return None if the receipt is unknown, or if the channel has fewer than `count` canonical receipts. `meter` is called for each
+        block.
         """
         sent = self._store.locate_outgoing(receipt_id)
         if sent is None:
@@ -254,7 +243,7 @@ class ShardReader:
     def _log_transactions(
         self, query: LogFilter, matcher: LogMatcher, meter: Meter
     ) -> Iterator[tuple[BlockLocation, int, StoredTransaction]]:
-        """(block, index, transaction) of those that may hold a log that matches, in chain order."""
+        """Yield (block, index, transaction) for each transaction that may have a matching log, in chain order."""
         if query.block_hash is not None:
             block = self._whole(query.block_hash)
             if block is None:
@@ -319,7 +308,7 @@ def _log_views(place: BlockLocation, index: int, transaction: StoredTransaction)
 
 
 def receipt_view(block: StoredBlock, index: int, transaction: StoredTransaction) -> ReceiptView:
-    """What a transaction of a block left, as it is told."""
+    """Build the `ReceiptView` of the stored transaction at `index` in `block`."""
     return ReceiptView(
         transaction=_transaction_view(block, index, transaction),
         status=transaction.status,

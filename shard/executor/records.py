@@ -1,4 +1,4 @@
-"""From an executed block to the records its store keeps of it."""
+"""Conversion of an executed block into its database records."""
 
 from __future__ import annotations
 
@@ -8,8 +8,8 @@ from primitives.hashing import keccak256
 from primitives.headers import ShardHeader
 from primitives.parameters import Parameters
 from primitives.receipts import ChannelTotals, CrossShardReceipt, ReceiptForm, Summary
+from shard.engine.encoding import EMPTY_BLOOM
 from shard.engine.interface import ExecutionResult, TransactionOutcome
-from shard.executor.rules import EMPTY_BLOOM
 from shard.executor.schema import StoredBlock, StoredLog, StoredOutgoing, StoredTransaction
 from shard.executor.terms import next_base_fee
 from shard.operations import decode_operation, is_operation
@@ -22,25 +22,25 @@ from shard.views import big
 
 @dataclass(frozen=True, slots=True)
 class ExecutedBlock:
-    """A valid block and what it did."""
+    """A valid block with its execution result, ready to be stored."""
 
     header: ShardHeader
     body: bytes
-    """SSZ of ShardBlock."""
+    """The SSZ-encoded ShardBlock."""
     inbound: tuple[CrossShardReceipt, ...]
     beacon_height: int
-    """Of the beacon block that it refers to."""
+    """Height of the beacon block that this block refers to."""
     before: Summary
-    """Of the parent."""
+    """The shard's Summary after the parent block."""
     supply_before: int
-    """Wei of all accounts, at the parent."""
+    """Sum of all balances after the parent block, in wei."""
     result: ExecutionResult
 
 
 def records_of(
     executed: ExecutedBlock, shard: int, parameters: Parameters, execution_ms: int
 ) -> tuple[StoredBlock, tuple[StoredTransaction, ...], tuple[StoredOutgoing, ...], BlockLoad]:
-    """The records of a block of `shard`."""
+    """Return the records to store for an executed block: the block, its transactions, its outgoing receipts and its load."""
     header, received = executed.header, len(executed.inbound)
     block_hash = header.hash()
     outcomes = executed.result.outcomes
@@ -58,13 +58,13 @@ def records_of(
         transaction_hashes=tuple(outcome.hash for outcome in users),
         senders=_senders(executed, users),
         execution_ms=execution_ms,
-        # nothing below zero travels; a shard that owes more than it holds does not add up either way
+        # `Big` cannot be negative. A shard that owes more than it holds fails the supply check either way.
         supply=big(max(0, executed.supply_before + executed.result.balance_change)),
     )
     sent = list[tuple[bytes, CrossShardReceipt]]()
     outgoing = _outgoing(executed, shard, parameters.receipt_form, block_hash, sent)
     block = StoredBlock(result, received, _sent(executed), len(executed.body))
-    to_shards = [one for one in sent if one[1].destination != parameters.beacon]  # nothing can move to the beacon chain
+    to_shards = [one for one in sent if one[1].destination != parameters.beacon]  # no contract can move to the beacon chain
     load = load_of(executed.beacon_height, header.timestamp, outcomes, executed.inbound, to_shards, parameters.receipt_gas_max)
     return block, _transactions(outcomes), outgoing, load
 
@@ -77,7 +77,7 @@ def _senders(executed: ExecutedBlock, users: tuple[TransactionOutcome, ...]) -> 
 
 
 def _target(outcome: TransactionOutcome) -> bytes:
-    """Whose nonce or balance a developer's operation set; the pool has to know."""
+    """Return the account that a developer operation changed, so that the pool can be updated. Empty for other transactions."""
     operation = decode_operation(read_transaction(outcome.raw).data) if is_operation(outcome.sender, outcome.to) else None
     return b"" if operation is None else operation.address
 
@@ -114,7 +114,7 @@ def _transactions(outcomes: tuple[TransactionOutcome, ...]) -> tuple[StoredTrans
 def _outgoing(
     executed: ExecutedBlock, shard: int, form: ReceiptForm, block_hash: bytes, sent: list[tuple[bytes, CrossShardReceipt]]
 ) -> tuple[StoredOutgoing, ...]:
-    """The records of what a block sent. Adds each receipt, with the hash of its transaction, to `sent`."""
+    """Return the records of the cross-shard receipts that a block sent. Also append each (transaction hash, receipt) to `sent`."""
     stored: list[StoredOutgoing] = []
     totals = list(executed.before.outgoing)
     for outcome in executed.result.outcomes:

@@ -1,4 +1,4 @@
-"""Rules of a shard header that need no execution (PROTOCOL 5)."""
+"""Construction and validation of shard block headers (docs/reference/protocol/shards.md#shard-blocks)."""
 
 from __future__ import annotations
 
@@ -9,15 +9,15 @@ from primitives.headers import EMPTY_TRIE_ROOT, EMPTY_UNCLES_HASH, ShardHeader
 from primitives.parameters import Parameters
 from primitives.receipts import Summary
 from primitives.types import ZERO_ADDRESS, ZERO_ROOT
+from shard.engine.encoding import EMPTY_BLOOM
 from shard.engine.interface import ExecutionResult
 from shard.executor.terms import HeaderTerms
 
-EMPTY_BLOOM = b"\0" * 256
 EMPTY_NONCE = b"\0" * 8
 
 
 def genesis_header(parameters: Parameters, timestamp: int, state_root: bytes, summary: Summary) -> ShardHeader:
-    """Header of a shard's block 0; `timestamp` in seconds since 1970."""
+    """Build the header of a shard's block 0. `timestamp` is Unix time in seconds."""
     return ShardHeader(
         parent_hash=ZERO_ROOT, uncles_hash=EMPTY_UNCLES_HASH, coinbase=ZERO_ADDRESS, state_root=state_root,
         transactions_root=EMPTY_TRIE_ROOT, receipts_root=EMPTY_TRIE_ROOT, logs_bloom=EMPTY_BLOOM, difficulty=0, number=0,
@@ -28,7 +28,7 @@ def genesis_header(parameters: Parameters, timestamp: int, state_root: bytes, su
 
 
 def child_header(parent: ShardHeader, terms: HeaderTerms, *, timestamp: int, extra: ExtraData, executed: ExecutionResult) -> ShardHeader:
-    """Header of the block that `executed` describes, a child of `parent`."""
+    """Build the header of a child of `parent` from its execution result."""
     return ShardHeader(
         parent_hash=parent.hash(), uncles_hash=EMPTY_UNCLES_HASH, coinbase=terms.coinbase, state_root=executed.state_root,
         transactions_root=executed.transactions_root, receipts_root=executed.receipts_root, logs_bloom=executed.logs_bloom,
@@ -40,16 +40,12 @@ def child_header(parent: ShardHeader, terms: HeaderTerms, *, timestamp: int, ext
 
 
 def supply_after(genesis_supply: int, summary: Summary, parameters: Parameters) -> int | None:
-    """Wei that a shard holds after a block by its Summary, which is all that can leave it; None in version 1 of the rules."""
+    """Return the shard's recorded supply in wei, which limits what can leave it. Return None under version 1 of the rules."""
     return genesis_supply + summary.net if parameters.rules.checks_block_supply else None
 
 
 def decode_header(data: bytes) -> ShardHeader:
-    """The header encoded by `data`.
-
-    Raises:
-        InvalidBlock: MALFORMED.
-    """
+    """Decode a shard header, or raise `InvalidBlock` (MALFORMED)."""
     try:
         return ShardHeader.decode(data)
     except InvalidEncoding as error:
@@ -57,11 +53,10 @@ def decode_header(data: bytes) -> ShardHeader:
 
 
 def check_header(header: ShardHeader, parent: ShardHeader, terms: HeaderTerms, parameters: Parameters) -> ExtraData:
-    """Checks all that a header says before execution; returns its part for the agreement.
+    """Validate the header fields that do not depend on execution, and return the consensus fields from its extra data.
 
     Raises:
-        InvalidBlock: WRONG_HEIGHT, BAD_TIMESTAMP, BAD_REFERENCE, BAD_RANDAO, WRONG_PROPOSER (the coinbase is not the
-            proposer's registered address) or BAD_HEADER.
+        InvalidBlock: WRONG_HEIGHT, BAD_TIMESTAMP, BAD_REFERENCE, BAD_RANDAO, BAD_HEADER, or WRONG_PROPOSER for a wrong coinbase.
     """
     if header.number != parent.number + 1:
         raise InvalidBlock(BlockReason.WRONG_HEIGHT, f"number {header.number} on a parent of number {parent.number}")
@@ -86,7 +81,7 @@ def check_header(header: ShardHeader, parent: ShardHeader, terms: HeaderTerms, p
     for name, value in expected.items():
         if getattr(header, name) != value:
             raise InvalidBlock(BlockReason.BAD_HEADER, f"{name} is {getattr(header, name)!r}, not {value!r}")
-    # what is delivered has to be, also where a developer has set a low limit
+    # Inbound receipts must be delivered even if a developer has lowered the gas limit.
     if header.gas_used > (parameters.gas_limit if parameters.developer_controls else header.gas_limit):
         raise InvalidBlock(BlockReason.BAD_HEADER, f"gas_used {header.gas_used} is over the gas limit")
     return _extra(header, parameters)
@@ -115,11 +110,7 @@ _RESULTS = (
 
 
 def check_results(header: ShardHeader, executed: ExecutionResult) -> None:
-    """Checks what the header says of its execution.
-
-    Raises:
-        InvalidBlock: BAD_BODY (transactions root) or BAD_STATE_ROOT.
-    """
+    """Compare the header with the execution result. Raise `InvalidBlock`: BAD_BODY for the transactions root, else BAD_STATE_ROOT."""
     for name, reason in _RESULTS:
         claimed, found = getattr(header, name), getattr(executed, name)
         if claimed != found:

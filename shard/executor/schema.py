@@ -1,20 +1,20 @@
-"""How a shard's store is laid out: one-letter tables, big-endian numbers, so that order is by height, index and nonce.
+"""Layout of a shard's database. Tables have one-letter prefixes, and numbers are big-endian so that keys sort numerically.
 
-- `M name`: what there is one of: see the *_KEY names
-- `B hash`: block: SSZ of ShardBlock
+- `M name`: metadata, see the *_KEY constants
+- `B hash`: the SSZ-encoded ShardBlock
 - `R hash`: StoredBlock
 - `T hash index`: StoredTransaction
-- `O hash`: StoredOutgoing, a list: receipts the block sent
-- `W height hash`: empty: blocks of a height, until the losers are pruned
-- `N height`: canonical: hash, timestamp, then the header's logs bloom unless it is empty
-- `I transaction hash`: canonical: block hash, index; a delivered receipt's id is its transaction's hash
-- `C destination nonce`: canonical: StoredOutgoing, until the destination has taken it in
-- `P receipt id`: canonical: block hash, position in its O list
-- `X kind digest height`: canonical: places of transactions in the block of a height that an address or a topic is in (index.py)
-- `L hash`: BlockLoad, of the newest blocks (shard/placement/record.py)
-- `s key`: state: trie nodes and code by keccak
-- `c key`: empty: a peer sent this as code. Nodes below it may be missing, should it be a trie node too
-- `w root`: empty: all storage below the root is here, which arrived with a moved contract
+- `O hash`: list of StoredOutgoing, the cross-shard receipts that the block sent
+- `W height hash`: empty; lists the executed blocks of a height until the non-canonical ones are pruned
+- `N height`: the canonical block's hash, timestamp and logs bloom (omitted if empty)
+- `I transaction hash`: canonical block hash and index; a delivered receipt's id serves as its transaction hash
+- `C destination nonce`: canonical StoredOutgoing, until the destination has delivered it
+- `P receipt id`: canonical block hash and position in that block's O list
+- `X kind digest height`: indices of the canonical transactions that involve an address or topic (shard/executor/index.py)
+- `L hash`: BlockLoad, for recent blocks only (shard/placement/record.py)
+- `s key`: trie nodes and code by keccak
+- `c key`: empty; a peer sent this entry as code, so if it is also a trie node, its children may be missing
+- `w root`: empty; the storage trie of a moved contract is complete under this root
 """
 
 from __future__ import annotations
@@ -33,7 +33,7 @@ GENESIS_KEY = b"Mgenesis"
 LATEST_KEY = b"Mlatest"
 FINALIZED_KEY = b"Mfinalized"
 BEGINS_KEY = b"Mbegins"
-"""Height of the first block that is here with its transactions, where the blocks since genesis are not."""
+"""Key of the height of the first full block, on a node that synced from a snapshot and lacks the earlier ones."""
 LOAD_TABLE = b"L"
 STATE_TABLE = b"s"
 CODE_TABLE = b"c"
@@ -41,7 +41,7 @@ WHOLE_TABLE = b"w"
 
 
 class StoredGenesis(msgspec.Struct, frozen=True, array_like=True):
-    """Whose store this is."""
+    """Identifies the schema version, network and shard that a database belongs to."""
 
     version: int
     genesis_root: bytes
@@ -51,28 +51,28 @@ class StoredGenesis(msgspec.Struct, frozen=True, array_like=True):
 
 
 class StoredBlock(msgspec.Struct, frozen=True, array_like=True):
-    """An executed block without its transactions."""
+    """The stored record of an executed block, without its transactions."""
 
     result: BlockResult
     received: int
-    """Inbound receipts: the first transactions of the block."""
+    """Number of inbound receipts, which are the block's first transactions."""
     sent: dict[int, tuple[int, int]]
-    """Outgoing receipts by destination: [first nonce, end nonce)."""
+    """Nonce range [first, end) of the cross-shard receipts that the block sent, by destination."""
     size: int
-    """Bytes of the encoded block."""
+    """Size of the encoded block in bytes."""
 
 
 class BlockLocation(NamedTuple):
-    """A canonical block, as far as its logs tell of it."""
+    """Number, hash and timestamp of a canonical block, as its logs report them."""
 
     number: int
     hash: bytes
     timestamp: int
-    """Seconds since 1970."""
+    """Unix time in seconds."""
 
 
 class StoredLog(msgspec.Struct, frozen=True, array_like=True):
-    """A log of a transaction."""
+    """The stored record of an EVM log."""
 
     address: bytes
     topics: tuple[bytes, ...]
@@ -80,7 +80,7 @@ class StoredLog(msgspec.Struct, frozen=True, array_like=True):
 
 
 class StoredTransaction(msgspec.Struct, frozen=True, array_like=True):
-    """A transaction of a block and what it left."""
+    """The stored record of a transaction and its receipt."""
 
     raw: bytes
     hash: bytes
@@ -92,17 +92,17 @@ class StoredTransaction(msgspec.Struct, frozen=True, array_like=True):
     effective_gas_price: Big
     contract_address: bytes | None
     first_log: int
-    """Position of its first log in the block."""
+    """Block-wide index of this transaction's first log."""
     logs: tuple[StoredLog, ...]
     logs_bloom: bytes
-    """Empty when there are no logs."""
+    """The transaction's bloom filter, or empty bytes if it has no logs."""
 
 
 class StoredOutgoing(msgspec.Struct, frozen=True, array_like=True):
-    """A cross-shard receipt a block sent."""
+    """The stored record of a cross-shard receipt that this shard sent."""
 
     receipt: bytes
-    """SSZ of CrossShardReceipt."""
+    """The SSZ-encoded CrossShardReceipt."""
     id: bytes
     accumulator_before: bytes
     block_hash: bytes
@@ -110,61 +110,61 @@ class StoredOutgoing(msgspec.Struct, frozen=True, array_like=True):
     transaction_hash: bytes
 
     def decoded(self) -> CrossShardReceipt:
-        """The receipt itself."""
+        """Decode and return the cross-shard receipt."""
         return CrossShardReceipt.decode(self.receipt)
 
 
 def height_key(height: int) -> bytes:
-    """Canonical block of a height."""
+    """Return the database key of the canonical block at `height`."""
     return b"N" + height.to_bytes(8, "big")
 
 
 def candidates_key(height: int) -> bytes:
-    """Start of the executed blocks of a height."""
+    """Return the key prefix under which all executed blocks at `height` are listed."""
     return b"W" + height.to_bytes(8, "big")
 
 
 def transaction_key(block_hash: bytes, index: int) -> bytes:
-    """A transaction by its place."""
+    """Return the database key of the transaction at `index` in a block."""
     return b"T" + block_hash + index.to_bytes(4, "big")
 
 
 def transactions_range(block_hash: bytes) -> tuple[bytes, bytes]:
-    """All transactions of a block."""
+    """Return the key range that covers all transactions of a block."""
     return b"T" + block_hash, b"T" + block_hash + b"\xff" * 5
 
 
 def location(block_hash: bytes, index: int) -> bytes:
-    """Value of the I and P tables."""
+    """Encode a block hash and an index as a value of the transaction (I) and outgoing receipt (P) lookup tables."""
     return block_hash + index.to_bytes(4, "big")
 
 
 def parse_location(value: bytes) -> tuple[bytes, int]:
-    """(block hash, index) of an I or P value."""
+    """Decode a value of the transaction (I) or outgoing receipt (P) lookup table into (block hash, index)."""
     return value[:32], int.from_bytes(value[32:], "big")
 
 
 def channel_key(destination: int, nonce: int) -> bytes:
-    """A receipt on its way."""
+    """Return the database key of an outgoing receipt that awaits delivery."""
     return b"C" + destination.to_bytes(4, "big") + nonce.to_bytes(8, "big")
 
 
 def place_value(hash: bytes, timestamp: int, bloom: bytes) -> bytes:
-    """Value of the N table; `bloom` may be left empty."""
+    """Encode a value of the canonical chain table (N). `bloom` may be empty."""
     return hash + timestamp.to_bytes(8, "big") + bloom
 
 
 def parse_place(number: int, value: bytes) -> tuple[BlockLocation, bytes]:
-    """(block, bloom) of an N value."""
+    """Decode a value of the canonical chain table (N) into the block's location and its bloom filter."""
     return BlockLocation(number, value[:32], int.from_bytes(value[32:40], "big")), value[40:]
 
 
 class StateReader:
-    """The engine's view of the state table."""
+    """The `NodeReader` through which an engine reads a shard database's state table."""
 
     def __init__(self, database: Database) -> None:
         self._database = database
 
     def get(self, key: bytes) -> bytes | None:
-        """Trie node or code whose keccak is `key`; None when it is not stored."""
+        """Return the trie node or code whose keccak is `key`, or None if it is not stored."""
         return self._database.get(STATE_TABLE + key)

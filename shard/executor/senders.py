@@ -1,4 +1,4 @@
-"""Who sent the transactions of a block: told by the node, which has recovered it before, or recovered here."""
+"""Sender recovery for a block's transactions, with a cache of the senders that the node has already recovered."""
 
 from __future__ import annotations
 
@@ -9,44 +9,40 @@ from functools import cached_property
 from shard.transactions import Transaction, recover_sender
 
 SENDERS_MAX = 65_536
-"""Senders remembered, as many as a pool holds transactions; those told first are forgotten first. About 200 bytes each."""
+"""Capacity of the FIFO sender cache, equal to that of the transaction pool. An entry takes about 200 bytes."""
 RECOVERY_THREADS = 2
 RECOVERY_THREADS_FROM_TRANSACTIONS = 16
-"""Below this many, threads cost more than they gain."""
+"""Smallest number of signatures for which recovery in parallel threads pays off."""
 
 
 class SenderCache:
-    """Learns in one thread and is asked in another."""
+    """Maps transaction hashes to senders, and recovers unknown senders from signatures. One thread may fill it while another reads."""
 
     def __init__(self) -> None:
         self._known: dict[bytes, bytes] = {}
         self._recovered = 0
 
     def learn(self, senders: Iterable[tuple[bytes, bytes]]) -> None:
-        """Remembers senders by transaction hash. They must come from the node's own recovery: they are not checked again."""
+        """Cache (transaction hash, sender) pairs. They are not verified, so they must come from this node's own signature recovery."""
         known = self._known
         known.update(senders)
         while len(known) > SENDERS_MAX:
             del known[next(iter(known))]
 
     def of(self, transactions: Sequence[Transaction]) -> list[bytes]:
-        """Returns the sender of each transaction.
-
-        Raises:
-            InvalidTransaction: BAD_SIGNATURE.
-        """
+        """Return the sender of each transaction. Raise `InvalidTransaction` (BAD_SIGNATURE) if one cannot be recovered."""
         found = [self._known.get(transaction.hash) for transaction in transactions]
         missing = [transaction for transaction, sender in zip(transactions, found, strict=True) if sender is None]
         recovered = iter(self._recover(missing))
         return [next(recovered) if sender is None else sender for sender in found]
 
     def take_recovered(self) -> int:
-        """Returns how many senders were recovered since the last call."""
+        """Return how many senders were recovered from signatures since the last call."""
         count, self._recovered = self._recovered, 0
         return count
 
     def close(self) -> None:
-        """Ends the threads."""
+        """Shut down the recovery threads, if they were started."""
         if "_threads" in self.__dict__:
             self._threads.shutdown()
 

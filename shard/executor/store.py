@@ -1,7 +1,7 @@
-"""A shard's blocks on disk: executed ones by hash, canonical ones by height, and what each of them sent.
+"""A shard's block store: executed blocks by hash, canonical blocks by height, and their outgoing receipts.
 
-An executed block is one batch, unsynced; making blocks canonical is one synced batch, which makes all earlier ones durable
-too. So whatever moment a process is killed at, the store is that of the moment after some whole batch.
+An executed block is written as one unsynced batch. Making blocks canonical is one synced batch, which also makes all earlier batches
+durable. So after a crash, the store is in the state that followed some complete batch.
 """
 
 from __future__ import annotations
@@ -17,21 +17,21 @@ from primitives.hashing import keccak256
 from primitives.headers import ShardHeader
 from primitives.receipts import Bundle, ReceiptForm
 from shard.database import Database, Item
+from shard.engine.encoding import EMPTY_BLOOM
 from shard.executor import schema
 from shard.executor.index import entries_of
-from shard.executor.rules import EMPTY_BLOOM
 from shard.executor.schema import BlockLocation, StoredBlock, StoredGenesis, StoredOutgoing, StoredTransaction
 from shard.placement.record import BlockLoad
 from shard.results import BlockResult, FinalizedBlock
 
 FORK_RETENTION_HEIGHTS = 64
-"""Heights below the newest canonical block for which blocks that lost stay stored."""
+"""Number of heights below the canonical head for which non-canonical blocks are retained."""
 LOAD_RETENTION_HEIGHTS = 1_024
-"""Newest canonical blocks whose recorded load is kept: 17 epochs at full speed, and at most 140 MB."""
+"""Number of recent canonical blocks whose load records are retained: 17 epochs at full speed, and at most 140 MB."""
 RECENT_BLOCKS_MAX = 16
-"""Blocks kept decoded."""
+"""Capacity of the cache of decoded block records."""
 NEW_BLOCKS_MAX = 2
-"""Newest executed blocks whose transactions are kept decoded until they become canonical, which is mostly soon."""
+"""Number of newly executed blocks whose decoded transactions are cached, because they usually become canonical soon."""
 
 _encode = msgspec.msgpack.Encoder().encode
 _block = msgspec.msgpack.Decoder(StoredBlock).decode
@@ -43,23 +43,19 @@ _load = msgspec.msgpack.Decoder(BlockLoad).decode
 
 
 class BlockStore:
-    """The tables of `shard.executor.schema` but the state; one thread writes, any may read."""
+    """Stores a shard's blocks, transactions and outgoing receipts. One thread writes, and any thread may read."""
 
     def __init__(self, database: Database) -> None:
         self.database = database
         self._recent: dict[bytes, StoredBlock] = {}
         self._new_loads: dict[bytes, BlockLoad] = {}
         self._new: dict[bytes, tuple[StoredTransaction, ...]] = {}
-        """Transactions of the newest executed blocks; for the thread that writes."""
+        """Cached transactions of the newest executed blocks. Only the writing thread uses them."""
         self.begins = int.from_bytes(database.get(schema.BEGINS_KEY) or b"", "big")
-        """Height of the first block after genesis that is here with its transactions; 0: all are."""
+        """Height of the first block stored with its transactions, after a sync from a snapshot. 0 if the history is complete."""
 
     def genesis(self, expected: Genesis, shard: int) -> StoredGenesis | None:
-        """What the store was made for; None when it is new.
-
-        Raises:
-            StartupRefused: it is another network's or another shard's.
-        """
+        """Return the store's genesis record, or None if it is new. Raise `StartupRefused` if its version, network or shard differs."""
         data = self.database.get(schema.GENESIS_KEY)
         if data is None:
             return None
@@ -76,7 +72,7 @@ class BlockStore:
         return stored
 
     def put_genesis(self, genesis: StoredGenesis, block: StoredBlock, body: bytes, state: Mapping[bytes, bytes]) -> None:
-        """Makes a new store: block 0 is canonical and final."""
+        """Initialize a new store with block 0, which is canonical and final."""
         items = [*_state_items(state), *_block_items(block, body, (), (), None)]
         items += [
             (schema.height_key(0), schema.place_value(block.result.hash, block.result.timestamp, b"")),
@@ -87,7 +83,10 @@ class BlockStore:
         self.database.write_batch(items, sync=True)
 
     def put_base(self, blocks: Sequence[StoredBlock]) -> None:
-        """Begins the chain anew with a block whose state is stored, and the headers of those before it, the newest first; synced."""
+        """Durably start the chain at `blocks[0]`, whose state is already stored.
+
+        The other entries are its ancestors' headers, newest first.
+        """
         newest = blocks[0].result
         items: list[Item] = [(schema.LATEST_KEY, newest.hash), (schema.BEGINS_KEY, (newest.number + 1).to_bytes(8, "big"))]
         for block in blocks:
@@ -98,7 +97,7 @@ class BlockStore:
         self.begins = newest.number + 1
 
     def put_channel(self, page: Bundle, form: ReceiptForm) -> None:
-        """Keeps receipts that earlier blocks have sent and their destination has not taken in."""
+        """Store undelivered outgoing receipts of blocks that this node does not have, after a sync from a snapshot."""
         accumulator, items = page.accumulator_before, []
         for receipt in page.receipts:
             identity = receipt.identity(form)
@@ -108,7 +107,7 @@ class BlockStore:
         self.database.write_batch(items, sync=True)
 
     def block(self, block_hash: bytes) -> StoredBlock | None:
-        """An executed block."""
+        """Return the record of an executed block, or None if it is unknown."""
         found = self._recent.get(block_hash)
         if found is not None:
             return found
@@ -116,7 +115,7 @@ class BlockStore:
         return None if data is None else _block(data)
 
     def body(self, block_hash: bytes) -> bytes | None:
-        """SSZ of an executed block."""
+        """Return the SSZ encoding of an executed block, or None if it is not stored."""
         return self.database.get(b"B" + block_hash)
 
     def put_block(
@@ -128,7 +127,7 @@ class BlockStore:
         state: Mapping[bytes, bytes],
         load: BlockLoad | None = None,
     ) -> None:
-        """Keeps an executed block, one batch."""
+        """Store an executed block and its new state in one unsynced batch."""
         self.database.write_batch([*_state_items(state), *_block_items(block, body, transactions, outgoing, load)], sync=False)
         if load is not None:
             self._new_loads[block.result.hash] = load
@@ -142,7 +141,7 @@ class BlockStore:
             del self._new[next(iter(self._new))]
 
     def load(self, block_hash: bytes) -> BlockLoad | None:
-        """The recorded load of an executed block, as long as it is kept."""
+        """Return the load record of an executed block, or None if it has none any more."""
         new = self._new_loads.get(block_hash)
         if new is not None:
             return new
@@ -150,41 +149,41 @@ class BlockStore:
         return None if data is None else _load(data)
 
     def transaction(self, block_hash: bytes, index: int) -> StoredTransaction | None:
-        """A transaction by its place."""
+        """Return the transaction at `index` in a block, or None."""
         data = self.database.get(schema.transaction_key(block_hash, index))
         return None if data is None else _transaction(data)
 
     def transactions(self, block_hash: bytes) -> Iterator[StoredTransaction]:
-        """The transactions of a block in order, inbound receipts first."""
+        """Yield a block's transactions in order, inbound receipts first."""
         return (_transaction(value) for _, value in self.database.iterate(*schema.transactions_range(block_hash)))
 
     def block_outgoing(self, block_hash: bytes) -> tuple[StoredOutgoing, ...]:
-        """Cross-shard receipts a block sent, in order."""
+        """Return the cross-shard receipts that a block sent, in order."""
         data = self.database.get(b"O" + block_hash)
         return () if data is None else _outgoing_list(data)
 
     def canonical(self, height: int) -> bytes | None:
-        """Hash of the canonical block of a height."""
+        """Return the hash of the canonical block at `height`, or None."""
         value = self.database.get(schema.height_key(height))
         return None if value is None else value[:32]
 
     def place(self, height: int) -> BlockLocation | None:
-        """The canonical block of a height."""
+        """Return the number, hash and timestamp of the canonical block at `height`, or None."""
         value = self.database.get(schema.height_key(height))
         return None if value is None else schema.parse_place(height, value)[0]
 
     def canonical_blooms(self, first: int, last: int) -> Iterator[tuple[BlockLocation, bytes]]:
-        """(block, logs bloom or empty) of the canonical blocks first .. last."""
+        """Yield (block, bloom filter) for the canonical blocks from `first` to `last`. The filter is empty bytes if a block has no logs."""
         for key, value in self.database.iterate(schema.height_key(first), schema.height_key(last + 1)):
             yield schema.parse_place(int.from_bytes(key[1:], "big"), value)
 
     def locate(self, transaction_hash: bytes) -> tuple[bytes, int] | None:
-        """(block hash, index) of a canonical transaction."""
+        """Return the (block hash, index) of a canonical transaction, or None."""
         value = self.database.get(b"I" + transaction_hash)
         return None if value is None else schema.parse_location(value)
 
     def locate_outgoing(self, receipt_id: bytes) -> StoredOutgoing | None:
-        """A cross-shard receipt sent by a canonical block."""
+        """Return the cross-shard receipt with this id if a canonical block sent it, and else None."""
         value = self.database.get(b"P" + receipt_id)
         if value is None:
             return None
@@ -193,7 +192,7 @@ class BlockStore:
         return outgoing[position] if position < len(outgoing) else None
 
     def channel(self, destination: int, first: int, end: int) -> list[StoredOutgoing]:
-        """Receipts first .. end-1 on their way to a destination, as far as they are here without a gap."""
+        """Return the queued receipts for `destination` with nonces in [first, end), stopping at the first one that is missing."""
         found = []
         for nonce in range(first, end):
             data = self.database.get(schema.channel_key(destination, nonce))
@@ -203,16 +202,15 @@ class BlockStore:
         return found
 
     def prune_channel(self, destination: int, below: int) -> None:
-        """Forgets receipts a destination has taken in; where they were sent stays known."""
+        """Drop the receipts with nonces under `below`, which `destination` has delivered, from its queue. Lookups by id still work."""
         keys = [key for key, _ in self.database.iterate(schema.channel_key(destination, 0), schema.channel_key(destination, below))]
         if keys:
             self.database.write_batch([(key, None) for key in keys], sync=False)
 
     def latest(self) -> StoredBlock:
-        """The newest canonical block.
+        """Return the newest canonical block.
 
-        Raises:
-            StartupRefused: it is not stored, as earlier releases could leave it after a power cut.
+        Raise `StartupRefused` if it is missing, as earlier releases could leave it after a power cut.
         """
         block_hash = self.database.get(schema.LATEST_KEY)
         assert block_hash is not None, "a store has a newest block from its first batch on"
@@ -222,15 +220,15 @@ class BlockStore:
         return block
 
     def finalized_height(self) -> int:
-        """Height of the newest crosslinked block the store was told of."""
+        """Return the stored height of the newest crosslinked block."""
         return int.from_bytes(self.database.get(schema.FINALIZED_KEY) or b"", "big")
 
     def set_finalized_height(self, height: int) -> None:
-        """Moves the `finalized` tag."""
+        """Store the height of the newest crosslinked block, which the `finalized` tag refers to."""
         self.database.write_batch([(schema.FINALIZED_KEY, height.to_bytes(8, "big"))], sync=False)
 
     def make_canonical(self, blocks: list[StoredBlock]) -> None:
-        """Appends blocks to the canonical chain, lowest first, and prunes blocks that lost; one synced batch."""
+        """Append `blocks`, lowest first, to the canonical chain and prune old non-canonical blocks, in one synced batch."""
         items: list[Item] = []
         for block in blocks:
             items += self._canonical_items(block)
@@ -244,7 +242,7 @@ class BlockStore:
         self.database.write_batch(items, sync=True)
 
     def undo_canonical(self, blocks: list[StoredBlock], newest: bytes) -> None:
-        """Takes blocks off the end of the canonical chain, which then ends in `newest`; one synced batch."""
+        """Remove `blocks` from the end of the canonical chain, making `newest` its head, in one synced batch."""
         items: list[Item] = [(schema.LATEST_KEY, newest)]
         for block in blocks:
             items += [(key, None) for key, _ in self._canonical_items(block)]
@@ -302,7 +300,7 @@ def _block_items(
 
 
 def finalized_of(block: StoredBlock) -> FinalizedBlock:
-    """What is told of a block that became canonical, or no longer is."""
+    """Build the `FinalizedBlock` that reports a block to the node when it joins or leaves the canonical chain."""
     result: BlockResult = block.result
     return FinalizedBlock(
         result.hash, result.number, result.timestamp, result.transaction_hashes, result.senders, result.gas_used,
@@ -311,5 +309,5 @@ def finalized_of(block: StoredBlock) -> FinalizedBlock:
 
 
 def genesis_body(header: ShardHeader) -> bytes:
-    """SSZ of block 0."""
+    """Return the SSZ encoding of block 0, which has only a header."""
     return ShardBlock(header.encode(), (), ()).encode()

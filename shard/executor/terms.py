@@ -1,4 +1,4 @@
-"""What a block's header must say that is neither its proposer's choice nor comes of its execution."""
+"""The header fields that are fixed before a block is built: gas limit, base fee, coinbase and beacon reference."""
 
 from __future__ import annotations
 
@@ -11,12 +11,12 @@ from primitives.parameters import Parameters
 from shard.operations import GAS_LIMIT_MIN, BlockField, block_slot
 
 ELASTICITY = 2
-"""Gas limit over gas target (EIP-1559)."""
+"""Ratio of the gas limit to the gas target (EIP-1559)."""
 BASE_FEE_CHANGE_DENOMINATOR = 8
 
 
 def next_base_fee(parent: ShardHeader) -> int:
-    """Base fee of a child of `parent`, wei a gas (EIP-1559), over all gas used, inbound receipts included."""
+    """Return the EIP-1559 base fee of a child of `parent`, in wei per gas. The gas of inbound receipts counts as used."""
     target = parent.gas_limit // ELASTICITY
     fee, used = parent.base_fee_per_gas, parent.gas_used
     if used == target:
@@ -27,33 +27,28 @@ def next_base_fee(parent: ShardHeader) -> int:
 
 @dataclass(frozen=True, slots=True)
 class HeaderTerms:
-    """Of one block."""
+    """The header fields that the protocol prescribes for a block before it is executed."""
 
     gas_limit: int
     base_fee: int
-    """Wei a gas."""
+    """Base fee in wei per gas."""
     coinbase: bytes
     reference: ShardReference
-    """Its `mix` is the header's prev_randao."""
+    """Data of the referenced beacon block. Its `mix` becomes the header's prev_randao."""
 
     @classmethod
     def usual(cls, parameters: Parameters, parent: ShardHeader, reference: ShardReference, coinbase: bytes) -> HeaderTerms:
-        """Those of a child of `parent` where no developer has set any."""
+        """Return the prescribed header fields for a child of `parent`, without developer overrides."""
         return cls(parameters.gas_limit, next_base_fee(parent), coinbase, reference)
 
 
 def terms_of(
     parameters: Parameters, parent: ShardHeader, reference: ShardReference, coinbase: bytes, read: Callable[[int], int]
 ) -> HeaderTerms:
-    """The terms of a child of `parent`.
+    """Return the prescribed header fields for a child of `parent`, including any developer overrides.
 
-    Args:
-        parameters: of the network.
-        parent: its header.
-        reference: of the beacon block that the child names.
-        coinbase: registered address of the child's proposer.
-        read: a word of the developer account's storage after the parent; asked only where genesis grants developer_controls, as nobody
-            else can have written one (shard/operations.py).
+    `coinbase` is the proposer's registered address. `read` returns a slot of the developer account's storage after the parent. It is called
+    only if genesis enables `developer_controls`, because otherwise no override can exist.
     """
     terms = HeaderTerms.usual(parameters, parent, reference, coinbase)
     if not parameters.developer_controls:

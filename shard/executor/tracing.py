@@ -1,4 +1,4 @@
-"""Traces of what canonical blocks did, and of simulated calls: blocks are run again from their parents' states."""
+"""Tracing of canonical blocks and simulated calls. Each request takes a meter, which can raise `Interrupted`."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ from shard.transactions import Transaction, read_transaction
 from shard.views import BlockSelector, CallRequest, TraceConfig
 
 CREATIONS = (2, 3)
-"""Otterscan's kinds of internal operations that make a contract."""
+"""Otterscan's type codes for the internal operations CREATE and CREATE2."""
 
 
 class _Operation(msgspec.Struct, rename={"sender": "from"}):
@@ -34,7 +34,7 @@ _internal = msgspec.json.Decoder(list[_Operation]).decode
 
 
 class BlockTracer:
-    """Runs blocks and calls again; the answers are JSON as clients get it, which is quickest written where a trace comes up."""
+    """Traces transactions by re-executing their block on its parent's state. Traces are returned as ready JSON, which is fastest."""
 
     def __init__(self, executor: ShardExecutor, reader: ShardReader, simulator: CallSimulator) -> None:
         self._executor = executor
@@ -42,22 +42,12 @@ class BlockTracer:
         self._simulator = simulator
 
     def call(self, selector: BlockSelector, request: CallRequest, config: TraceConfig, meter: Meter) -> bytes:
-        """The trace of a simulated call.
-
-        Raises:
-            InvalidQuery: UNKNOWN_BLOCK, OVER_LIMIT.
-            InvalidTransaction, Interrupted: what `Engine.call` says.
-        """
+        """Return the JSON trace of a simulated call. Raises `InvalidQuery` (UNKNOWN_BLOCK, OVER_LIMIT) and the errors of `Engine.call`."""
         header, context, request = self._simulator.prepare(selector, request)
         return self._executor.engine.trace_call(header.state_root, context, request, config, meter)
 
     def transaction(self, transaction_hash: bytes, config: TraceConfig, meter: Meter) -> bytes | None:
-        """The trace of a canonical transaction, or of a delivery by its receipt's id; None when there is none.
-
-        Raises:
-            InvalidQuery: OVER_LIMIT.
-            Interrupted: raised by `meter`.
-        """
+        """Return the JSON trace of a canonical transaction or delivered receipt, or None. Raises `InvalidQuery` if it is too large."""
         place = self._executor.store.locate(transaction_hash)
         block = None if place is None else self._executor.store.block(place[0])
         if place is None or block is None:
@@ -65,11 +55,10 @@ class BlockTracer:
         return self._traces(block, range(place[1], place[1] + 1), place[1] + 1, config, meter)[0]
 
     def block(self, selector: BlockSelector, config: TraceConfig, meter: Meter) -> bytes | None:
-        """An array with the hash and the trace of each transaction of a canonical block; None when the block is unknown.
+        """Return a JSON array with the hash and trace of each transaction in a canonical block, or None if the block is unknown.
 
         Raises:
-            InvalidQuery: NOT_TRACEABLE (block 0, which nothing led to), OVER_LIMIT.
-            Interrupted: raised by `meter`.
+            InvalidQuery: NOT_TRACEABLE for block 0, or OVER_LIMIT.
         """
         block = self._reader.resolve(selector)
         if block is None:
@@ -82,11 +71,9 @@ class BlockTracer:
         return b"[" + b",".join(parts) + b"]"
 
     def creation(self, block: StoredBlock, address: bytes, meter: Meter) -> tuple[bytes, bytes] | None:
-        """(transaction, account) that made a contract in a canonical block; None when none did.
+        """Return the (transaction hash, creator) of a contract created in `block`, or None.
 
-        Raises:
-            InvalidQuery: OVER_LIMIT.
-            Interrupted: raised by `meter`.
+        Raises `InvalidQuery` if the trace is too large.
         """
         transactions = list(self._executor.store.transactions(block.result.hash))
         for transaction in transactions:
@@ -102,7 +89,7 @@ class BlockTracer:
         return None
 
     def _traces(self, block: StoredBlock, indices: Container[int], count: int, config: TraceConfig, meter: Meter) -> tuple[bytes, ...]:
-        """Of those of the first `count` transactions that are wanted."""
+        """Re-execute a block's first `count` transactions and return the traces of those at `indices`."""
         store = self._executor.store
         header, parent = ShardHeader.decode(block.result.header), store.block(block.result.parent)
         body = store.body(block.result.hash)
@@ -117,7 +104,7 @@ class BlockTracer:
         return self._executor.engine.trace_block(parent_header.state_root, context, items[:count], indices, config, meter)
 
     def _context(self, header: ShardHeader, parent: ShardHeader, before: BlockResult) -> BlockContext:
-        # A block is given its beacon block's terms and cursors. The terms are what its state holds; nothing that runs reads the cursors.
+        # The beacon block is not at hand. Its channel terms are in this block's state, and execution never reads its inbound totals.
         terms = self._executor.engine.terms(header.state_root)
         inbound = (EMPTY_CHANNEL,) * len(terms)
         reference = ShardReference(header.parent_beacon_block_root, 0, 0, header.prev_randao, terms, inbound)

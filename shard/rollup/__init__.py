@@ -1,10 +1,6 @@
-"""Rollups: chains whose blocks are posted to a contract of a shard, and judged there by running them again (PROTOCOL 6, "Replay").
+"""Optimistic rollups: chains that post their blocks to a shard, which re-executes a block if it is challenged.
 
-A rollup is chain 1 of a network of its own. Chain 0 is the contract `shard/contracts/kit/rollup.vy`, from which deposits come as receipts
-and to which withdrawals go.
-
-| module | job |
-|---|---|
-| `rules.py` | parameters and genesis of a rollup, its blocks as they are posted, and their outputs |
-| `replay.py` | the rule that judges a block from the trie nodes that a witness brings |
+A rollup is chain 1 of a network of its own. Chain 0 stands for the contract shard/contracts/kit/rollup.vy, which sends deposits as receipts
+and receives withdrawals. `rules` defines a rollup's parameters, blocks and outputs, and `replay` executes a block on a witness. The
+protocol is in docs/reference/protocol/receipts.md#replay.
 """

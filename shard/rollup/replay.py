@@ -1,6 +1,6 @@
-"""Runs a block of a rollup on nothing but the trie nodes and the code that a witness brings (PROTOCOL 6, "Replay").
+"""Stateless execution of a rollup block, from the trie nodes and code in a witness (docs/reference/protocol/receipts.md#replay).
 
-Whoever calls chooses the parent, too, and with it a state that no rollup ever had. So this must end in time whatever the nodes say.
+The caller also chooses the parent, and so can supply a state that no rollup ever had. Execution must finish in time for any witness.
 """
 
 from __future__ import annotations
@@ -27,21 +27,23 @@ from shard.transactions import check_stateless, decode_transaction, recover_send
 from shard.transactions.rlp import items, outer_list, text
 
 READ_BYTES_MAX = 90_000
-"""What a block and all that it reads may come to. With one more node or contract, and all that a challenge needs besides, this still fits
-into a transaction. So every block that is too large can be proven to be."""
+"""Limit on the size of a rollup block plus all the state that it reads.
+
+With one more trie node or contract, a challenge still fits in a transaction. So any violation of this limit can be proven.
+"""
 WITNESS_BYTES_MAX = 128 * 1024
 NODES_MAX = 4096
-"""Trie nodes and contracts of a witness."""
+"""Limit on the number of trie nodes and code entries in a witness."""
 _SYSTEM = (OUTBOX, INBOX, BEACON_ROOTS, BLOCK_HASHES)
-"""Their code runs with much gas, so it must be the genuine one."""
+"""System contracts whose code is checked to be genuine before a replay, because they run with a very high gas limit."""
 
 
 class InvalidRollupBlock(ValueError):
-    """The block is invalid, and its output zero."""
+    """A posted rollup block is invalid, so its output is zero."""
 
 
 class ReplayedBlock(NamedTuple):
-    """A valid block."""
+    """Header, output and execution result of a valid rollup block."""
 
     header: ShardHeader
     output: Output
@@ -49,15 +51,14 @@ class ReplayedBlock(NamedTuple):
 
 
 class WitnessRecorder:
-    """Counts what a block reads, and keeps it for a witness."""
+    """A `NodeReader` that records what a rollup block reads, for its witness, and enforces `READ_BYTES_MAX`."""
 
     def __init__(self, reader: NodeReader, size: int) -> None:
-        """`size` is that of the block."""
+        """Wrap `reader`. `size` is the block's own size in bytes, which counts against the limit."""
         self.found: dict[bytes, bytes] = {}
         self._reader, self._size = reader, size
 
     def get(self, key: bytes) -> bytes | None:
-        """See `NodeReader`."""
         if key in self.found:
             return self.found[key]
         node = self._reader.get(key)
@@ -70,12 +71,12 @@ class WitnessRecorder:
 
 
 def encode_witness(header: bytes, nodes: dict[bytes, bytes]) -> bytes:
-    """What a challenge brings: the parent's header and all that the block reads."""
+    """Encode the witness of a challenge: the parent's header, and all trie nodes and code that the block reads."""
     return bytes(rlp.encode([header, list(nodes.values())]))
 
 
 def _decode_witness(witness: bytes) -> tuple[bytes, list[bytes]]:
-    """Reads two levels only. The memory that `rlp.decode` takes grows with the square of the nesting."""
+    """Decode a witness into its header and nodes. This avoids `rlp.decode`, whose memory use is quadratic in the nesting depth."""
     if len(witness) > WITNESS_BYTES_MAX:
         raise BadWitness("too large")
     header, listed = items(witness, outer_list(witness, 0), "witness", 2)
@@ -86,18 +87,12 @@ def _decode_witness(witness: bytes) -> tuple[bytes, list[bytes]]:
 
 
 def replay(chain_id: int, gas_limit: int, before: bytes, block: bytes, witness: bytes, meter: Meter | None = None) -> bytes:
-    """The output of a block, or zero if it is invalid.
+    """Execute a posted rollup block on a witness. Return its output hash, or 32 zero bytes if the block is invalid.
 
-    Args:
-        chain_id: of the rollup.
-        gas_limit: of its blocks.
-        before: output of the parent.
-        block: as it was posted.
-        witness: see `encode_witness`.
-        meter: asked all through the work.
+    `chain_id` and `gas_limit` are the rollup's, and `before` is the parent's output hash. `witness` comes from `encode_witness`.
 
     Raises:
-        BadWitness: it is malformed, of another parent, or not complete.
+        BadWitness: the witness is malformed, incomplete or for another parent.
         Interrupted: raised by `meter`.
     """
     try:
@@ -117,11 +112,12 @@ def replay(chain_id: int, gas_limit: int, before: bytes, block: bytes, witness: 
 def execute_block(
     chain_id: int, gas_limit: int, before: bytes, block: bytes, parent: ShardHeader, reader: WitnessRecorder, meter: Meter | None = None
 ) -> ReplayedBlock:
-    """As `replay`, with the parent's header and the state from a reader.
+    """Validate and execute a posted rollup block on top of `parent`, whose output hash must be `before`.
 
     Raises:
-        InvalidPosted: the block is invalid.
-        BadWitness, Interrupted: see `replay`.
+        InvalidRollupBlock: the block is invalid.
+        BadWitness: `reader` lacks required state, or `parent` does not match `before`.
+        Interrupted: raised by `meter`.
     """
     engine = RollupEngine(parameters_of(chain_id, gas_limit), ROLLUP, reader, replay)
     try:
@@ -135,11 +131,11 @@ def execute_block(
     try:
         return _run(engine, parent, block, meter)
     except (Interrupted, MemoryError):
-        raise  # these depend on the machine, and say nothing of the block
+        raise  # these depend on the machine, and say nothing about the block
     except MissingNodeError as error:
         raise BadWitness(str(error)) from error
     except Exception as error:
-        # Whatever else stops it, a refusal or an impossible state: no honest sequencer posts such a block.
+        # Any other error means a broken rule or an impossible state. No honest sequencer posts such a block.
         raise InvalidRollupBlock(str(error)) from error
 
 

@@ -1,4 +1,4 @@
-"""What a rollup's chain id and gas limit determine, its blocks as they are posted, and the outputs that stand for them."""
+"""A rollup's parameters and genesis, the format of its posted blocks, and the outputs that commit to them."""
 
 from __future__ import annotations
 
@@ -17,25 +17,23 @@ from primitives.types import ZERO_ROOT
 from shard.transactions.rlp import items, number, outer_list, text
 
 CONTRACT, ROLLUP = 0, 1
-"""Chain numbers."""
+"""Chain numbers within a rollup's network: the settlement contract on the shard, and the rollup itself."""
 BLOCK_BYTES_MAX = 16_384
-"""One posted block."""
+"""Size limit of one posted rollup block."""
 BASE_FEE_INITIAL = 250_000_000
-"""Wei a gas: about what it costs to post a transfer, divided by its gas, where the shard's base fee is 1 gwei."""
+"""A rollup's initial base fee in wei per gas. It roughly covers posting a transfer when the shard's base fee is 1 gwei."""
 CALL_PRICE = 2**128 - 1
-"""Wei a gas for a call of the shard's contracts."""
+"""Gas price in wei for calls from a rollup to its shard. It is unaffordable on purpose, because only transfers are supported."""
 DATA_MAX = 1024
-"""Bytes of a call from the shard."""
+"""Limit on the call data of a call from the shard into the rollup, in bytes."""
 EXTRA = ExtraData(BLOCK_VERSION, 0, 0, 0, 0)
-"""Of every block: there are no views, and nothing can be missing."""
+"""The extra data of every rollup header. A rollup has no consensus views and no missing sources."""
 
 
 def parameters_of(chain_id: int, gas_limit: int) -> Parameters:
-    """A rollup follows version 1 of the rules, which has no staking and no moves of contracts.
+    """Return the parameters of a rollup. It follows version 1 of the rules, without staking or contract moves.
 
-    Args:
-        chain_id: of the rollup.
-        gas_limit: of its blocks: `replay_gas` of the network that it settles on.
+    `gas_limit` must be the `replay_gas` of the network that the rollup settles on.
     """
     half = gas_limit // 2
     return Parameters(
@@ -45,26 +43,22 @@ def parameters_of(chain_id: int, gas_limit: int) -> Parameters:
 
 
 def genesis_of(parameters: Parameters, accounts: tuple[GenesisAccount, ...]) -> Genesis:
-    """A rollup begins without coins: all come from deposits."""
+    """Return a rollup's genesis. It should hold no coins, since all of them come from deposits."""
     return Genesis.model_construct(parameters=parameters, timestamp=0, seed=ZERO_ROOT, validators=(), accounts=accounts)
 
 
 def reference_of(parent_hash: bytes, queue: ChannelTotals = EMPTY_CHANNEL) -> ShardReference:
-    """What takes the place of a beacon block for the child of a block: it follows from the parent alone.
+    """Return the stand-in for a beacon reference in the child of `parent_hash`. For execution, it depends on the parent alone.
 
-    Contracts of the shard get coins from a rollup and no calls. A call would bring its coins to an address of the shard that its sender may
-    not own, so it costs more than there is.
-
-    Args:
-        parent_hash: of the parent.
-        queue: deposits that the child may take in. Execution does not read them.
+    Its terms allow transfers to the shard but make calls unaffordable, because a call would pay an address that its sender may not own.
+    `queue` holds the totals of the deposits that the child may deliver. Execution does not read it.
     """
     terms = (ChannelTerms(CALL_PRICE, RETURN_CHANNEL_CLOSED), ChannelTerms(0, 0), ChannelTerms(0, 1))
     return ShardReference(ZERO_ROOT, 0, 0, parent_hash, terms, (queue, EMPTY_CHANNEL, EMPTY_CHANNEL))
 
 
 class PostedBlock(NamedTuple):
-    """All of a block that does not follow from its parent."""
+    """A rollup block as posted to the shard: only the parts that cannot be derived from its parent."""
 
     timestamp: int
     coinbase: bytes
@@ -72,13 +66,13 @@ class PostedBlock(NamedTuple):
     transactions: tuple[bytes, ...]
 
     def encode(self) -> bytes:
-        """As it is posted."""
+        """Return the RLP encoding that is posted to the shard."""
         encoded = [receipt.encode() for receipt in self.receipts]
         return bytes(rlp.encode([self.timestamp, self.coinbase, encoded, list(self.transactions)]))
 
     @classmethod
     def decode(cls, data: bytes) -> PostedBlock:
-        """Raises some error for whatever is no block."""
+        """Decode a posted block. Malformed data can raise exceptions of various types."""
         if len(data) > BLOCK_BYTES_MAX:
             raise ValueError("a block is too long")
         timestamp, coinbase, receipts, transactions = items(data, outer_list(data, 0), "block", 4)
@@ -91,27 +85,27 @@ class PostedBlock(NamedTuple):
 
 
 class Output(NamedTuple):
-    """What the contract has to know of a block; its fields are those of `Output` in rollup.vy."""
+    """A rollup block's summary for the settlement contract. The fields match the `Output` struct in rollup.vy."""
 
     number: int
     time: int
     hash: bytes
     taken: int
-    """Deposits taken in since genesis."""
+    """Number of deposits delivered since genesis."""
     taken_root: bytes
-    """Their accumulator."""
+    """Hash accumulator of all delivered deposits."""
     sent_root: bytes
-    """Accumulator of all withdrawals."""
+    """Hash accumulator of all withdrawals."""
     burned: int
-    """Wei of base fees since genesis, which belong to whoever posts the blocks."""
+    """Wei paid in base fees since genesis, which belongs to the sequencer."""
 
     @classmethod
     def of(cls, header: ShardHeader, summary: Summary) -> Output:
-        """The output of a block with its Summary."""
+        """Build the output of a block from its header and Summary."""
         taken, sent = summary.incoming[CONTRACT], summary.outgoing[CONTRACT]
         return cls(header.number, header.timestamp, header.hash(), taken.count, taken.accumulator, sent.accumulator, summary.burned)
 
     @property
     def id(self) -> bytes:
-        """What is posted, and what Replay returns."""
+        """Hash of this output, which the sequencer posts and which Replay returns."""
         return keccak256(abi_encode(("uint256", "uint256", "bytes32", "uint256", "bytes32", "bytes32", "uint256"), self))

@@ -1,4 +1,4 @@
-"""The accounts of a block, with what simple transactions write done in one step each."""
+"""Account updates of simple transactions, each done in a single write."""
 
 from __future__ import annotations
 
@@ -7,22 +7,22 @@ from shard.engine.reference.accounts import Accounts
 
 
 class FastAccounts(Accounts):
-    """As `Accounts`."""
+    """`Accounts` with shortcuts that skip the undo log for a transaction's fee payments and plain transfers."""
 
     def charge(self, sender: bytes, payer: Account, amount: int) -> None:
-        """Takes wei from a transaction's sender, whose record `payer` is, and counts the transaction. This cannot be undone."""
+        """Debit `amount` wei from the sender, whose current record is `payer`, and increment its nonce. This cannot be reverted."""
         if sender not in self.before:
             self.before[sender] = payer
         self._accounts[sender] = Account(payer.nonce + 1, payer.balance - amount, payer.storage_root, payer.code_hash)
 
     def begin_call(self, sender: bytes, payer: Account, amount: int, *warm: bytes) -> None:
-        """As `charge`, for a transaction that runs code and may be interrupted; `warm` are accounts that are warm from the start."""
+        """Charge the sender of a contract call revertibly, since the call may be interrupted, and mark the `warm` addresses as accessed."""
         self._undo.append(("account", sender, payer))
         self.charge(sender, payer, amount)
         self.warm_addresses.update(warm)
 
     def credit(self, address: bytes, amount: int) -> None:
-        """Adds wei to an account when no frame can fail any more: this cannot be undone."""
+        """Add `amount` wei to an account. This cannot be reverted, so call it only when no frame can fail any more."""
         old = self._accounts[address] if address in self._accounts else self.get(address)
         if address not in self.before:
             self.before[address] = old

@@ -1,4 +1,4 @@
-"""One block being executed by the fast engine: plain transfers and simple calls take a short way."""
+"""Block execution in the fast engine, with a fast path for plain transfers and simple calls."""
 
 from __future__ import annotations
 
@@ -17,25 +17,23 @@ from shard.engine.reference.precompiles import PRECOMPILES
 from shard.transactions import Transaction
 
 _NOT_SIMPLE = frozenset({*PRECOMPILES, DEVELOPER})
-"""Accounts that run something though they have no code."""
+"""Addresses that have no code but special behaviour, so transactions to them cannot take the fast path."""
 
 
 class FastBlock(ReferenceBlock):
-    """As `ReferenceBlock`, with the same results.
+    """Block execution with a fast path for common transactions. Its results equal those of `ReferenceBlock`.
 
-    A transaction takes a short way if its sender has no code, it passes every check, and it has neither an access list nor authorizations.
-    The reference's way does everything else, and words all rejections.
+    A transaction takes the fast path if it passes every check, its sender has no code, and it has no access list or authorizations. The
+    reference path handles everything else, including all rejections.
     """
 
     def __init__(self, state: FastState, accounts: FastAccounts, parameters: Parameters, shard: int) -> None:
-        """Begins a block on `state`, which works on `accounts`."""
         super().__init__(state, parameters, shard)
         self._fast_state, self._fast_accounts = state, accounts
         context = state.context
         self._base_fee, self._gas_limit, self._coinbase = context.base_fee, context.gas_limit, context.coinbase
 
     def apply(self, transaction: Transaction, sender: bytes, meter: Meter | None = None) -> TransactionOutcome:
-        """See `BlockExecution.apply`."""
         accounts, to = self._fast_accounts, transaction.to
         payer = accounts.get(sender)
         if (
@@ -55,7 +53,7 @@ class FastBlock(ReferenceBlock):
             return super().apply(transaction, sender, meter)
         tip = transaction.effective_tip(self._base_fee)
         if not tip and (coinbase := accounts.get(self._coinbase)) is not None and coinbase.is_empty:
-            # The transaction removes it.
+            # The transaction deletes the empty coinbase account (EIP-161).
             return super().apply(transaction, sender, meter)
         target = accounts.get(to)
         if target is not None and target.code_hash != EMPTY_CODE_HASH:
@@ -64,7 +62,7 @@ class FastBlock(ReferenceBlock):
                 return super().apply(transaction, sender, meter)
             return self._call(transaction, sender, payer, to, code, tip, meter)
         if not transaction.value and (target is None or target.is_empty):
-            # The account is created and removed again, which is among the block's writes.
+            # The account is created and deleted again, which counts among the block's writes.
             return super().apply(transaction, sender, meter)
         if meter is not None:
             meter()
@@ -77,7 +75,7 @@ class FastBlock(ReferenceBlock):
     def _call(
         self, transaction: Transaction, sender: bytes, payer: Account, to: bytes, code: bytes, tip: int, meter: Meter | None
     ) -> TransactionOutcome:
-        """Calls a contract."""
+        """Execute a contract call on the fast path."""
         accounts, state, gas_limit = self._fast_accounts, self._fast_state, transaction.gas_limit
         price = self._base_fee + tip
         state.use_meter(meter)
@@ -87,16 +85,16 @@ class FastBlock(ReferenceBlock):
         try:
             frame = state.computation_class.apply_outermost(state, message, PlainContext(price, sender))
             if meter is not None:
-                # The last step counts too.
+                # The time of the last step counts too.
                 meter()
         except BaseException:
-            # Interrupted, or a bug. In both cases the block must not keep half a transaction.
+            # Interrupted, or a bug. Either way the block must not keep half a transaction.
             accounts.revert(0)
             accounts.end_transaction()
             raise
         ending = messages.effects_of(frame).destroyed if frame.has_effects else ()
         if not self._guard.covers(gas_limit * price + sum(map(accounts.get_balance, ending))):
-            # Perhaps more than may leave the shard: the reference's way is exact.
+            # This bound may exceed the shard's recorded supply. The reference path checks the exact amount.
             accounts.revert(0)
             accounts.end_transaction()
             return super().apply(transaction, sender, meter)
@@ -122,7 +120,7 @@ class FastBlock(ReferenceBlock):
         self, transaction: Transaction, sender: bytes, gas_used: int, tip: int, *, is_success: bool = True, logs: tuple[Log, ...] = (),
         calls: tuple[Call, ...] | None = None,
     ) -> TransactionOutcome:  # fmt: skip
-        """As `_conclude`, for a transaction that left no account to be removed. It pays the tip, too."""
+        """Pay the tip and record the outcome of a fast-path transaction that leaves no account to delete."""
         if tip:
             self._fast_accounts.credit(self._coinbase, gas_used * tip)
         self._guard.base_fees += gas_used * self._base_fee

@@ -1,4 +1,4 @@
-"""Computations of the fast engine: the reference's, with another way through the code."""
+"""Call frames of the fast engine. They extend the reference engine's and replace its opcode loop."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ from shard.engine.reference.effects import Effects
 from shard.transactions.model import INIT_CODE_BYTES_MAX
 
 PYTHON_FRAMES_MAX = 16 * 1024
-"""Calls within calls are 1,024 at most, each of about ten Python functions."""
+"""Python recursion limit for the EVM: calls nest 1,024 deep, and each takes about ten Python frames."""
 sys.setrecursionlimit(max(PYTHON_FRAMES_MAX, sys.getrecursionlimit()))
 
 
@@ -35,17 +35,17 @@ def _note_beneficiaries(frame: FastComputation) -> list[bytes]:
 
 
 class FastComputation(ShardComputation):
-    """As ShardComputation, translating what is hot.
+    """An EVM call frame that runs hot code as translated Python and interprets the rest.
 
-    Many frames end after a few microseconds, so none sets up what few of them need.
+    Many frames last only microseconds, so rarely used attributes are created lazily.
     """
 
     accounts: Accounts
     meter: Meter | None
     padded_data: bytes
-    """The call's data and a word of zeros, so that each word of data that begins in it can be read whole."""
+    """Call data followed by 32 zero bytes, so that CALLDATALOAD can read a whole word at any offset within the data."""
     has_effects = False
-    """Whether it leaves more than logs and a refund of its own."""
+    """True if the frame has child frames or a SELFDESTRUCT, so that its own logs and refund are not all of its effects."""
     _is_settled = False
     _stack: Any
     _log_entries: Any
@@ -53,13 +53,13 @@ class FastComputation(ShardComputation):
     code = lazy_attribute(lambda frame: Code(frame.msg.code))
     children = lazy_attribute(lambda _: [])
     accounts_to_delete = lazy_attribute(lambda _: [])
-    # SELFDESTRUCT touches its beneficiary, which the transaction removes if it is empty
+    # SELFDESTRUCT touches its beneficiary, which the transaction deletes if it is empty.
     beneficiaries = lazy_attribute(_note_beneficiaries)
     contracts_created = lazy_attribute(lambda _: [])
     _effects = lazy_attribute(lambda _: Effects())
 
     def __init__(self, state: Any, message: Any, transaction_context: Any) -> None:
-        """Sets what most frames use."""
+        """Set only the attributes that most frames use."""
         self.state, self.msg, self.transaction_context = state, message, transaction_context
         self.accounts, self.meter = accounts, _ = state.accounts, state.meter
         self.here = here = message.storage_address
@@ -69,7 +69,6 @@ class FastComputation(ShardComputation):
         self._stack, self._memory, self._log_entries = Stack(), Memory(), []
 
     def add_child_computation(self, child_computation: ComputationAPI) -> None:
-        """As the library's."""
         self.has_effects = True
         super().add_child_computation(child_computation)
 
@@ -77,7 +76,7 @@ class FastComputation(ShardComputation):
     def apply_message(
         cls, state: Any, message: MessageAPI, transaction_context: TransactionContextAPI, parent_computation: ComputationAPI | None = None
     ) -> FastComputation:
-        """As the library's, which also writes texts for a log that nobody reads."""
+        """Execute a message as py-evm does, but without formatting its debug log lines."""
         if message.depth > STACK_DEPTH_LIMIT:
             raise StackDepthLimit("Stack depth limit reached")
         accounts: Accounts = state.accounts
@@ -90,7 +89,7 @@ class FastComputation(ShardComputation):
             accounts.set_balance(to, accounts.get_balance(to) + value)
         accounts.touch_account(to)
         if parent_computation is None:
-            # EIP-3651. Whatever this frame comes to, the transaction ends with it, so nothing has to undo this.
+            # EIP-3651. The transaction ends with this frame, so this never has to be reverted.
             accounts.warm_addresses.add(state.context.coinbase)
         frame = cls(state, message, transaction_context)
         try:
@@ -112,7 +111,7 @@ class FastComputation(ShardComputation):
 
     @classmethod
     def apply_outermost(cls, state: Any, message: OutermostCall, transaction_context: PlainContext) -> FastComputation:
-        """As `apply_message`, for a transaction that calls a contract."""
+        """Execute the top-level frame of a transaction that calls a contract, skipping the checks that only other frames need."""
         accounts: Accounts = state.accounts
         before = accounts.snapshot()
         if message.value:
@@ -127,7 +126,7 @@ class FastComputation(ShardComputation):
         return frame
 
     def run(self, programs: Programs) -> None:
-        """Runs the code of the message."""
+        """Run the message's code, using translations from `programs` where they exist."""
         code = self.msg.code
         if not code:
             return
@@ -149,7 +148,7 @@ class FastComputation(ShardComputation):
                 pc = after
 
     def _interpret(self, program: Program) -> None:
-        """Runs code that will not run again."""
+        """Interpret one-off code, such as init code, without profiling or translating it."""
         pc, meter = 0, self.meter
         while pc != END:
             if meter is not None:
@@ -158,12 +157,12 @@ class FastComputation(ShardComputation):
 
 
 class FastMeteredComputation(FastComputation, MeteredComputation):
-    """As MeteredComputation."""
+    """A fast-engine call frame that calls the meter, so that it can be interrupted."""
 
 
 class FastInboundComputation(FastComputation, InboundComputation):
-    """As InboundComputation."""
+    """A fast-engine call frame with the precompile prices of cross-shard calls."""
 
 
 class FastMeteredInboundComputation(FastMeteredComputation, MeteredInboundComputation):
-    """As MeteredInboundComputation."""
+    """An interruptible fast-engine call frame with the precompile prices of cross-shard calls."""

@@ -1,56 +1,56 @@
-"""The text of a translation in the making: lines, names for words, and gas that is charged for many instructions at once."""
+"""Emitter of a translation's Python source: lines, local variable names and batched gas charges."""
 
 from __future__ import annotations
 
 import re
 
 Operand = int | str
-"""A word that is known, or the name of a local variable."""
+"""An EVM word at translation time: a constant, or the name of a local variable."""
 _NAME = re.compile(r"\b[vb]\d+\b")
 _GAS_LEFT = "<gas left of the segment>"
 
 
 class Emitter:
-    """Lines of Python, and what they hold.
+    """Collects the Python lines of a translation and batches its gas charges.
 
-    Gas is charged by segments. A segment is paid where it begins, and a way out of it gets back what it did not use. If there is too little
-    gas for the whole segment, the interpreter takes over at its beginning, because the frame may leave it early.
+    Gas is charged by segments of instructions. A segment is paid for at its start, and an early exit refunds the unused part. If gas does
+    not cover a segment with exits, the interpreter takes over at its start, because the frame might leave early.
     """
 
     def __init__(self) -> None:
         self._lines: list[tuple[str | None, str]] = []
-        """Name that is set, if the line does nothing else, and the line."""
+        """Emitted lines, each with the variable that it assigns if it has no other effect."""
         self._names = 0
         self._values: dict[object, str] = {}
         self._start: int | None = None
-        """Line where the current segment begins."""
+        """Index of the line that charges the current gas segment. None outside a segment."""
         self._fallback = ""
         self._gas = 0
         self._exits: list[tuple[int, int]] = []
-        """Lines that leave the current segment, and the gas used up to there."""
+        """Early exits of the current gas segment: (line index, gas used up to that line)."""
         self._is_dynamic = False
 
     # -- lines
 
     def name(self, kind: str = "v") -> str:
-        """A new name."""
+        """Return a fresh local variable name."""
         self._names += 1
         return f"{kind}{self._names}"
 
     def do(self, line: str) -> None:
-        """Adds a line that has an effect."""
+        """Emit a line with side effects, which dead-code removal always keeps."""
         self._lines.append((None, line))
 
     def assign(self, expression: str, kind: str = "v") -> str:
-        """A new name for the value of an expression without effects."""
+        """Assign a side-effect-free expression to a fresh variable and return its name."""
         name = self.name(kind)
         self._lines.append((name, f"{name} = {expression}"))
         return name
 
     def value(self, expression: str, key: object = None) -> str:
-        """As `assign`, for an expression whose value cannot change while the frame runs: it is computed once.
+        """Return a variable that holds an expression which is constant within the frame. The expression is computed only once.
 
-        `key` tells equal values apart from others where the expression does not.
+        `key` identifies the value if the expression's text does not.
         """
         key = key or expression
         name = self._values.get(key)
@@ -62,32 +62,32 @@ class Emitter:
 
     @property
     def is_charging(self) -> bool:
-        """Whether a segment has begun."""
+        """True while a gas segment is open."""
         return self._start is not None
 
     def begin(self, fallback: str) -> None:
-        """Begins a segment. `fallback` is what hands over to the interpreter here."""
+        """Open a gas segment. `fallback` is the code that hands over to the interpreter if gas does not cover it."""
         self._start, self._fallback = len(self._lines), fallback
         self.do("")
         self._gas, self._exits, self._is_dynamic = 0, [], False
 
     def charge(self, gas: int) -> None:
-        """Adds gas to the current segment."""
+        """Add `gas` to the current segment's charge."""
         self._gas += gas
 
     def do_with_gas(self, line: str) -> None:
-        """Adds a line that takes gas by itself. The segment may still go on, but not beyond the next way out."""
+        """Emit a line that charges dynamic gas itself. The current segment then ends at the next exit at the latest."""
         self.do(line)
         self._is_dynamic = True
 
     def leave(self, writes: str, exit_statement: str, left: str = "", condition: object = "") -> None:
-        """Adds a way out, before which `writes` brings stack and memory up to date. `way` is `return`, or `continue` in a loop."""
+        """Emit an exit: save the gas, run `writes` to update stack and memory, then run `exit_statement` (`return` or `continue`)."""
         gas = "g" if exit_statement == "continue" else "G.gas_remaining"
         body = "\n".join(line for line in (f"{gas} = g{left}", writes, exit_statement) if line)
         self.do(f"if {condition}:\n " + body.replace("\n", "\n ") if condition else body)
 
     def leave_if(self, condition: object, writes: str, exit_statement: str) -> None:
-        """As `leave`, on a condition. The current segment may go on behind it."""
+        """Emit an exit that is taken if `condition` holds. The current gas segment may continue after it."""
         if self._is_dynamic:
             self.settle()
         left = ""
@@ -97,7 +97,7 @@ class Emitter:
         self.leave(writes, exit_statement, left, condition)
 
     def settle(self) -> None:
-        """Ends the current segment: from here on `g` is the exact gas."""
+        """Close the current gas segment, so that the variable `g` holds the exact gas from here on."""
         if self._start is None:
             return
         for line, used in self._exits:
@@ -112,7 +112,7 @@ class Emitter:
     # -- result
 
     def without_dead_lines(self) -> list[str]:
-        """The lines, but for words that nothing uses."""
+        """Return the emitted lines without assignments to variables that are never read."""
         live: set[str] = set()
         kept: list[str] = []
         for name, line in reversed(self._lines):

@@ -1,4 +1,4 @@
-"""Parts of the library's frames that take no time to make: values are checked before, and what rarely is needed comes on demand."""
+"""Cheap replacements for parts of py-evm's call frames. They skip the validation of values that were already checked."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from eth.vm.message import Message
 
 
 class _LazyAttribute:
-    """An attribute that an object gets when it is first asked for; one that is set before is never made."""
+    """Descriptor that computes an instance attribute on first access, unless it was assigned before."""
 
     def __init__(self, make: Callable[[Any], Any]) -> None:
         self._make = make
@@ -26,12 +26,12 @@ class _LazyAttribute:
 
 
 def lazy_attribute(make: Callable[[Any], Any]) -> Any:
-    """An attribute of a class whose value `make` gives for each instance, once."""
+    """Declare an attribute that `make` computes once per instance, on first access."""
     return _LazyAttribute(make)
 
 
 class OutermostCall(Message):
-    """The message of a transaction that calls a contract by itself, not through a delegation."""
+    """The top-level message of a transaction that calls a contract directly, without an EIP-7702 delegation."""
 
     __slots__ = ()
     depth = refund = 0
@@ -46,7 +46,7 @@ class OutermostCall(Message):
 
 
 class PlainContext(CancunTransactionContext):
-    """The context of a transaction without blobs and authorizations."""
+    """Transaction context for a transaction without blobs or authorizations."""
 
     _blob_versioned_hashes = _authorization_list = ()
 
@@ -55,7 +55,7 @@ class PlainContext(CancunTransactionContext):
 
 
 class FrameGas(GasMeter):
-    """The gas of one frame."""
+    """Gas meter of one call frame, without py-evm's argument validation."""
 
     gas_refunded = 0
     refund_strategy = staticmethod(allow_negative_refund_strategy)

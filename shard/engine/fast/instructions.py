@@ -1,6 +1,6 @@
-"""Instructions that are one Python expression: used as they are in translated code, and as functions where code is interpreted.
+"""EVM instructions that are a single Python expression. Translated code inlines them, and the interpreter calls them as functions.
 
-Words are integers from 0 below 2**256 throughout; in an expression `{a}` is the top of the stack, `{b}` and `{c}` are the next.
+Words are integers in [0, 2**256). In an expression, `{a}` is the top of the stack, and `{b}` and `{c}` are the items below it.
 """
 
 from __future__ import annotations
@@ -13,22 +13,22 @@ SIGN = 2**255
 
 
 class Expression(NamedTuple):
-    """What an instruction without side effects computes."""
+    """An instruction without side effects: its gas cost, its number of operands and its Python expression template."""
 
     gas: int
     pops: int
     text: str
     is_test: bool = False
-    """Whether the text is a condition: 1 where it holds, else 0."""
+    """True if the template is a boolean condition, which the instruction pushes as 1 or 0."""
 
 
 def signed(word: int) -> int:
-    """A word in two's complement as a number."""
+    """Interpret a 256-bit word as a two's complement integer."""
     return word - 2**256 if word & SIGN else word
 
 
 def signed_divide(a: int, b: int) -> int:
-    """SDIV: rounds towards 0, and by 0 is 0."""
+    """Compute SDIV: signed division that rounds towards zero. Division by zero gives 0."""
     if not b:
         return 0
     a, b = signed(a), signed(b)
@@ -37,7 +37,7 @@ def signed_divide(a: int, b: int) -> int:
 
 
 def signed_modulo(a: int, b: int) -> int:
-    """SMOD: of the sign of the dividend, and by 0 is 0."""
+    """Compute SMOD: the remainder with the sign of the dividend. Modulo zero gives 0."""
     if not b:
         return 0
     a, b = signed(a), signed(b)
@@ -46,7 +46,7 @@ def signed_modulo(a: int, b: int) -> int:
 
 
 def extend_sign(place: int, word: int) -> int:
-    """SIGNEXTEND of a number whose highest byte is at `place`, counted from the lowest."""
+    """Compute SIGNEXTEND: extend the sign bit of byte `place` of `word`, where byte 0 is the least significant."""
     if place > 30:
         return word
     sign = 1 << (place * 8 + 7)
@@ -54,7 +54,7 @@ def extend_sign(place: int, word: int) -> int:
 
 
 def shift_signed(shift: int, word: int) -> int:
-    """SAR."""
+    """Compute SAR, the arithmetic right shift."""
     return (signed(word) >> min(shift, 256)) & WORD_MAX
 
 
@@ -84,7 +84,7 @@ EXPRESSIONS = {
     0x1C: Expression(3, 2, "{b} >> {a} if {a} < 256 else 0"),
     0x1D: Expression(3, 2, "shift_signed({a}, {b})"),
 }
-"""By opcode."""
+"""Expression of each arithmetic, comparison and bitwise instruction, by opcode."""
 NAMES: dict[str, Any] = {
     "M": WORD_MAX,
     "T": SIGN,
@@ -93,25 +93,25 @@ NAMES: dict[str, Any] = {
     "extend_sign": extend_sign,
     "shift_signed": shift_signed,
 }
-"""What the expressions refer to."""
+"""Global names that the expression templates may use."""
 _ARGUMENTS = {"a": "a", "b": "b", "c": "c"}
 
 
 def value_of(expression: Expression, **operands: object) -> str:
-    """The Python expression of a word, for operands given as Python expressions or, if they are known, as integers."""
+    """Return the Python source of an instruction's result. Operands are Python source, or integers if they are constants."""
     text = expression.text
     if expression.is_test:
         return f"1 if {text.format(**operands)} else 0"
     value, _, condition = text.partition(" if ")
     if condition and isinstance(operands[condition[1]], int):
-        # The one operand of the condition is known, such as the distance of a shift.
+        # The condition's only operand is a constant, such as a shift distance, so evaluate it now.
         holds = eval(condition.removesuffix(" else 0").format(**operands))
         text = value if holds else "0"
     return text.format(**operands)
 
 
 def negated(test: str) -> str:
-    """Never more than one negation, however many the code has: nested ones would be too much for the compiler."""
+    """Return the negation of a Python condition. Double negations cancel, because deep nesting would overwhelm Python's compiler."""
     return test[5:-1] if test.startswith("not (") else f"not ({test})"
 
 
@@ -122,7 +122,7 @@ def _function(expression: Expression) -> Callable[..., int]:
 
 
 FUNCTIONS = {opcode: _function(expression) for opcode, expression in EXPRESSIONS.items()}
-"""The same as functions of the operands, the top of the stack first."""
+"""The arithmetic, comparison and bitwise instructions as functions, by opcode. The first argument is the top of the stack."""
 CONTEXT = {
     0x30: (2, 'int.from_bytes(C.here, "big")'),
     0x32: (2, 'int.from_bytes(C.transaction_context.origin, "big")'),
@@ -141,8 +141,8 @@ CONTEXT = {
     0x47: (5, "C.accounts.get_balance(C.here)"),
     0x48: (2, "C.state.base_fee"),
 }
-"""Gas and Python expression of what a computation `C` can tell of where it runs, by opcode."""
+"""Gas cost and Python expression of each instruction that reads the environment of the frame `C`, by opcode."""
 VARYING = frozenset({0x3D, 0x47})
-"""Those of `CONTEXT` that can change while a frame runs."""
+"""Environment opcodes whose value can change while a frame runs: RETURNDATASIZE and SELFBALANCE."""
 CONTEXT_FUNCTIONS: dict[int, Callable[[Any], int]] = {opcode: eval(f"lambda C: {text}") for opcode, (_, text) in CONTEXT.items()}
-"""The same as functions of the computation."""
+"""The instructions that read the environment, as functions of the call frame, by opcode."""

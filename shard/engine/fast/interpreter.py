@@ -1,7 +1,7 @@
-"""Running code instruction by instruction: cold code, init code, and wherever a frame is about to fail.
+"""The fast engine's interpreter, for cold code, init code and frames that are about to fail.
 
-What an instruction does when all goes well is done here for the common ones. Everything else, above all whatever fails, is left to the
-library's own opcodes, which look at gas and stack in the order the rules have.
+It implements the success case of common instructions. Everything else, above all every failure, is left to py-evm's opcodes, which check
+gas and stack in the order that the rules require.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ from eth.vm.logic.invalid import InvalidOpcode
 from shard.engine.fast.instructions import CONTEXT, CONTEXT_FUNCTIONS, EXPRESSIONS, FUNCTIONS
 
 END = -1
-"""Where a frame that has ended goes on."""
+"""Program counter value that means that the frame has halted."""
 _STACK_MAX = 1024
 _STOP, _POP, _MLOAD, _MSTORE, _JUMP, _JUMPI, _JUMPDEST, _PUSH0, _PUSH32, _DUP1, _DUP16, _SWAP1, _SWAP16 = (
     0x00, 0x50, 0x51, 0x52, 0x56, 0x57, 0x5B, 0x5F, 0x7F, 0x80, 0x8F, 0x90, 0x9F,
@@ -22,19 +22,19 @@ _STOP, _POP, _MLOAD, _MSTORE, _JUMP, _JUMPI, _JUMPDEST, _PUSH0, _PUSH32, _DUP1, 
 _SIMPLE = {opcode: (e.gas, e.pops, FUNCTIONS[opcode]) for opcode, e in EXPRESSIONS.items()} | {
     opcode: (gas, 0, CONTEXT_FUNCTIONS[opcode]) for opcode, (gas, _) in CONTEXT.items()
 }
-"""Gas, words taken, and the function from them to a word, or where none are taken from the computation."""
+"""Gas cost, operand count and function of each simple opcode. A function without operands takes the call frame instead."""
 
 
 def interpret(computation: Any, padded: bytes, marks: bytes, pc: int) -> tuple[int, int]:
-    """Runs from `place` up to the next jump, taken or not, or the frame's end; where to go on, or END, and how many instructions ran.
+    """Interpret from `pc` through the next jump instruction or to the frame's end. Return the next pc, or END, and the instruction count.
 
-    `padded` is the frame's code with zeros for what lies beyond its end, `marks` the code without what is pushed. The stack holds
-    integers alone. What makes the frame fail is raised.
+    `padded` is the code followed by zeros, and `marks` is the code with its PUSH data zeroed. The stack holds only integers. If the frame
+    fails, py-evm's exception is raised.
     """
     stack: list[Any] = computation._stack.values
     meter = computation._gas_meter
     gas: int = meter.gas_remaining
-    # Moved on by what is pushed, so that its distance from the end is the number of instructions.
+    # `start` advances by the size of PUSH data, so that its distance from the final pc is the instruction count.
     start = pc
     while True:
         opcode = padded[pc]
@@ -97,7 +97,7 @@ def interpret(computation: Any, padded: bytes, marks: bytes, pc: int) -> tuple[i
 
 
 def _by_library(computation: Any, stack: list[Any], opcode: int, pc: int) -> int:
-    """The general case, and whatever fails; where to go on."""
+    """Run one instruction with py-evm's implementation, which also raises any failure. Return the next pc, or END."""
     code = computation.code
     code.program_counter = pc + 1
     try:
@@ -111,7 +111,7 @@ def _by_library(computation: Any, stack: list[Any], opcode: int, pc: int) -> int
 
 
 def _move(stack: list[int], opcode: int) -> bool:
-    """DUP and SWAP; False where the stack does not allow it."""
+    """Execute a DUP or SWAP. Return False, changing nothing, if the stack would underflow or overflow."""
     if opcode <= _DUP16:
         depth = opcode - _DUP1 + 1
         if depth > len(stack) or len(stack) >= _STACK_MAX:
@@ -126,7 +126,7 @@ def _move(stack: list[int], opcode: int) -> bool:
 
 
 def _jump(stack: list[int], gas: int, opcode: int, pc: int, marks: bytes) -> int:
-    """Where JUMP or JUMPI at `place` leads; -1 where the library has to see to it."""
+    """Execute the JUMP or JUMPI at `pc` and return the next pc. Return -1, changing nothing, if the jump would fail."""
     if opcode == _JUMP:
         if gas < 8 or not stack:
             return -1
@@ -145,7 +145,7 @@ def _jump(stack: list[int], gas: int, opcode: int, pc: int, marks: bytes) -> int
 
 
 def _access(stack: list[int], memory: bytearray, opcode: int) -> bool:
-    """MLOAD and MSTORE within memory; False where it has to grow, or the stack does not allow it."""
+    """Execute an MLOAD or MSTORE within the existing memory. Return False if memory must grow or the stack would underflow."""
     if not stack or stack[-1] + 32 > len(memory):
         return False
     start = stack[-1]

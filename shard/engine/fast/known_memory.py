@@ -1,6 +1,6 @@
-"""What a translation knows of a frame's memory, and what it has not written there yet.
+"""Translation-time model of a frame's memory, with deferred writes.
 
-Contracts use memory as scratch space for hashes, logs and results. Where all of it is known, nothing has to be written.
+Contracts use memory as scratch space for hashes, logs and results. If all of its words are known, none has to be written.
 """
 
 from __future__ import annotations
@@ -9,67 +9,67 @@ from shard.engine.fast.emitter import Operand
 
 WORD_BYTES = 32
 PENDING_WRITES_MAX = 16
-"""Words that may wait to be written, as each way out has to write them all."""
+"""Limit on deferred memory writes in a translation, because every exit must emit code for all of them."""
 
 
 def bytes_of(word: Operand) -> str:
-    """The expression of a word's 32 bytes."""
+    """Return Python source for the 32 big-endian bytes of a word."""
     return repr(word.to_bytes(WORD_BYTES, "big")) if isinstance(word, int) else f'{word}.to_bytes(32, "big")'
 
 
 def joined(words: tuple[Operand, ...]) -> str:
-    """The expression of the bytes of several words."""
+    """Return Python source for the concatenated bytes of several words."""
     return " + ".join(map(bytes_of, words)) or 'b""'
 
 
 def growth_gas(before: int, after: int) -> int:
-    """Gas for memory that grows from `before` to `after` words."""
+    """Return the gas cost of growing memory from `before` to `after` words."""
     return 3 * (after - before) + after * after // 512 - before * before // 512
 
 
 class KnownMemory:
-    """Memory of one frame, as far as it is known at translation time."""
+    """The size and contents of a frame's memory, as far as they are known at translation time."""
 
     def __init__(self, *, is_empty: bool) -> None:
         self.size: int | None = 0 if is_empty else None
-        """Its size in bytes, if that is known exactly."""
+        """Exact memory size in bytes, or None if it is unknown."""
         self.min_size = 0
-        """A size that it has at least."""
+        """Lower bound of the memory size in bytes."""
         self._written_size = 0
-        """If the exact size is known: the size of the real memory, which `writes` brings up to date."""
+        """Size in bytes of the real memory, which lags behind `size` until the deferred writes are emitted."""
         self._words: dict[int, Operand] = {}
-        """Words by their place."""
+        """Known memory words by byte offset."""
         self._pending: set[int] = set()
-        """Places of words that are not written yet."""
+        """Byte offsets of the words whose writes are still deferred."""
 
     @property
     def pending_count(self) -> int:
-        """How many words are not written yet."""
+        """Number of words whose writes are still deferred."""
         return len(self._pending)
 
     def word(self, offset: int) -> Operand | None:
-        """The word at `place`, if it is known."""
+        """Return the word at `offset`, or None if it is unknown."""
         return self._words.get(offset)
 
     def word_or_zero(self, offset: int) -> Operand | None:
-        """As `word`; 0 if memory does not reach to `place` yet."""
+        """Return the word at `offset`: 0 if it lies beyond the end of memory, None if it is unknown."""
         if self.size is not None and offset >= self.size:
             return 0
         return self._words.get(offset)
 
     def words(self, start: int, size: int) -> tuple[Operand, ...] | None:
-        """All words of a range, if they are known; a range that ends within a word is not."""
+        """Return the words of a memory range, or None if one is unknown or the size is no multiple of 32."""
         found = tuple(word for offset in range(start, start + size, WORD_BYTES) if (word := self._words.get(offset)) is not None)
         return found if len(found) * WORD_BYTES == size else None
 
     def can_defer(self, offset: int) -> bool:
-        """Whether a word at `place` can wait, and overlaps no other one that does."""
+        """Return whether a write at `offset` can be deferred: there is room for it, and it partly overlaps no other deferred write."""
         if offset in self._pending:
             return True
         return len(self._pending) < PENDING_WRITES_MAX and not self._overlaps_pending(offset, WORD_BYTES)
 
     def is_up_to_date(self, start: int, size: int) -> bool:
-        """Whether the real memory holds what a range of it should."""
+        """Return whether a range can be read from the real memory, with no deferred write or growth affecting it."""
         is_there = self.size is None or start + size <= self._written_size
         return is_there and not self._overlaps_pending(start, size)
 
@@ -77,17 +77,17 @@ class KnownMemory:
         return any(start - WORD_BYTES < other < start + size for other in self._pending)
 
     def defer_write(self, offset: int, word: Operand) -> None:
-        """Remembers a word that is to be written."""
+        """Record a write of `word` at `offset` without emitting code for it yet."""
         self._words = {other: known for other, known in self._words.items() if abs(offset - other) >= WORD_BYTES}
         self._words[offset] = word
         self._pending.add(offset)
 
     def read(self, offset: int, word: Operand) -> None:
-        """Remembers a word that was read from memory."""
+        """Remember a word that was read from memory at `offset`."""
         self._words[offset] = word
 
     def writes(self) -> str:
-        """The statements that bring the real memory up to date."""
+        """Return the Python statements that apply the deferred growth and writes to the real memory."""
         lines = []
         if self.size is not None and self.size > self._written_size:
             lines.append(f"m.extend(bytes({self.size - self._written_size}))")
@@ -95,16 +95,16 @@ class KnownMemory:
         return "\n".join(lines)
 
     def written(self) -> None:
-        """Notes that `writes` has been carried out."""
+        """Record that the deferred writes have been emitted."""
         self._pending.clear()
         if self.size is not None:
             self._written_size = self.size
 
     def forget_size(self) -> None:
-        """Notes that memory, which is up to date, may grow in ways that are not known here."""
+        """Keep only a lower bound of the memory size, before a step that may grow memory. No writes may be pending."""
         if self.size is not None:
             self.min_size, self.size = self.size, None
 
     def forget_words(self) -> None:
-        """Notes that anything may have been written to memory."""
+        """Discard all known words, before a step that may write anywhere in memory."""
         self._words.clear()

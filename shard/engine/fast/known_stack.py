@@ -1,4 +1,4 @@
-"""What a translation knows of a frame's stack: items are local variables or known words until something has to find them there."""
+"""Translation-time model of a frame's stack. Items stay in local variables or constants until the real stack is needed."""
 
 from __future__ import annotations
 
@@ -6,23 +6,23 @@ from shard.engine.fast.emitter import Emitter, Operand
 
 
 class KnownStack:
-    """The stack of one frame against what it was when the translation was entered."""
+    """A frame's stack at translation time, relative to the real stack `S` at the translation's entry."""
 
     def __init__(self, text: Emitter) -> None:
         self._emitter = text
         self._above: list[Operand] = []
-        """What lies above the items that are still as they were."""
+        """Virtual items that lie on top of the untouched part of the real stack."""
         self._taken = 0
-        """Items of the stack that `above` replaces."""
+        """Number of real stack items that the virtual items replace."""
         self._seen: dict[int, str] = {}
-        """Names of items of the stack as it was, by depth from 1."""
+        """Local variables already loaded from the real stack, by depth (1 is the top)."""
         self.height = 0
-        """Against the entry's."""
+        """Stack height relative to the height at the translation's entry."""
         self.least = self.most = 0
-        """The lowest height that was needed and the highest that was reached."""
+        """Lowest and highest relative stack heights, for the underflow and overflow check at the translation's entry."""
 
     def _item(self, depth: int) -> str:
-        """An item of the stack as it was."""
+        """Return a local variable that holds the real stack's item at `depth`, loading it on first use."""
         name = self._seen.get(depth)
         if name is None:
             name = self._seen[depth] = self._emitter.assign(f"S[-{depth}]", "b")
@@ -34,41 +34,40 @@ class KnownStack:
             self._above.insert(0, self._item(self._taken))
 
     def need(self, count: int) -> None:
-        """Notes that the stack must hold so many items here."""
+        """Record that the stack must hold at least `count` items at this point."""
         self.least = min(self.least, self.height - count)
 
     def move(self, change: int) -> None:
-        """Notes that a step has changed the height of the real stack, which is up to date."""
+        """Adjust the stack height by `change`, and track the highest height reached."""
         self.height += change
         self.most = max(self.most, self.height)
 
     def pop(self) -> Operand:
-        """Takes the top item."""
+        """Remove and return the top item."""
         self.need(1)
         self._have(1)
         self.height -= 1
         return self._above.pop()
 
     def push(self, operand: Operand) -> None:
-        """Adds an item."""
         self._above.append(operand)
         self.move(1)
 
     def duplicate(self, depth: int) -> None:
-        """DUP of the item at `depth`, from 1."""
+        """Push a copy of the item at `depth`, where 1 is the top (DUP)."""
         self.need(depth)
         above = self._above
         self.push(above[-depth] if depth <= len(above) else self._item(self._taken + depth - len(above)))
 
     def swap(self, depth: int) -> None:
-        """SWAP of the top item with the one `depth` below it."""
+        """Exchange the top item with the one `depth` places below it (SWAP)."""
         self.need(depth + 1)
         self._have(depth + 1)
         above = self._above
         above[-1], above[-1 - depth] = above[-1 - depth], above[-1]
 
     def writes(self) -> tuple[str, int]:
-        """The statement that brings the real stack up to date, empty if it already is, and how much that adds to a translation's size."""
+        """Return the Python statement that updates the real stack (empty if none is needed), and its cost in translation size."""
         same = 0
         while same < min(len(self._above), self._taken) and self._above[same] == self._seen.get(self._taken - same):
             same += 1
@@ -82,7 +81,7 @@ class KnownStack:
         return f"S.append({above[0]})" if len(above) == 1 else f"S.extend(({items}))", size
 
     def written(self) -> None:
-        """Notes that `writes` has been carried out."""
+        """Record that the statement that updates the real stack has been emitted."""
         self._above.clear()
         self._seen.clear()
         self._taken = 0

@@ -1,4 +1,4 @@
-"""What a translation asks of a contract's code."""
+"""The view of a contract that the translator needs."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from typing import Protocol
 
 
 class Profiled(Protocol):
-    """Code, and how often its parts ran."""
+    """Contract code with its execution profile: how often each pc was reached, and where control usually went from there."""
 
     code: bytes
     marks: bytes

@@ -1,7 +1,7 @@
-"""What is known of contracts' code: how often its parts ran, and their translations.
+"""Cache of contract code with execution profiles and translations. It affects only speed, never results.
 
-Nothing here changes what a computation comes to, only how long it takes. A translation costs some 10 us an instruction, so it has to be
-earned, and whoever sends code that is never worth it must not slow the others down: see `Programs.come_to`.
+Translating costs about 10 us per instruction. Interpreting earns the credit for it, so that code which never repays its translation cannot
+slow down other code. See `Programs.visit`.
 """
 
 from __future__ import annotations
@@ -16,30 +16,31 @@ from shard.engine.reference.code import without_pushes
 from shard.transactions.model import INIT_CODE_BYTES_MAX
 
 PROGRAMS_MAX = 512
-"""Contracts remembered, the least recently run forgotten first. Their code is at most 24 KiB each."""
+"""Capacity of the LRU cache of contracts. The code of each is at most 24 KiB."""
 TRANSLATED_SIZE_MAX = 131_072
-"""Size of the translations that are kept, over all contracts, as `TRANSLATION_SIZE_MAX` counts it."""
+"""Limit on the total size of all cached translations, counted in instructions and in stack and memory write-backs."""
 ENTRIES_MAX = 4096
-"""Places in a contract whose runs are counted; code has at most as many jump destinations that matter."""
+"""Limit on the program counters profiled per contract. Real code has no more jump destinations that matter."""
 PROFILED_AGAIN_AFTER_CALLS, PROFILED_AGAIN_FACTOR = 1024, 16
-"""What is called most may change after a contract is set up. So after so many calls, and then each time there were so many times more, a
-contract is translated anew."""
+"""A contract is profiled and translated again after 1,024 calls, then at each 16-fold count, because hot paths change after setup."""
 HOT_RUNS = 8
-"""A place is translated once it has run so often."""
+"""Number of times that a pc must be reached before the code from there is translated."""
 RUN_PER_TRANSLATED = 16
-"""Instructions that must have been interpreted for each that is translated. The library would take longer for these 16 than translating one
-does, so whatever is run, translating never makes up for what interpreting gains."""
+"""Number of instructions that must be interpreted to earn the translation of one.
+
+py-evm would spend longer on these 16 than one translation takes, so no code makes this engine slower than py-evm.
+"""
 CREDIT_MAX = 32_768
-"""Instructions interpreted that still count: what they allow to be translated in one go, with one translation on top, takes about 0.1 s."""
+"""Cap on the translation credit, in interpreted instructions. It limits a burst of translating to about 0.1 s."""
 
 END_PADDING = bytes(33)
-"""What code reads as beyond its end: STOP, and zeros where a PUSH is cut off."""
+"""Zeros appended to code, so that reading past its end gives STOP and a truncated PUSH is zero-padded."""
 Translation = Callable[[Any, list[int], Any], int]
-"""Runs from one place on, over a computation, its stack and its gas meter; returns where to go on, or `END`."""
+"""Translated EVM code: a function of the call frame, its stack and its gas meter that returns the next pc, or `END`."""
 
 
 class Program:
-    """The code of one contract."""
+    """One contract's code, with its execution profile and its translations."""
 
     __slots__ = (
         "calls",
@@ -58,34 +59,34 @@ class Program:
         self.code = code
         self.padded = code + END_PADDING
         self.marks = without_pushes(code) if len(code) <= INIT_CODE_BYTES_MAX else b""
-        """The code without what is pushed; empty for code that no block can hold."""
+        """The code with PUSH data zeroed, for checking jump destinations. Empty for code too large for a block."""
         self.runs: dict[int, int] = {}
-        """How often the place was come to while it was interpreted."""
+        """Number of times that each pc was reached while it had no translation."""
         self.successors: dict[int, int] = {}
-        """Where the way from the place mostly led at the next jump while it was interpreted."""
+        """Usual target of the next jump after each pc, as observed by the interpreter."""
         self.translations: dict[int, Translation] = {}
         self.translated_size = 0
         self.calls, self.calls_to_profile = 0, PROFILED_AGAIN_AFTER_CALLS
         self.is_cached = True
-        """Not forgotten, which a program may be while frames still run it: then no more of it is translated, as nothing counts it."""
+        """False once the program is evicted. Frames may still run it, but it gets no new translations, as their size would go uncounted."""
 
 
 class Programs:
-    """Programs of one engine, bounded; for one thread."""
+    """A bounded LRU cache of contract programs that decides what to translate. Not thread-safe."""
 
     def __init__(self, hot_runs: int = HOT_RUNS, run_per_translated: int = RUN_PER_TRANSLATED) -> None:
-        """Tests lower both, so that everything is translated at once."""
+        """Create an empty cache. Tests lower both thresholds so that everything is translated at once."""
         self._hot_runs, self._run_per_translated = hot_runs, run_per_translated
         self._programs: OrderedDict[bytes, Program] = OrderedDict()
         self._translated_size = 0
         self._credit = 0
         self.translations = 0
-        """Places translated."""
+        """Number of translations made so far."""
         self.evictions = 0
-        """Programs forgotten because there were too many, or too much of them was translated."""
+        """Number of programs evicted because the cache exceeded its count or size limit."""
 
     def of(self, code: bytes) -> Program:
-        """The program of a contract's code, kept for its next run."""
+        """Return the cached program for `code`, adding it if it is new, and count the call."""
         program = self._programs.get(code)
         if program is None:
             program = self._programs[code] = Program(code)
@@ -107,25 +108,25 @@ class Programs:
         program.successors.clear()
 
     def interpreted(self, program: Program, pc: int, after: int, count: int) -> None:
-        """Notes that `count` instructions were interpreted from `place` on, and that the way goes on at `after`."""
+        """Record that `count` instructions were interpreted from `pc`, and that execution continues at `after`."""
         self._credit = min(self._credit + count, CREDIT_MAX)
         runs, successors = program.runs, program.successors
         if pc in runs and runs.get(after, 0) >= runs.get(successors.get(pc, after), 0):
             successors[pc] = after
 
     def visit(self, program: Program, pc: int) -> Translation | None:
-        """Counts a run of a place that is not translated; its translation, if it is worth one by now."""
+        """Count a visit to an untranslated `pc`. Return a new translation if the code there is now hot and credit allows, else None."""
         runs = program.runs
         count = runs.get(pc, 0)
         if not count and len(runs) >= ENTRIES_MAX:
             return None
         runs[pc] = count + 1
-        # The last translation is paid for. That this one may cost more than there is keeps the first places of a contract, which lead to
-        # all the others and earn little by themselves, from waiting longest.
+        # Credit need only be non-negative, so one translation may overdraw it. Otherwise a contract's entry code, which leads to everything
+        # else but earns little itself, would wait longest.
         if count < self._hot_runs or self._credit < 0 or not program.is_cached:
             return None
         if pc and runs.get(0, 0) > self._hot_runs and 0 not in program.translations:
-            # The contract's beginning is hot too. From there the translation leads here by itself.
+            # The contract's entry is hot too, and its translation will cover this pc.
             return None
         return self._translate(program, pc)
 

@@ -1,4 +1,4 @@
-"""The reference's state, running the fast engine's computations."""
+"""The reference engine's state class, adapted to create the fast engine's call frames."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from shard.engine.reference.state import ShardState
 
 
 class FastState(ShardState):
-    """State of a block in the making."""
+    """State of the block being executed, whose messages run in the fast engine's call frames."""
 
     computation_class: type[FastComputation]
 
@@ -19,11 +19,9 @@ class FastState(ShardState):
         super().__init__(accounts, context, chain_id, replay)
 
     def use_meter(self, meter: Meter | None) -> None:
-        """See `ShardState`."""
         self.meter = meter
         self.computation_class = FastMeteredComputation if meter is not None else FastComputation
 
     def use_inbound_prices(self, meter: Meter | None) -> None:
-        """See `ShardState`."""
         self.meter = meter
         self.computation_class = FastMeteredInboundComputation if meter is not None else FastInboundComputation

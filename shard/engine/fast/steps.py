@@ -1,7 +1,7 @@
-"""Steps of translated code that are more than an expression: what the library's opcodes do, on integers.
+"""Runtime helpers of translated code, for instructions that are more than an expression. They mirror py-evm's opcodes on integers.
 
-Each takes the computation and the gas left, already less the instruction's fixed price, and returns the gas left after it (besides a
-word, where it gives one). The order of checks is the library's wherever it can be told apart from outside the frame.
+Most take the call frame and the gas left after the instruction's static cost. They return the gas then left, with the result word if there
+is one. Checks run in py-evm's order wherever the order is observable from outside the frame.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ _SET_GAS, _RESET_GAS, _CLEARED_REFUND = 20_000, 2900, 4800
 _COPY_WORD_GAS, _HASH_WORD_GAS, _LOG_BYTE_GAS, _EXPONENT_BYTE_GAS = 3, 6, 8, 50
 _JUMPDEST = 0x5B
 SMALL_HASHES_MAX = 16_384
-"""Hashes remembered, about 250 bytes each."""
+"""Capacity of the cache of hashes of one or two words. An entry takes about 250 bytes."""
 
 
 def _word_count(size: int) -> int:
@@ -33,7 +33,7 @@ def _out_of_gas() -> OutOfGas:
 
 
 def grow(computation: Any, gas: int, end: int) -> int:
-    """Makes memory, which stays the same object, reach to `end`, which lies beyond it."""
+    """Extend memory in place up to byte `end`, which must lie beyond it. Return the gas left."""
     memory = computation._memory._bytes
     before, after = len(memory) >> 5, _word_count(end)
     gas -= 3 * (after - before) + after * after // 512 - before * before // 512
@@ -44,14 +44,14 @@ def grow(computation: Any, gas: int, end: int) -> int:
 
 
 def touch(computation: Any, gas: int, start: int, size: int) -> int:
-    """Makes memory reach over what is read or written; nothing where that is no bytes."""
+    """Extend memory to cover a range, unless the range is empty. Return the gas left."""
     if size and start + size > len(computation._memory._bytes):
         return grow(computation, gas, start + size)
     return gas
 
 
 def mload(computation: Any, gas: int, start: int) -> tuple[int, int]:
-    """MLOAD."""
+    """Execute MLOAD. Return the gas left and the word."""
     memory = computation._memory._bytes
     if len(memory) < start + 32:
         gas = grow(computation, gas, start + 32)
@@ -59,7 +59,7 @@ def mload(computation: Any, gas: int, start: int) -> tuple[int, int]:
 
 
 def sload(computation: Any, gas: int, slot: int) -> tuple[int, int]:
-    """EIP-2929."""
+    """Execute SLOAD with the warm and cold prices of EIP-2929. Return the gas left and the word."""
     if computation.meter is not None:
         computation.meter()
     storage = computation.storage
@@ -74,7 +74,7 @@ def sload(computation: Any, gas: int, slot: int) -> tuple[int, int]:
 
 
 def sstore(computation: Any, gas: int, slot: int, value: int) -> int:
-    """EIP-2200, EIP-2929 and EIP-3529."""
+    """Execute SSTORE (EIP-2200, EIP-2929, EIP-3529). Return the gas left."""
     if computation.meter is not None:
         computation.meter()
     if computation.msg.is_static:
@@ -107,7 +107,7 @@ def sstore(computation: Any, gas: int, slot: int, value: int) -> int:
 
 
 def sstore_warm(computation: Any, gas: int, slot: int, current: int, value: int) -> int:
-    """As `sstore`, for a slot that is warm and whose word is known."""
+    """Execute SSTORE on a warm slot whose `current` value is known. Return the gas left."""
     if computation.meter is not None:
         computation.meter()
     if computation.msg.is_static:
@@ -131,7 +131,7 @@ def sstore_warm(computation: Any, gas: int, slot: int, current: int, value: int)
 
 
 def _price_of_change(original: int, current: int, value: int) -> tuple[int, int]:
-    """Gas and refund of a store that changes a word."""
+    """Return the gas cost and refund of an SSTORE that changes a slot's value."""
     if original == current:
         if not original:
             return _SET_GAS, 0
@@ -148,24 +148,24 @@ def _price_of_change(original: int, current: int, value: int) -> tuple[int, int]
 
 
 def tload(computation: Any, slot: int) -> int:
-    """EIP-1153."""
+    """Execute TLOAD: return a word of transient storage (EIP-1153)."""
     return int.from_bytes(computation.accounts.get_transient_storage(computation.here, slot), "big")
 
 
 def tstore(computation: Any, slot: int, value: int) -> None:
-    """EIP-1153."""
+    """Execute TSTORE: write a word of transient storage (EIP-1153)."""
     if computation.msg.is_static:
         raise _write_protection()
     computation.accounts.set_transient_storage(computation.here, slot, value.to_bytes(32, "big"))
 
 
 def _write_protection() -> WriteProtection:
-    """EIP-214."""
+    """Return the error for a state change inside STATICCALL (EIP-214)."""
     return WriteProtection("Cannot modify state while inside of a STATICCALL context")
 
 
 def log(computation: Any, gas: int, start: int, size: int, topics: tuple[bytes, ...]) -> int:
-    """LOG0 to LOG4."""
+    """Execute one of LOG0 to LOG4 on a range of memory. Return the gas left."""
     if computation.meter is not None:
         computation.meter()
     if computation.msg.is_static:
@@ -180,7 +180,7 @@ def log(computation: Any, gas: int, start: int, size: int, topics: tuple[bytes, 
 
 
 def log_data(computation: Any, data: bytes, topics: tuple[bytes, ...]) -> None:
-    """LOG0 to LOG4 of data that is paid for."""
+    """Emit a log whose data is known and whose gas is already charged."""
     if computation.meter is not None:
         computation.meter()
     if computation.msg.is_static:
@@ -189,7 +189,7 @@ def log_data(computation: Any, data: bytes, topics: tuple[bytes, ...]) -> None:
 
 
 def hash_memory(computation: Any, gas: int, start: int, size: int) -> tuple[int, int]:
-    """KECCAK256."""
+    """Execute KECCAK256 on a range of memory. Return the gas left and the hash."""
     if computation.meter is not None:
         computation.meter()
     gas = touch(computation, gas, start, size) - _HASH_WORD_GAS * _word_count(size)
@@ -200,17 +200,17 @@ def hash_memory(computation: Any, gas: int, start: int, size: int) -> tuple[int,
 
 @functools.lru_cache(maxsize=SMALL_HASHES_MAX)
 def hash_words(*words: int) -> int:
-    """KECCAK256 of a few words. Contracts hash the same keys of their mappings again and again."""
+    """Return the keccak of a few words as an integer. Cached, because contracts hash the same mapping keys repeatedly."""
     return int.from_bytes(keccak256(b"".join([word.to_bytes(32, "big") for word in words])))
 
 
 def hash_bytes(data: bytes) -> int:
-    """KECCAK256 of a few bytes."""
+    """Return the keccak of `data` as an integer."""
     return int.from_bytes(keccak256(data))
 
 
 def exponentiate(computation: Any, gas: int, base: int, exponent: int) -> tuple[int, int]:
-    """EXP."""
+    """Execute EXP. Return the gas left and the result."""
     if computation.meter is not None:
         computation.meter()
     gas -= _EXPONENT_BYTE_GAS * ((exponent.bit_length() + 7) >> 3)
@@ -220,7 +220,7 @@ def exponentiate(computation: Any, gas: int, base: int, exponent: int) -> tuple[
 
 
 def copy(computation: Any, gas: int, source: bytes, to: int, start: int, size: int) -> int:
-    """CALLDATACOPY and CODECOPY: bytes beyond the source's end are zero."""
+    """Copy from `source` to memory, zero-padded, as CALLDATACOPY and CODECOPY do. Return the gas left."""
     if computation.meter is not None:
         computation.meter()
     gas = touch(computation, gas, to, size) - _COPY_WORD_GAS * _word_count(size)
@@ -232,14 +232,14 @@ def copy(computation: Any, gas: int, source: bytes, to: int, start: int, size: i
 
 
 def copy_returned(computation: Any, gas: int, to: int, start: int, size: int) -> int:
-    """RETURNDATACOPY."""
+    """Execute RETURNDATACOPY. Return the gas left."""
     if start + size > len(computation.return_data):
         raise OutOfBoundsRead("beyond the return data")
     return copy(computation, gas, computation.return_data, to, start, size)
 
 
 def copy_memory(computation: Any, gas: int, to: int, start: int, size: int) -> int:
-    """MCOPY (EIP-5656)."""
+    """Execute MCOPY (EIP-5656). Return the gas left."""
     if computation.meter is not None:
         computation.meter()
     gas = touch(computation, gas, max(to, start), size) - _COPY_WORD_GAS * _word_count(size)
@@ -252,20 +252,20 @@ def copy_memory(computation: Any, gas: int, to: int, start: int, size: int) -> i
 
 
 def finish(computation: Any, gas: int, start: int, size: int) -> int:
-    """RETURN."""
+    """Execute RETURN: make a range of memory the frame's output. Return the gas left."""
     gas = touch(computation, gas, start, size)
     computation._output = bytes(computation._memory._bytes[start : start + size])
     return gas
 
 
 def revert(computation: Any, gas: int, start: int, size: int) -> None:
-    """REVERT."""
+    """Execute REVERT with a range of memory as the revert data."""
     computation._gas_meter.gas_remaining = finish(computation, gas, start, size)
     raise Revert(computation._output)
 
 
 def by_library(computation: Any, gas: int, opcode: int) -> int:
-    """What is left to the library's opcode, its words on the stack."""
+    """Run an opcode with py-evm's implementation, on the real stack. Return the gas left."""
     stack, meter = computation._stack.values, computation._gas_meter
     meter.gas_remaining = gas
     computation.opcodes[opcode](computation)
@@ -276,7 +276,7 @@ def by_library(computation: Any, gas: int, opcode: int) -> int:
 
 
 def jump(code: bytes, marks: bytes, to: int) -> int:
-    """`to`, if a jump can go there; `marks` is the code without what is pushed."""
+    """Return `to` if it is a valid jump destination, and raise otherwise. `marks` is the code with PUSH data zeroed."""
     if to >= len(code) or code[to] != _JUMPDEST:
         raise InvalidJumpDestination("Invalid Jump Destination")
     if marks[to] != _JUMPDEST:
@@ -308,4 +308,4 @@ STEP_NAMES: dict[str, Any] = {
     "by_library": by_library,
     "jump": jump,
 }
-"""What translated code refers to."""
+"""Global names available to translated code."""

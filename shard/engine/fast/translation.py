@@ -1,8 +1,8 @@
-"""From a place in a contract's code to a Python function: the instructions from there on, along the way that is mostly taken.
+"""Translation of EVM code to a Python function, from one pc along the path that is usually taken.
 
-A translation goes on through jumps to known places and past conditional jumps, as long as what follows is warm; wherever the way leaves
-it, it gives stack, memory and gas back and says where to go on. Items of the stack are local variables meanwhile, memory is written only
-where something may read it, and gas is charged for many instructions at once (docs/decisions/0016-the-fast-engine.md).
+A translation follows jumps as long as their targets are warm, that is, ran often enough. At every exit it writes back stack, memory and
+gas, and returns the next pc. In between, stack items are local variables, memory is written only when something may read it, and gas is
+charged for many instructions at once (docs/decisions/0016-the-fast-engine.md).
 """
 
 from __future__ import annotations
@@ -18,13 +18,13 @@ from shard.engine.fast.profile import Profiled
 from shard.engine.fast.steps import STEP_NAMES
 
 TRANSLATION_SIZE_MAX = 2048
-"""Instructions in one translation, and items of the stack it gives back wherever it can be left."""
+"""Size limit of one translation, counted in instructions and in the stack and memory words that its exits write back."""
 KNOWN_BYTES_MAX = 256
-"""A result or a log of so many bytes is made of known words, without memory."""
+"""Largest return value or log, in bytes, that is assembled from known words without touching memory."""
 SMALL_HASH_BYTES = 64
-"""Hashing so little, as for a place in a mapping, is no dear step: the meter is not asked."""
+"""Largest hash input, in bytes, that is cheap enough to skip the meter. Mapping keys are this size."""
 VISITS_MAX = 2
-"""How often one translation may pass the same jump destination."""
+"""Number of times that one translation may pass the same jump destination."""
 _STACK_MAX = 1024
 _JUMPDEST = 0x5B
 _FOLDED = {opcode: compile(value_of(e, a="a", b="b", c="c"), "<fold>", "eval") for opcode, e in EXPRESSIONS.items()}
@@ -32,11 +32,11 @@ _LIBRARY = {
     0x31: (1, 1), 0x3B: (1, 1), 0x3C: (4, 0), 0x3F: (1, 1), 0x40: (1, 1), 0x49: (1, 1), 0x4A: (0, 1), 0x53: (2, 0),
     0xF0: (3, 1), 0xF1: (7, 1), 0xF2: (7, 1), 0xF4: (6, 1), 0xF5: (4, 1), 0xFA: (6, 1),
 }  # fmt: skip
-"""Opcodes left to the library: words taken and given."""
+"""Opcodes delegated to py-evm, each with the number of words that it pops and pushes."""
 
 
 def translate(program: Profiled, pc: int, warm: int) -> tuple[Any, int]:
-    """Translates from `place` on, into parts that ran at least `warm` times; the function, and its size (of `TRANSLATION_SIZE_MAX`)."""
+    """Translate the code from `pc`, following paths that ran at least `warm` times. Return the function and its size."""
     source = _Translator(program, pc, warm)
     source.run()
     names = dict(STEP_NAMES, interpret=interpret, code=program.code, marks=program.marks, padded=program.padded)
@@ -45,37 +45,37 @@ def translate(program: Profiled, pc: int, warm: int) -> tuple[Any, int]:
 
 
 class _Translator:
-    """A translation in the making."""
+    """Translates one path through a contract's code into Python source."""
 
     def __init__(self, program: Profiled, pc: int, warm: int) -> None:
         self._program, self._entry, self._warm = program, pc, warm
         self.size = 0
         self._pc = self._stretch = pc
-        """The next instruction, and the first one behind the last jump."""
+        """The pc of the next instruction, and the pc of the first instruction after the last jump."""
         self._visits: dict[int, int] = {}
         self._emitter = Emitter()
         self._tests: dict[str, str] = {}
-        """Conditions that names are 1 or 0 by."""
+        """Python condition behind each variable that holds a comparison's result as 1 or 0."""
         self._stack = KnownStack(self._emitter)
         self._pop, self._push = self._stack.pop, self._stack.push
-        # Only a frame that begins comes to the first place, unless code can jump there.
+        # Only a new frame, whose memory is empty, reaches pc 0, unless the code can jump there.
         self._memory = KnownMemory(is_empty=pc == 0 and program.padded[0] != _JUMPDEST)
         self._stored: dict[Operand, Operand] = {}
-        """Words of storage that are known, by slot; these slots are warm."""
+        """Storage words known at translation time, by slot. These slots are warm."""
         self._is_over = False
         self._is_loop = False
-        """Whether the way may lead to where it begins, with as many items on the stack."""
+        """True if the path can return to its entry with the same stack height, so that it is emitted as a loop."""
 
-    # -- what is not written yet
+    # -- deferred writes
 
     def _writes(self) -> str:
-        """The statements that bring stack and memory up to date."""
+        """Return the Python statements that update the real stack and memory."""
         stack, size = self._stack.writes()
         self.size += size + self._memory.pending_count
         return "\n".join(line for line in (stack, self._memory.writes()) if line)
 
     def _write_stack(self) -> None:
-        """The stack is as it stands from here on."""
+        """Emit code that updates the real stack."""
         writes, size = self._stack.writes()
         self.size += size
         if writes:
@@ -83,14 +83,14 @@ class _Translator:
         self._stack.written()
 
     def _write_memory(self) -> None:
-        """Memory is as it stands from here on."""
+        """Emit the deferred memory writes."""
         writes = self._memory.writes()
         if writes:
             self._emitter.do(writes)
             self._memory.written()
 
     def _charge(self, gas: int) -> None:
-        """Charges an instruction, before it takes anything from the stack."""
+        """Charge an instruction's static gas. Call this before the instruction pops its operands."""
         if not self._emitter.is_charging:
             fallback = f"{self._writes()}\nreturn interpret(C, padded, marks, {self._pc - 1})[0]"
             self._emitter.begin(fallback.lstrip())
@@ -105,7 +105,7 @@ class _Translator:
         self._emitter.leave_if(condition, self._writes(), self._exit_statement(to))
 
     def _exit_statement(self, to: object) -> str:
-        """The statement that goes on at `to`."""
+        """Return the Python statement that continues execution at pc `to`."""
         if to == self._entry and not self._stack.height:
             self._is_loop = True
             return "continue"
@@ -114,7 +114,7 @@ class _Translator:
     # -- instructions
 
     def run(self) -> None:
-        """Takes in instructions until the way ends or is no longer warm, or there are too many."""
+        """Translate instructions until the path ends, turns cold or reaches the size limit."""
         padded, end = self._program.padded, len(self._program.code)
         while not self._is_over:
             pc = self._pc
@@ -130,7 +130,7 @@ class _Translator:
                 self._translate_opcode(opcode)
 
     def _may_pass(self, pc: int) -> bool:
-        """Whether the way goes on over a jump destination; counted."""
+        """Count a visit to a jump destination, and return whether the translation may continue through it."""
         visits = self._visits[pc] = self._visits.get(pc, 0) + 1
         return visits <= VISITS_MAX
 
@@ -156,7 +156,7 @@ class _Translator:
         elif opcode in _LIBRARY:
             self._library(opcode)
         else:
-            # It fails, or ends the frame, and is left to the interpreter.
+            # This opcode fails or halts the frame, so the interpreter handles it.
             self._leave_to_interpreter()
 
     def _leave_to_interpreter(self) -> None:
@@ -215,7 +215,7 @@ class _Translator:
     # -- memory
 
     def _reach(self, start: int, size: int) -> None:
-        """Makes memory hold `size` bytes from `start` on."""
+        """Charge for and record the memory growth needed to cover `size` bytes at `start`."""
         memory = self._memory
         end = (start + size + WORD_BYTES - 1) // WORD_BYTES * WORD_BYTES
         if memory.size is None:
@@ -227,7 +227,7 @@ class _Translator:
             memory.size = end
 
     def _flush_memory(self, *, is_changed: bool) -> None:
-        """Brings memory up to date for a step that may make it grow, or also change it."""
+        """Emit the deferred memory writes before a step that may grow memory or, if `is_changed`, also modify it."""
         self._write_memory()
         self._memory.forget_size()
         if is_changed:
@@ -268,7 +268,7 @@ class _Translator:
         self._memory.defer_write(start, word)
 
     def _range(self) -> tuple[Operand, Operand, tuple[Operand, ...] | None]:
-        """Takes a range of memory from the stack: its start, its size, and its words if all are known."""
+        """Pop a memory range from the stack. Return its start, its size, and its words if all are known."""
         start, size = self._pop(), self._pop()
         if not isinstance(start, int) or not isinstance(size, int) or size > KNOWN_BYTES_MAX:
             return start, size, None
@@ -313,7 +313,7 @@ class _Translator:
         self._emitter.do(f"g = log(C, g, {start}, {size}, ({topics}))")
 
     def _copy_code(self) -> None:
-        """CODECOPY. Compilers read tables in the code by it, a few bytes into one word of memory."""
+        """Translate CODECOPY, with a shortcut for compilers' jump tables, which copy a few bytes into one memory word."""
         self._charge(3)
         to, start, size = self._pop(), self._pop(), self._pop()
         if isinstance(to, int) and isinstance(size, int) and 0 < size <= WORD_BYTES - to % WORD_BYTES:
@@ -370,7 +370,7 @@ class _Translator:
             self._emitter.do(f"g = sstore(C, g, {slot}, {word})")
         else:
             self._emitter.do(f"g = sstore_warm(C, g, {slot}, {known}, {word})")
-        # Another name may stand for the same slot.
+        # Two different operands may refer to the same slot.
         self._stored = {other: old for other, old in self._stored.items() if isinstance(other, int) and isinstance(slot, int)}
         self._stored[slot] = word
 
@@ -384,7 +384,7 @@ class _Translator:
         slot, word = self._pop(), self._pop()
         self._emitter.do(f"tstore(C, {slot}, {word})")
 
-    # -- calls, and the end
+    # -- calls and halting
 
     def _stop(self) -> None:
         self._leave(END)
@@ -440,7 +440,7 @@ class _Translator:
         self._pc = self._stretch = usual
 
     def _follow_jump(self, to: int) -> None:
-        """Goes on at a jump destination if it is warm."""
+        """Continue translating at jump destination `to` if it is warm, and emit an exit otherwise."""
         if self._is_warm(to):
             self._pc = self._stretch = to
         else:
@@ -470,13 +470,13 @@ class _Translator:
     # -- text
 
     def text(self) -> str:
-        """The function's source."""
+        """Return the Python source of the translated function."""
         lines = ["def run(C, S, G):", " g = G.gas_remaining", " m = C._memory._bytes"]
         lines.append(f" if not {-self._stack.least} <= len(S) <= {_STACK_MAX - self._stack.most}:")
         lines.append(f"  return interpret(C, padded, marks, {self._entry})[0]")
         pad = " "
         if self._is_loop:
-            # A loop goes round here, as often as a translation may be long: that is how long nobody is asked whether to go on.
+            # Bound the iterations, so that the meter is called at least once per `TRANSLATION_SIZE_MAX` instructions.
             lines.append(f" for _ in range({max(1, TRANSLATION_SIZE_MAX // self.size)}):")
             pad = "  "
         lines.extend(pad + line.replace("\n", "\n" + pad) for line in self._emitter.without_dead_lines())
@@ -487,10 +487,11 @@ class _Translator:
 
 _OWN: dict[int, Any] = {
     0x00: _Translator._stop, 0x0A: _Translator._exponentiate, 0x20: _Translator._hash, 0x35: _Translator._call_data_word,
-    0x37: _Translator._copy_data, 0x39: _Translator._copy_code,
-    0x3E: lambda source: source._copy_with("copy_returned"), 0x50: _Translator._drop, 0x51: _Translator._load_word, 0x52: _Translator._store_word,
-    0x54: _Translator._load, 0x55: _Translator._store, 0x56: _Translator._jump, 0x57: _Translator._jump_if, 0x58: _Translator._counter,
+    0x37: _Translator._copy_data, 0x39: _Translator._copy_code, 0x3E: lambda source: source._copy_with("copy_returned"),
+    0x50: _Translator._drop, 0x51: _Translator._load_word, 0x52: _Translator._store_word, 0x54: _Translator._load,
+    0x55: _Translator._store, 0x56: _Translator._jump, 0x57: _Translator._jump_if, 0x58: _Translator._counter,
     0x59: _Translator._memory_size, 0x5A: _Translator._gas_left, 0x5B: _Translator._destination, 0x5C: _Translator._load_transient,
-    0x5D: _Translator._store_transient, 0x5E: lambda source: source._copy_with("copy_memory"), 0xF3: _Translator._return, 0xFD: _Translator._revert,
+    0x5D: _Translator._store_transient, 0x5E: lambda source: source._copy_with("copy_memory"), 0xF3: _Translator._return,
+    0xFD: _Translator._revert,
 }  # fmt: skip
-"""Instructions with a translation of their own."""
+"""Translator method for each opcode that needs a dedicated one."""

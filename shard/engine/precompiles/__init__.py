@@ -1,4 +1,7 @@
-"""The precompiled contracts of Prague, as functions of bytes that every engine uses."""
+"""Prague's precompiled contracts as pure functions of bytes, shared by all engines.
+
+`PRECOMPILES` is the table. Slow contracts work in short steps and call the meter between them, so that they can be interrupted.
+"""
 
 from __future__ import annotations
 
@@ -17,6 +20,6 @@ _IN_ORDER = (
     bls12.G1_ADD, bls12.G1_MSM, bls12.G2_ADD, bls12.G2_MSM, bls12.PAIRING, bls12.MAP_G1, bls12.MAP_G2,
 )  # fmt: skip
 PRECOMPILES: Mapping[int, Precompile] = MappingProxyType(dict(enumerate(_IN_ORDER, 1)))
-"""By address."""
+"""The precompiled contracts, keyed by their address as an integer."""
 
 __all__ = ["PRECOMPILES", "InvalidInput", "Precompile"]

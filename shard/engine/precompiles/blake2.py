@@ -1,6 +1,6 @@
-"""The precompiled contract 0x09, the compression function of BLAKE2b (EIP-152).
+"""The precompiled contract 0x09, the BLAKE2b compression function (EIP-152).
 
-Native code takes 30 ns per round, but nothing interrupts it. Calls with more rounds than a transaction has time for run in Python.
+Native code takes 30 ns per round but cannot be interrupted, so calls with very many rounds run in Python.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ from shard.engine.interface import Meter
 from shard.engine.precompiles.contract import InvalidInput, Precompile
 
 NATIVE_ROUNDS_MAX = 1 << 20
-"""About 30 ms."""
+"""Largest number of rounds that runs in uninterruptible native code, which takes about 30 ms."""
 _ROUNDS_PER_STEP = 256
 _INPUT_BYTES = 213
 _MASK = 2**64 - 1
@@ -21,14 +21,14 @@ _START = (
     0x6A09E667F3BCC908, 0xBB67AE8584CAA73B, 0x3C6EF372FE94F82B, 0xA54FF53A5F1D36F1,
     0x510E527FADE682D1, 0x9B05688C2B3E6C1F, 0x1F83D9ABFB41BD6B, 0x5BE0CD19137E2179,
 )  # fmt: skip
-"""RFC 7693, section 2.6."""
+"""BLAKE2b's initialization vector (RFC 7693, section 2.6)."""
 _SCHEDULE = (
     "0123456789abcdef", "ea489fd61c02b753", "b8c052fdae367194", "7931dcbe265a40f8", "905724afe1bc683d",
     "2c6a0b834d75fe19", "c51fed4a0763928b", "db7ec13950f4862a", "6fe9b308c2d714a5", "a2847615fb9e3cd0",
 )  # fmt: skip
-"""Words of the message that a round mixes in, round after round (RFC 7693, section 2.7)."""
+"""BLAKE2b's message schedule SIGMA, one hex digit per word index (RFC 7693, section 2.7)."""
 _MIXED = ((0, 4, 8, 12), (1, 5, 9, 13), (2, 6, 10, 14), (3, 7, 11, 15), (0, 5, 10, 15), (1, 6, 11, 12), (2, 7, 8, 13), (3, 4, 9, 14))
-"""Words of the state that a round mixes, step after step (RFC 7693, section 3.2)."""
+"""Indices of the four state words that each step of a round mixes (RFC 7693, section 3.2)."""
 
 
 def _rounds(data: bytes) -> int:
@@ -44,7 +44,7 @@ def _run(data: bytes, meter: Meter) -> bytes:
 
 
 def compress_in_steps(data: bytes, meter: Meter) -> bytes:
-    """The output for a valid input, computed in Python."""
+    """Compute the compression function for a valid input in Python, calling `meter` between batches of rounds."""
     state, message, offset = (struct.unpack(f"<{len(part) // 8}Q", part) for part in (data[4:68], data[68:196], data[196:212]))
     words = [*state, *_START]
     words[12] ^= offset[0]
@@ -61,7 +61,7 @@ def compress_in_steps(data: bytes, meter: Meter) -> bytes:
 
 
 def _mix(words: list[int], places: tuple[int, int, int, int], first: int, second: int) -> None:
-    """RFC 7693, section 3.1."""
+    """Apply BLAKE2b's mixing function G to four state words (RFC 7693, section 3.1)."""
     place_a, place_b, place_c, place_d = places
     a, b, c, d = words[place_a], words[place_b], words[place_c], words[place_d]
     for added, turn_d, turn_b in ((first, 32, 24), (second, 16, 63)):

@@ -35,11 +35,11 @@ _G2_DISCOUNTS = (
     540, 539, 538, 537, 537, 536, 535, 535, 534, 533, 532, 532, 531, 530, 530, 529, 528, 528, 527, 526, 526, 525, 524, 524,
 )
 # fmt: on
-"""Thousandths of the full price per multiplication, by their number; the last holds for all larger ones."""
+"""EIP-2537's discount for a multi-scalar multiplication, in thousandths by number of pairs. The last entry covers all larger numbers."""
 
 
 class _Point(Protocol):
-    """What G1 and G2 share."""
+    """The operations common to points of G1 and G2."""
 
     def __add__(self, rhs: Self, /) -> Self: ...
     def to_xy_bytes_be(self) -> bytes: ...
@@ -49,7 +49,7 @@ _P = TypeVar("_P", bound=_Point)
 
 
 def _unpadded(data: bytes) -> bytes:
-    """Field elements of 64 bytes each, without the 16 zeros that each begins with."""
+    """Strip the 16 leading zero bytes from each 64-byte field element, or raise `InvalidInput` if they are not zero."""
     places = range(0, len(data), _FIELD_BYTES)
     if any(data[place : place + 16] != _PADDING for place in places):
         raise InvalidInput("a field element does not begin with 16 zeros")
@@ -69,7 +69,7 @@ def _encoded(point: _Point) -> bytes:
 
 
 def _addition(decode: Callable[[bytes], _P], size: int) -> Callable[[bytes, Meter], bytes]:
-    """Sum of two points, which need not be in the subgroup."""
+    """Return the precompile function that adds two points, which need not be in the subgroup."""
 
     def run(data: bytes, _meter: Meter) -> bytes:
         if len(data) != 2 * size:
@@ -82,7 +82,7 @@ def _addition(decode: Callable[[bytes], _P], size: int) -> Callable[[bytes, Mete
 def _multiplication(
     decode: Callable[[bytes], _P], size: int, multiply: Callable[[list[_P], list[Scalar]], _P]
 ) -> Callable[[bytes, Meter], bytes]:
-    """Sum of points of the subgroup, each times a number of any size."""
+    """Return the precompile function for a multi-scalar multiplication of subgroup points by arbitrary scalars."""
     each = size + _SCALAR_BYTES
 
     def run(data: bytes, meter: Meter) -> bytes:
@@ -115,7 +115,7 @@ def _multiplication_gas(each: int, full: int, discounts: Sequence[int]) -> Calla
 
 
 def _pairing(data: bytes, meter: Meter) -> bytes:
-    """Whether the product of pairings is one."""
+    """Run the pairing check: return the word 1 if the product of the pairings is one, and 0 otherwise."""
     starts = _starts(data, _PAIRING_BYTES)
     product = GT.one()
     for first in range(0, len(starts), _PAIRINGS_PER_STEP):
@@ -128,7 +128,7 @@ def _pairing(data: bytes, meter: Meter) -> bytes:
 
 
 def _mapping(decode: Callable[[bytes], _P], size: int) -> Callable[[bytes, Meter], bytes]:
-    """The point of the subgroup that a field element maps to."""
+    """Return the precompile function that maps a field element to a point of the subgroup."""
 
     def run(data: bytes, _meter: Meter) -> bytes:
         if len(data) != size:

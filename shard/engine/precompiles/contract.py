@@ -1,4 +1,4 @@
-"""What a precompiled contract is: a price and a function of bytes, for any engine."""
+"""The engine-independent definition of a precompiled contract: a gas function and a function of bytes."""
 
 from __future__ import annotations
 
@@ -9,25 +9,25 @@ from shard.engine.interface import Meter
 
 
 class InvalidInput(Exception):
-    """The contract refuses its input: the call fails and uses up its gas."""
+    """A precompiled contract rejected its input. The call fails and consumes all of its gas."""
 
 
 @dataclass(frozen=True, slots=True)
 class Precompile:
-    """One precompiled contract."""
+    """A precompiled contract: its name, its gas function and its implementation."""
 
     name: str
     gas: Callable[[bytes], int]
-    """Price of an input, which may be invalid. It is paid before `run`."""
+    """Function that returns the gas cost of an input, even an invalid one. The gas is charged before `run`."""
     run: Callable[[bytes, Meter], bytes]
-    """Output for an input. It raises `InvalidInput`, and asks the meter between steps of about 10 ms."""
+    """Function that computes the output or raises `InvalidInput`. It calls the meter about every 10 ms."""
 
 
 def fixed(amount: int) -> Callable[[bytes], int]:
-    """A price that is the same for every input."""
+    """Return a gas function that charges `amount` for every input."""
     return lambda data: amount
 
 
 def by_words(base: int, for_each: int) -> Callable[[bytes], int]:
-    """A price of `base`, and `for_each` more per 32 bytes of input."""
+    """Return a gas function that charges `base`, plus `for_each` per 32 bytes of input."""
     return lambda data: base + for_each * ((len(data) + 31) // 32)

@@ -1,4 +1,4 @@
-"""The precompiled contracts 0x01 to 0x04: recovery of a signer, SHA-256, RIPEMD-160, and identity."""
+"""The precompiled contracts 0x01 to 0x04: ecrecover, SHA-256, RIPEMD-160 and identity."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from shard.engine.precompiles.contract import Precompile, by_words, fixed
 
 
 def _recover(data: bytes, _meter: Meter) -> bytes:
-    """The address that signed a hash, in 32 bytes. The output is empty if there is none: that is no error."""
+    """Return the address that signed a hash, padded to 32 bytes. An invalid signature gives an empty output, not an error."""
     data = data[:128].ljust(128, b"\0")
     v = int.from_bytes(data[32:64], "big")
     if v not in (27, 28):

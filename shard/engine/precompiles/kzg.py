@@ -1,6 +1,6 @@
 """The precompiled contract 0x0a, KZG point evaluation (EIP-4844).
 
-Of the trusted setup a check needs one point, which is a constant here. So no file is read, at start or later.
+Verification needs only one point of the trusted setup. It is a constant here, so no setup file is ever read.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ SECRET_POINT = bytes.fromhex(
     "b5bfd7dd8cdeb128843bc287230af38926187075cbfbefa81009a2ce615ac53d2914e5870cb452d2afaaab24f3499f72"
     "185cbfee53492714734429b7b38608e23926c911cceceac9a36851477ba4c60b087041de621000edc98edada20c1def2"
 )
-"""The secret of Ethereum's KZG ceremony times the generator of G2: the second of the setup's `g2_monomial` points."""
+"""The G2 generator times the secret of Ethereum's KZG ceremony: the second `g2_monomial` point of the trusted setup."""
 _OUTPUT = FIELD_ELEMENTS_PER_BLOB.to_bytes(32, "big") + BLS_MODULUS.to_bytes(32, "big")
 _INPUT_BYTES = 192
 _ONE, _GENERATOR = Scalar(1), G1Point()
@@ -27,14 +27,14 @@ _PAIRED = [G2Point(), G2Point.from_compressed_bytes(SECRET_POINT)]
 
 def _point(data: bytes) -> G1Point:
     point = G1Point.from_compressed_bytes(data)
-    # The library reads any bytes under the infinity flag as the identity.
+    # The library decodes any bytes with the infinity flag as the identity, so check that the encoding is canonical.
     if bytes(point.to_compressed_bytes()) != data:
         raise ValueError("not the one encoding of its point")
     return point
 
 
 def _run(data: bytes, _meter: Meter) -> bytes:
-    """Checks that the polynomial behind a commitment is `y` at `z`."""
+    """Verify the proof that the committed polynomial has the value `y` at `z`."""
     if len(data) != _INPUT_BYTES:
         raise InvalidInput(f"the input has {len(data)} bytes instead of {_INPUT_BYTES}")
     if data[:32] != b"\x01" + hashlib.sha256(data[96:144]).digest()[1:]:

@@ -1,7 +1,7 @@
-"""The precompiled contract 0x05, modular exponentiation (EIP-198, priced by EIP-2565), in steps between which a meter is asked.
+"""The precompiled contract 0x05, modular exponentiation (EIP-198, priced by EIP-2565), in interruptible steps.
 
-The library does it in one call of Python's `pow`: gas of a block buys it many seconds, in which nothing interrupts it and no other
-thread of the process runs. GMP takes a tenth of that time or less, and a step of it a few milliseconds.
+py-evm uses one call of `pow`. With a block's gas that can take many seconds, during which it cannot be interrupted and no other thread
+runs. GMP is at least ten times faster, and each step here takes a few milliseconds.
 """
 
 from __future__ import annotations
@@ -14,15 +14,15 @@ from shard.engine.precompiles.contract import Precompile
 _WORD, _LENGTHS = 32, 96
 _GAS_LEAST, _GAS_DIVISOR = 200, 3
 _STEP_BYTES_MAX = 1 << 13
-"""Of the exponent, a step; so many squarings of the smallest modulus take about a millisecond."""
+"""Limit on the exponent bytes processed between two meter calls. With the smallest modulus, that takes about a millisecond."""
 _STEP_WORK = 1 << 17
-"""Bytes of a step times the square of the modulus's length in words of 64 bits: long division takes as much."""
+"""Work allowed between two meter calls: exponent bytes times the squared length of the modulus in 64-bit words."""
 
 
 def _run(data: bytes, meter: Meter) -> bytes:
     base_size, exponent_size, modulus_size, _ = _head(data)
     if modulus_size == 0:
-        # Where base and modulus are empty, an exponent of any length costs no more.
+        # With an empty base and modulus, an exponent of any length costs no extra gas, so it must not be read.
         return b""
     exponent_place = _LENGTHS + base_size
     modulus, result = mpz(_number(data, exponent_place + exponent_size, modulus_size)), mpz(0)
@@ -41,13 +41,13 @@ def _run(data: bytes, meter: Meter) -> bytes:
 
 
 def _head(data: bytes) -> tuple[int, int, int, int]:
-    """Lengths of base, exponent and modulus in bytes, and the first word of the exponent."""
+    """Return the byte lengths of base, exponent and modulus, and the first word of the exponent."""
     base_size, exponent_size, modulus_size = (_number(data, place, _WORD) for place in (0, _WORD, 2 * _WORD))
     return base_size, exponent_size, modulus_size, _number(data, _LENGTHS + base_size, min(exponent_size, _WORD))
 
 
 def _number(data: bytes, place: int, size: int) -> int:
-    """Big-endian; what lies beyond the input is zeros."""
+    """Read a big-endian integer of `size` bytes at offset `place` of the zero-padded input."""
     held = data[place : place + size]
     return int.from_bytes(held, "big") << 8 * (size - len(held))
 

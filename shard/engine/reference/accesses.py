@@ -1,4 +1,4 @@
-"""Accounts as simulated calls see them: of any balance, and, for eth_createAccessList, noting what is accessed."""
+"""Account state for simulated calls, and access recording for eth_createAccessList."""
 
 from __future__ import annotations
 
@@ -10,19 +10,17 @@ from shard.views import AccessList
 
 
 class SimulatedAccounts(Accounts):
-    """As Accounts; where a caller's overrides make more wei than 256 bits hold, balances wrap, as geth's do, and nonces too."""
+    """Account state for simulated calls. State overrides can make balances and nonces overflow, so both wrap around, as in geth."""
 
     def set_balance(self, address: bytes, balance: int) -> None:
-        """See `Accounts`."""
         super().set_balance(address, balance % 2**256)
 
     def set_nonce(self, address: bytes, nonce: int) -> None:
-        """See `Accounts`."""
         super().set_nonce(address, nonce % 2**64)
 
 
 class AccessListAccounts(SimulatedAccounts):
-    """Remembers what the current transaction accessed, in frames that failed too."""
+    """Account state that records the addresses and slots that a transaction accesses, even in frames that fail."""
 
     def __init__(self, reader: NodeReader, state_root: bytes) -> None:
         super().__init__(reader, state_root)
@@ -30,7 +28,10 @@ class AccessListAccounts(SimulatedAccounts):
         self._implicitly_warm: set[bytes] = set()
 
     def access_list(self, warm: Set[bytes]) -> AccessList:
-        """What an access list would hold: of the accounts in `warm`, and of those made or delegating just now, only their slots."""
+        """Return the recorded accesses as an access list.
+
+        Accounts in `warm`, and those just created or delegated, appear only with slots.
+        """
         skipped = warm | self._implicitly_warm
         return tuple(
             (address, tuple(slot.to_bytes(32, "big") for slot in sorted(slots)))
@@ -39,29 +40,24 @@ class AccessListAccounts(SimulatedAccounts):
         )
 
     def end_transaction(self) -> None:
-        """See `Accounts`."""
         self._found.clear()
         self._implicitly_warm.clear()
         super().end_transaction()
 
     def mark_address_warm(self, address: bytes) -> None:
-        """See `Accounts`."""
         self._found.setdefault(address, set())
         super().mark_address_warm(address)
 
     def mark_storage_warm(self, address: bytes, slot: int) -> None:
-        """See `Accounts`."""
         self._found.setdefault(address, set()).add(slot)
         super().mark_storage_warm(address, slot)
 
     def set_code(self, address: bytes, code: bytes) -> None:
-        """See `Accounts`."""
         self._implicitly_warm.add(address)
         super().set_code(address, code)
 
     def set_nonce(self, address: bytes, nonce: int) -> None:
-        """See `Accounts`."""
         if not self.get_nonce(address):
-            # a contract in the making, which may end up without code, or a first-time sender, which is warm too
+            # This is a contract being created, which may end up without code, or a first-time sender. Both are warm anyway.
             self._implicitly_warm.add(address)
         super().set_nonce(address, nonce)

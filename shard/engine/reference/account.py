@@ -1,4 +1,4 @@
-"""One account's record, as the state trie holds it."""
+"""The account record of the state trie, and its RLP encoding."""
 
 from __future__ import annotations
 
@@ -12,13 +12,13 @@ from shard.transactions.rlp import encode_list, encode_number, encode_text
 EMPTY_CODE_HASH = keccak256(b"")
 DELEGATION_PREFIX = b"\xef\x01\x00"
 DELEGATION_BYTES = 23
-"""Code of this length behind the prefix is an EIP-7702 delegation."""
+"""Length of an EIP-7702 delegation designator: the 3-byte prefix and an address."""
 RECORD_BYTES_MAX = 110
-"""Of a nonce of 64 bits, and a balance of 256. Whoever calls Replay chooses the records, and none may take long to read."""
+"""Size of the largest valid account record. A rollup challenger supplies arbitrary records, and none may be slow to decode."""
 
 
 class Account(msgspec.Struct, frozen=True, gc=False):
-    """An account's record; the storage root is as of the last commit."""
+    """An account record of the state trie. Its storage root is that of the last commit."""
 
     nonce: int = 0
     balance: int = 0
@@ -27,23 +27,19 @@ class Account(msgspec.Struct, frozen=True, gc=False):
 
     @property
     def is_empty(self) -> bool:
-        """Empty as EIP-161 has it."""
+        """True if the account has no nonce, balance or code (EIP-161)."""
         return not self.nonce and not self.balance and self.code_hash == EMPTY_CODE_HASH
 
     def with_nonce(self, nonce: int) -> Account:
-        """The same record with another nonce."""
         return Account(nonce, self.balance, self.storage_root, self.code_hash)
 
     def with_balance(self, balance: int) -> Account:
-        """The same record with another balance in wei."""
         return Account(self.nonce, balance, self.storage_root, self.code_hash)
 
     def with_storage(self, storage_root: bytes) -> Account:
-        """The same record with another storage root."""
         return Account(self.nonce, self.balance, storage_root, self.code_hash)
 
     def with_code(self, code_hash: bytes) -> Account:
-        """The same record with other code."""
         return Account(self.nonce, self.balance, self.storage_root, code_hash)
 
 
@@ -51,19 +47,19 @@ EMPTY_ACCOUNT = Account()
 
 
 def is_delegation(code: bytes) -> bool:
-    """Whether code is an EIP-7702 delegation."""
+    """Return whether `code` is an EIP-7702 delegation designator."""
     return len(code) == DELEGATION_BYTES and code.startswith(DELEGATION_PREFIX)
 
 
 def encode_account(account: Account) -> bytes:
-    """The record as the state trie holds it."""
+    """Return the RLP encoding of an account for the state trie."""
     return encode_list(
         encode_number(account.nonce) + encode_number(account.balance) + encode_text(account.storage_root) + encode_text(account.code_hash)
     )
 
 
 def decode_account(encoded: bytes) -> Account:
-    """The account of a record of the state trie."""
+    """Decode an account from its RLP encoding in the state trie."""
     assert len(encoded) <= RECORD_BYTES_MAX, "no account"
     nonce, balance, storage_root, code_hash = rlp.decode(encoded)
     return Account(int.from_bytes(nonce, "big"), int.from_bytes(balance, "big"), storage_root, code_hash)

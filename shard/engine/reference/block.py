@@ -1,4 +1,4 @@
-"""One block being executed by the reference engine."""
+"""Block execution in the reference engine."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ from shard.transactions import Transaction, check_against_account
 
 
 class ReferenceBlock:
-    """Executes the transactions of one block on its parent's state; implements `BlockExecution`."""
+    """Executes one block's receipts and transactions on its parent's state. Implements `BlockExecution`."""
 
     def __init__(self, state: ShardState, parameters: Parameters, shard: int) -> None:
         self._state = state
@@ -47,16 +47,13 @@ class ReferenceBlock:
 
     @property
     def gas_used(self) -> int:
-        """Gas counted so far."""
         return self._gas_used
 
     @property
     def is_replaying(self) -> bool:
-        """See `BlockExecution`."""
         return self._state.is_replaying
 
     def deliver(self, receipt: CrossShardReceipt, meter: Meter | None = None) -> TransactionOutcome:
-        """See `BlockExecution.deliver`."""
         assert not self._finished
         form, accounts = self._parameters.receipt_form, self._accounts
         before, self._state.calls = accounts.snapshot(), None
@@ -64,7 +61,7 @@ class ReferenceBlock:
         try:
             delivered = deliver(self._state, receipt, self._parameters, self._shard, self._guard)
         except BaseException:
-            # as for `apply`
+            # Interrupted, or a bug. The block must not keep half a delivery.
             accounts.revert(before)
             accounts.end_transaction()
             raise
@@ -87,7 +84,6 @@ class ReferenceBlock:
         )
 
     def apply(self, transaction: Transaction, sender: bytes, meter: Meter | None = None) -> TransactionOutcome:
-        """See `BlockExecution.apply`."""
         assert not self._finished
         left = self._context.gas_limit - self._gas_used
         if transaction.gas_limit > left:
@@ -114,11 +110,11 @@ class ReferenceBlock:
             else:
                 result = messages.apply_transaction(self._state, transaction, sender, tip)
             if meter is not None:
-                # what the last step took counts too
+                # The time of the last step counts too.
                 meter()
             self._guard.check(transaction.gas_limit * self._context.base_fee)
         except BaseException:
-            # Interrupted, not covered, or a bug: in any case the block must not keep half a transaction.
+            # Interrupted, over the recorded supply, or a bug. The block must not keep half a transaction.
             accounts.revert(before)
             accounts.end_transaction()
             raise
@@ -126,7 +122,7 @@ class ReferenceBlock:
         return self._conclude(transaction, sender, result, tip)
 
     def _conclude(self, transaction: Transaction, sender: bytes, result: messages.MessageResult, tip: int) -> TransactionOutcome:
-        """Counts what a user transaction paid and records it; `tip` is wei a gas."""
+        """Count a user transaction's base fees and record its outcome. `tip` is in wei per gas."""
         base_fee = self._context.base_fee
         self._guard.base_fees += result.gas_used * base_fee
         return self._record(transaction.raw, transaction.hash, transaction.type, sender, transaction.to, result, base_fee + tip)
@@ -157,7 +153,6 @@ class ReferenceBlock:
         return outcome
 
     def finish(self, transactions_root: bytes | None = None) -> ExecutionResult:
-        """See `BlockExecution.finish`."""
         assert not self._finished
         self._finished = True
         accounts, read = self._accounts, self._accounts.get_storage
@@ -205,7 +200,7 @@ class ReferenceBlock:
 
 
 def _delivered_by(receipt: CrossShardReceipt) -> bytes:
-    """Who a delivery comes from: the sender of a credit, Inbox for a callback, the alias for whatever else calls."""
+    """Return the `from` address of a delivery: the original sender for a credit, Inbox for a callback, and else the sender's alias."""
     if receipt.kind == ReceiptKind.CREDIT:
         return receipt.sender
     return INBOX if receipt.kind == ReceiptKind.RESULT else alias_of(receipt.source, receipt.sender)

@@ -1,4 +1,4 @@
-"""Simulated calls: eth_call, and what gas estimation is made of."""
+"""Simulated calls, for eth_call, gas estimation and access lists."""
 
 from __future__ import annotations
 
@@ -14,23 +14,23 @@ from shard.views import AccessOutcome, AccountOverride, CallOutcome, CallRequest
 
 
 def simulate(state: ShardState, request: CallRequest, meter: Meter | None) -> CallOutcome:
-    """Runs a request on a state nobody else uses; see `Engine.call`."""
+    """Apply a request's state overrides and run it. `state` is modified, so it must be a throwaway."""
     override(state, request.overrides, meter)
     return run(state, request, meter)
 
 
 def simulate_accesses(state: ShardState, accesses: AccessListAccounts, request: CallRequest, meter: Meter | None) -> AccessOutcome:
-    """As `simulate`, on a state that uses `accesses`; see `Engine.access_list`."""
+    """Simulate a request on a state backed by `accesses`, and return its outcome with its access list."""
     override(state, request.overrides, meter)
     target = request.to or messages.created_address(request.sender, accesses.get_nonce(request.sender))
     outcome = run(state, request, meter)
-    # a list makes nothing warmer than it is by itself (EIP-2929, EIP-3651)
+    # These addresses are warm anyway, so listing them gains nothing (EIP-2929, EIP-3651).
     warm = {request.sender, target, state.context.coinbase, *state.computation_class.get_precompiles()}
     return AccessOutcome(accesses.access_list(warm), outcome)
 
 
 def run(state: ShardState, request: CallRequest, meter: Meter | None) -> CallOutcome:
-    """Runs a request whose overrides hold already; see `simulate`."""
+    """Check and run a call request whose state overrides are already applied."""
     transaction = _transaction_of(state, request)
     accounts, sender = state.accounts, request.sender
     price = transaction.max_fee_per_gas
@@ -44,13 +44,13 @@ def run(state: ShardState, request: CallRequest, meter: Meter | None) -> CallOut
 
 
 def outcome_of(result: messages.MessageResult) -> CallOutcome:
-    """What a call did, in geth's words."""
+    """Convert a message result to a `CallOutcome` with geth's error text."""
     error = geth_error(result.error)
     return CallOutcome(success=result.success, output=result.output, gas_used=result.gas_used, error=error)
 
 
 def override(state: ShardState, overrides: tuple[AccountOverride, ...], meter: Meter | None) -> None:
-    """Makes accounts what a caller has them be."""
+    """Apply a request's state overrides to the accounts."""
     accounts = state.accounts
     for given in overrides:
         address = given.address
@@ -70,7 +70,7 @@ def override(state: ShardState, overrides: tuple[AccountOverride, ...], meter: M
 
 
 def gas_of(state: ShardState, request: CallRequest) -> int:
-    """The gas limit of a request."""
+    """Return a request's gas limit, which defaults to the block's."""
     return state.context.gas_limit if request.gas is None else request.gas
 
 

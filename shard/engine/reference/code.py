@@ -1,7 +1,6 @@
-"""Code as a computation reads it, with its jump destinations found once and in linear time.
+"""Jump destination analysis that runs once per contract, in linear time.
 
-The library looks back from every destination for the instructions before it, anew in each frame: a call that costs a hundred
-gas could take 50 ms.
+py-evm scans backwards from every destination, again in each frame, so that a call costing a hundred gas could take 50 ms.
 """
 
 from __future__ import annotations
@@ -15,32 +14,34 @@ from eth.vm.opcode_values import JUMPDEST, PUSH1, PUSH32
 from shard.transactions.model import INIT_CODE_BYTES_MAX
 
 ANALYSES_MAX = 512
-"""Contracts whose instructions are remembered, 24 KiB each at most, or 48 KiB of init code. An account that is touched first costs 2,600
-gas, so the calls of a block cannot come to as many at the default parameters."""
+"""Number of cached jump destination analyses, each up to 24 KiB, or 48 KiB for init code.
+
+A cold account access costs 2,600 gas, so at the default parameters a block's calls cannot reach this many contracts.
+"""
 LARGE_ANALYSES_MAX = 21
-"""The same of code that no block can hold: a simulated call brings along 1 MiB of code at most, so as many such contracts."""
+"""Number of cached jump destination analyses of oversized code. A simulated call's 1 MiB of overrides holds at most this many."""
 _PUSHES = re.compile(b"|".join(b"\\x%02x[\\s\\S]{0,%d}" % (opcode, opcode - PUSH1 + 1) for opcode in range(PUSH1, PUSH32 + 1)))
 _ZEROS = tuple(bytes(length) for length in range(PUSH32 - PUSH1 + 3))
 
 
 def _without_pushes(code: bytes) -> bytes:
-    """The code, every PUSH and what it pushes overwritten with zeros: what is JUMPDEST in it can be jumped to."""
+    """Return the code with every PUSH and its data zeroed, so that each remaining JUMPDEST byte is a valid destination."""
     return _PUSHES.sub(lambda push: _ZEROS[push.end() - push.start()], code)
 
 
 without_pushes = functools.lru_cache(maxsize=ANALYSES_MAX)(_without_pushes)
-"""For code that a block may hold: up to `INIT_CODE_BYTES_MAX`."""
+"""Cached jump destination analysis for code of a size that blocks allow, up to `INIT_CODE_BYTES_MAX`."""
 without_pushes_of_large = functools.lru_cache(maxsize=LARGE_ANALYSES_MAX)(_without_pushes)
-"""For what the state overrides of a simulated call bring along; apart, so that it takes no memory and no places of blocks."""
+"""Cached jump destination analysis for oversized code from state overrides. It is separate, so that it cannot evict blocks' code."""
 
 
 class Code(CodeStream):
-    """The code of one frame."""
+    """A frame's code stream, which checks jump destinations against a cached analysis."""
 
     __slots__ = ()
 
     def is_valid_opcode(self, position: int) -> bool:
-        """Whether a jump can go to `position`; asked only where the byte is JUMPDEST."""
+        """Return whether `position` is a valid jump destination. py-evm calls this only where the byte is JUMPDEST."""
         code = self._raw_code_bytes
         if position >= len(code):
             return False

@@ -1,4 +1,4 @@
-"""The library's Prague computation, with the wei that SELFDESTRUCT destroys counted, and a twin that asks a meter."""
+"""The reference engine's call frames: py-evm's Prague computation, with variants for metering and for cross-shard calls."""
 
 from __future__ import annotations
 
@@ -32,48 +32,47 @@ _METERED = (
     opcode_values.EXP, opcode_values.BALANCE, opcode_values.EXTCODECOPY, opcode_values.EXTCODESIZE, opcode_values.EXTCODEHASH,
     opcode_values.CALLDATACOPY, opcode_values.CODECOPY, opcode_values.RETURNDATACOPY, opcode_values.MCOPY, opcode_values.SELFDESTRUCT,
 )  # fmt: skip
-"""Every loop passes one of these, and none of the others is dear."""
+"""Opcodes before which the meter is called. Every loop passes one of them, and all other opcodes are cheap."""
 
 
 def accounts_of(computation: ComputationAPI) -> Accounts:
-    """The accounts a computation works on."""
+    """Return the `Accounts` that a call frame works on."""
     return cast(Accounts, cast(Any, computation.state).accounts)
 
 
 def _counting_selfdestruct(computation: ComputationAPI) -> None:
-    # The balance is zeroed by the opcode itself, so at deletion nothing would be left to count.
+    # The opcode itself zeroes the balance, so it must be counted here and not when the account is deleted.
     here = computation.msg.storage_address
     before = computation.state.get_balance(here)
     try:
         selfdestruct_eip6780(computation)
     except Halt:
-        # Only an account created in this transaction is deleted (EIP-6780); any other one has paid itself.
+        # Only an account created in this transaction is deleted (EIP-6780). Any other one has just paid itself.
         if here in computation.accounts_to_delete and here in computation.beneficiaries:
             accounts_of(computation).destroy(before)
         raise
 
 
 class ShardComputation(PragueComputation):
-    """A computation of the shard's EVM."""
+    """An EVM call frame on a shard: Prague, plus the system opcodes and a count of the wei that SELFDESTRUCT destroys."""
 
     opcodes = {  # noqa: RUF012
         **PragueComputation.opcodes,
-        # Not taken from the library's table, where it warns on every use.
+        # py-evm's own table entry emits a warning on every use.
         opcode_values.SELFDESTRUCT: as_opcode(ensure_no_static(_counting_selfdestruct), mnemonics.SELFDESTRUCT, GAS_SELFDESTRUCT_EIP150),
-        # Traces name both as what they are for everybody else.
+        # Traces show both as undefined opcodes, which they are for all other accounts.
         ACCOUNTS_OPCODE: as_opcode(run_accounts_opcode, f"opcode {ACCOUNTS_OPCODE:#x} not defined", 0),
         REPLAY_OPCODE: as_opcode(run_replay, f"opcode {REPLAY_OPCODE:#x} not defined", 0),
     }
     _precompiles = cast(Any, PRECOMPILES)
     here: bytes
-    """Whose storage it works on."""
+    """Address of the account whose storage this frame uses."""
     is_mandatory = False
-    """Whether a block has to run it, or a challenge of a rollup's block: then it must not take long."""
+    """True if the frame belongs to a cross-shard delivery or a rollup block. It cannot be left out, so gas must bound its running time."""
     gas_of_calls = 0
-    """Gas that other contracts used which this frame called."""
+    """Gas used by the other contracts that this frame called."""
 
     def __init__(self, state: StateAPI, message: MessageAPI, transaction_context: TransactionContextAPI) -> None:
-        """As the library's, with code whose jumps are checked in constant time."""
         super().__init__(state, message, transaction_context)
         self.here = message.storage_address
         self.code = Code(message.code)
@@ -81,33 +80,33 @@ class ShardComputation(PragueComputation):
         self._is_settled = False
 
     def memory_read_bytes(self, start_position: int, size: int) -> bytes:
-        """As the library's, copied once instead of twice."""
+        """Return a range of memory with one copy, where py-evm makes two."""
         return self._memory.read(start_position, size).tobytes()
 
     def add_log_entry(self, account: Address, topics: tuple[int, ...], data: bytes) -> None:
-        """As the library's, in the form that blocks hold."""
+        """Record a log directly as a `Log`, with its sequence number in the transaction."""
         log = Log(account, tuple([topic.to_bytes(32, "big") for topic in topics]), bytes(data))
         cast(list[NumberedLog], self._log_entries).append((self.transaction_context.get_next_log_counter(), log))
 
     def add_child_computation(self, child_computation: ComputationAPI) -> None:
-        """As the library's, but only what the child leaves stays, not the child."""
+        """Merge a finished child frame's effects into this frame, and drop the child to free its memory."""
         super().add_child_computation(child_computation)
         self.children.clear()
         child = cast(ShardComputation, child_computation)
         self._effects.join(child.settle())
         self._note_call(child)
         if child.is_error:
-            # It leads back to the child, which would then live until the next collection.
+            # The traceback refers back to the child, which would then live until the next garbage collection.
             child.error.__traceback__ = None
 
     def _note_call(self, child: ShardComputation) -> None:
-        """Counts a call for `shard.placement`. Creations, precompiled contracts and accounts without code count as work of the caller."""
+        """Record a call for the placement statistics. Creations, precompiles and codeless accounts count as the caller's own work."""
         message, calls = child.msg, self.state.calls  # type: ignore[attr-defined]
         called = message.to
         if calls is None or not called or not message.code:
             self.gas_of_calls += child.gas_of_calls
             return
-        # a library works on its caller's storage
+        # A library runs on its caller's storage, so it is identified by its code address.
         pair = self.here, called if called != self.here else message.code_address
         noted = calls.get(pair)
         if noted is None and len(calls) >= CALL_PAIRS_MAX:
@@ -119,7 +118,7 @@ class ShardComputation(PragueComputation):
         calls[pair] = (1, own) if noted is None else (noted[0] + 1, noted[1] + own)
 
     def settle(self) -> Effects:
-        """What the finished frame and all within it leave."""
+        """Return the combined effects of this finished frame and its children: logs, touched and destroyed accounts, and refund."""
         if not self._is_settled:
             self._is_settled = True
             effects = self._effects
@@ -135,12 +134,12 @@ class ShardComputation(PragueComputation):
         return self._effects
 
     def get_gas_refund(self) -> int:
-        """Of the finished frame."""
+        """Return the total gas refund of this finished frame, including its children."""
         return self.msg.refund + self.settle().refund
 
     @property
     def is_origin_computation(self) -> bool:
-        """Whether this is the outermost frame. The library compares sender and origin, which an EIP-7702 account's own code confuses."""
+        """True for the top-level frame. py-evm compares sender and origin instead, which is wrong for EIP-7702 accounts."""
         return self.msg.depth == 0
 
 
@@ -153,7 +152,7 @@ def _metered(original: Callable[..., Any]) -> Callable[..., Any]:
 
 
 class MeteredComputation(ShardComputation):
-    """As ShardComputation; asks the state's meter before every jump and every dear step."""
+    """A call frame that calls the state's meter before every jump and every expensive step, so that it can be interrupted."""
 
     opcodes = {  # noqa: RUF012
         code: cast(OpcodeAPI, _metered(cast(Callable[..., Any], opcode))) if code in _METERED else opcode
@@ -163,14 +162,14 @@ class MeteredComputation(ShardComputation):
 
 
 class InboundComputation(ShardComputation):
-    """As ShardComputation, with what precompiled contracts cost in a call from another shard."""
+    """A call frame within a cross-shard call, where slow precompiles cost more gas."""
 
     is_mandatory = True
     _precompiles = cast(Any, INBOUND_PRECOMPILES)
 
 
 class MeteredInboundComputation(MeteredComputation):
-    """As InboundComputation, asking the state's meter like MeteredComputation."""
+    """An interruptible call frame within a cross-shard call, where slow precompiles cost more gas."""
 
     is_mandatory = True
     _precompiles = cast(Any, METERED_INBOUND_PRECOMPILES)

@@ -1,4 +1,4 @@
-"""Delivering inbound receipts: total, whatever a corrupted source wrote (PROTOCOL 6)."""
+"""Delivery of inbound receipts. No receipt is rejected, even from a corrupted shard (docs/reference/protocol/receipts.md#delivery)."""
 
 from __future__ import annotations
 
@@ -21,13 +21,13 @@ from shard.inbound import CREDIT_GAS, MOVE_GAS, PRICE_FLOOR_QUOTIENT, counted_ga
 from shard.transactions.model import intrinsic_gas_of
 
 REASON_BYTES_MAX = 68
-"""Of the error with which a group is refused: a selector and two words, as in mover.vy."""
+"""Limit on the revert data returned when a contract move is rejected: a selector and two words, as in mover.vy."""
 
 
 def deliver(state: ShardState, receipt: CrossShardReceipt, parameters: Parameters, shard: int, guard: SupplyGuard) -> DeliveryResult:
-    """Delivers a receipt of a folded bundle; the wei of amount + fee is minted and goes somewhere whatever happens.
+    """Deliver a proven cross-shard receipt. Its amount and fee are always minted, and are paid out, charged for gas or refunded.
 
-    A call that would take more away than `cover` bears fails.
+    A call fails if it would send more wei out of the shard than `guard` allows.
     """
     if receipt.kind == ReceiptKind.CREDIT:
         messages.mint(state, receipt.to, receipt.amount + receipt.fee)
@@ -48,18 +48,18 @@ def deliver(state: ShardState, receipt: CrossShardReceipt, parameters: Parameter
 
 
 def _settle(state: ShardState, receipt: CrossShardReceipt, parameters: Parameters, guard: SupplyGuard) -> DeliveryResult:
-    """What the beacon chain tells Staking. It follows from the beacon chain's state, so it is run in full and for nothing."""
+    """Deliver a beacon chain message to the Staking contract. It follows from the beacon state, so it runs in full and for free."""
     before = state.accounts.snapshot()
     logs = messages.system_message(state, STAKING, receipt.data, receipt.amount)
     if not guard.covers(-receipt.amount):
-        # the order that would leave has coins that a corrupted committee invented: it stays
+        # The outgoing order holds coins that a corrupted committee invented, so it stays here.
         state.accounts.revert(before)
         logs = messages.system_message(state, STAKING, system.without_order(receipt.data), receipt.amount)
     return DeliveryResult(True, counted_gas(receipt, parameters.receipt_gas_max), 0, logs)
 
 
 def _deliver_to_mover(state: ShardState, receipt: CrossShardReceipt, parameters: Parameters, shard: int) -> DeliveryResult:
-    """Hands Mover what the Mover of another shard says. A group that cannot arrive goes back, and what is no message as coins."""
+    """Deliver a contract move to Mover. If it cannot arrive it is sent back, and if it is malformed only its coins are."""
     before, reason, gas = state.accounts.snapshot(), b"", min(MOVE_GAS, parameters.receipt_gas_max)
     for name in ("arrive", "refuse"):
         arguments = (receipt.source, receipt.data) if name == "arrive" else (receipt.source, receipt.data, reason[:REASON_BYTES_MAX])
@@ -87,7 +87,7 @@ def _call(state: ShardState, receipt: CrossShardReceipt, parameters: Parameters,
     price = min(state.context.base_fee, receipt.fee // receipt.gas_limit)
     alias = alias_of(receipt.source, receipt.sender)
     before = accounts.snapshot()
-    # Minting to the alias and moving on to `to` comes to the same, and would leave an empty alias behind.
+    # Minting to the alias and then transferring would be equivalent, but would leave an empty alias account.
     messages.mint(state, receipt.to, receipt.amount)
     accounts.mark_address_warm(alias)
     accounts.mark_address_warm(receipt.to)
@@ -102,7 +102,7 @@ def _call(state: ShardState, receipt: CrossShardReceipt, parameters: Parameters,
     is_good, paid_back = not computation.is_error, 0
     if is_good:
         messages.delete_accounts(state, computation, alias)
-        # What the callee paid back to the alias goes home with the unused fee.
+        # Whatever the callee paid back to the alias is refunded with the unused fee.
         paid_back = accounts.get_balance(alias)
         is_good = guard.covers(paid_back - receipt.amount)
     if not is_good:
@@ -125,7 +125,10 @@ def _send_back(
     state: ShardState, receipt: CrossShardReceipt, amount: int, parameters: Parameters, shard: int, returned: bytes = b"", *,
     success: bool = False,
 ) -> tuple[Log, ...]:  # fmt: skip
-    """Writes what goes back to the source, as `Outbox.refund` and `Outbox.result` would; the value waits in Outbox for the block's end."""
+    """Send a refund or a call result to the receipt's source shard, as `Outbox.refund` and `Outbox.result` do. Return the logs.
+
+    The value stays in Outbox until the end of the block.
+    """
     read, form = state.accounts.get_storage, parameters.receipt_form
     if receipt.kind == ReceiptKind.CALL_WITH_CALLBACK:
         outcome = Outcome(receipt.identity(form), success, returned[: parameters.callback_data_max])

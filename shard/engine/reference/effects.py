@@ -1,7 +1,7 @@
-"""What frames leave behind, gathered as they end.
+"""Side effects of call frames, merged into the parent as each frame ends.
 
-The library keeps every frame until the transaction is over, and then asks each about all within it, and each of these again: memory
-without a bound worth the name, and the square of their number where they are deep.
+py-evm instead keeps every frame until the transaction ends and then walks them recursively. That takes almost unbounded memory, and
+quadratic time for deeply nested calls.
 """
 
 from __future__ import annotations
@@ -11,25 +11,25 @@ from dataclasses import dataclass, field
 from shard.engine.interface import Log
 
 RIPEMD = b"\3".rjust(20, b"\0")
-"""Stays touched where its frame fails (EIP-161 as clients have it, https://github.com/ethereum/EIPs/issues/716)."""
+"""Address of the RIPEMD-160 precompile, which stays touched even if its frame fails (https://github.com/ethereum/EIPs/issues/716)."""
 NumberedLog = tuple[int, Log]
-"""A log behind its number in the transaction."""
+"""A log, paired with its sequence number in the transaction."""
 
 
 @dataclass(slots=True)
 class Effects:
-    """Of a frame and all within it."""
+    """The accumulated side effects of a call frame and its children."""
 
     logs: list[NumberedLog] = field(default_factory=list)
     touched: set[bytes] = field(default_factory=set)
-    """Accounts that are removed at the end if they are empty (EIP-161)."""
+    """Accounts that the end of the transaction deletes if they are empty (EIP-161)."""
     destroyed: set[bytes] = field(default_factory=set)
-    """Accounts that SELFDESTRUCT ends."""
+    """Accounts that SELFDESTRUCT has marked for deletion."""
     refund: int = 0
-    """Gas; a part may take back what another one gave."""
+    """Gas refund. It can be negative if a frame takes back a refund that another frame earned."""
 
     def join(self, other: Effects) -> None:
-        """Takes over what a frame within left; the larger part stays where it is."""
+        """Merge a child frame's effects into these, copying the smaller collections into the larger."""
         if len(other.logs) > len(self.logs):
             self.logs, other.logs = other.logs, self.logs
         self.logs.extend(other.logs)
@@ -40,6 +40,6 @@ class Effects:
         self.refund += other.refund
 
     def fail(self) -> None:
-        """Undoes everything, as the frame has failed."""
+        """Discard the effects of a frame that has failed."""
         self.logs, self.destroyed, self.refund = [], set(), 0
         self.touched &= {RIPEMD}

@@ -1,4 +1,4 @@
-"""The reference engine: the library's Prague EVM, over our accounts."""
+"""The reference engine: py-evm's Prague EVM on our own account state."""
 
 from __future__ import annotations
 
@@ -40,10 +40,9 @@ from shard.views import AccessOutcome, AccountProof, CallOutcome, CallRequest, S
 
 
 class ReferenceEngine:
-    """Implements `shard.engine.interface.Engine`."""
+    """The `Engine` built on py-evm's interpreter, which defines the correct result of execution."""
 
     def __init__(self, parameters: Parameters, shard: int, reader: NodeReader, replay: ReplayFunction) -> None:
-        """An engine of chain `shard` that reads state from `reader`."""
         self._parameters = parameters
         self._shard = shard
         self._chain_id = parameters.chain_id(shard)
@@ -51,11 +50,7 @@ class ReferenceEngine:
         self._replay = replay
 
     def genesis(self, accounts: Sequence[GenesisAccount]) -> GenesisState:
-        """See `Engine.genesis`.
-
-        Raises:
-            AssertionError: an account lies at the address of a system contract.
-        """
+        """Build the genesis state. Raise `AssertionError` if a genesis account has the address of a system contract."""
         state = Accounts(self._reader, EMPTY_TRIE_ROOT)
         ours = [account for account in accounts if account.shards is None or self._shard in account.shards]
         for account in (*ours, *system.genesis_contracts(self._parameters, self._shard), *developer_account(self._parameters)):
@@ -73,22 +68,18 @@ class ReferenceEngine:
         return GenesisState(state.commit(writes), supply, writes)
 
     def begin(self, parent_state_root: bytes, context: BlockContext) -> ReferenceBlock:
-        """See `Engine.begin`."""
         return ReferenceBlock(self._state(parent_state_root, context), self._parameters, self._shard)
 
     def call(self, state_root: bytes, context: BlockContext, request: CallRequest, meter: Meter | None = None) -> CallOutcome:
-        """See `Engine.call`."""
         state = ShardState(SimulatedAccounts(self._reader, state_root), context, self._chain_id, self._replay)
         return simulate(state, request, meter)
 
     def access_list(self, state_root: bytes, context: BlockContext, request: CallRequest, meter: Meter | None = None) -> AccessOutcome:
-        """See `Engine.access_list`."""
         accesses = AccessListAccounts(self._reader, state_root)
         state = ShardState(accesses, context, self._chain_id, self._replay)
         return simulate_accesses(state, accesses, request, meter)
 
     def simulation(self, validation: bool, transfers: bool, meter: Meter) -> SimulateBlock:
-        """See `Engine.simulation`."""
         reader, options, budget = (
             _Overlay(self._reader),
             SimulationOptions(validation, transfers, self._parameters.gas_limit),
@@ -102,7 +93,6 @@ class ReferenceEngine:
         return run
 
     def trace_call(self, state_root: bytes, context: BlockContext, request: CallRequest, config: TraceConfig, meter: Meter) -> bytes:
-        """See `Engine.trace_call`."""
         return trace_request(self._traced(state_root, context, meter), request, config, meter)
 
     def trace_block(
@@ -114,7 +104,6 @@ class ReferenceEngine:
         config: TraceConfig,
         meter: Meter,
     ) -> tuple[bytes, ...]:
-        """See `Engine.trace_block`."""
         state = self._traced(parent_state_root, context, meter)
         block = ReferenceBlock(state, self._parameters, self._shard)
         return tuple(trace_items(block, state, items, indices, config, meter))
@@ -123,23 +112,18 @@ class ReferenceEngine:
         return TracedState(self._reader, context, self._chain_id, self._replay, state_root, meter)
 
     def terms(self, state_root: bytes) -> tuple[ChannelTerms, ...]:
-        """See `Engine.terms`."""
         return system.read_terms(Accounts(self._reader, state_root).get_storage, self._parameters.shard_count)
 
     def account(self, state_root: bytes, address: bytes) -> AccountState:
-        """See `Engine.account`."""
         return Accounts(self._reader, state_root).state_of(address)
 
     def code(self, state_root: bytes, address: bytes) -> bytes:
-        """See `Engine.code`."""
         return Accounts(self._reader, state_root).get_code(address)
 
     def storage(self, state_root: bytes, address: bytes, slot: int) -> int:
-        """See `Engine.storage`."""
         return Accounts(self._reader, state_root).get_storage(address, slot)
 
     def proof(self, state_root: bytes, address: bytes, slots: Sequence[int], meter: Meter) -> AccountProof:
-        """See `Engine.proof`."""
         accounts, read = Accounts(self._reader, state_root), self._reader.get
         account = accounts.state_of(address)
         proven = []
@@ -153,15 +137,12 @@ class ReferenceEngine:
         )  # fmt: skip
 
     def summary(self, state_root: bytes) -> Summary:
-        """See `Engine.summary`."""
         return system.read_summary(Accounts(self._reader, state_root).get_storage, self._parameters.shard_count)
 
     def take_evictions(self) -> int:
-        """See `Engine.take_forgotten`."""
         return 0
 
     def iterate_accounts(self, state_root: bytes, after: bytes = b"") -> Iterator[tuple[bytes, AccountState]]:
-        """See `Engine.iterate_accounts`."""
         for key, encoded in Trie(self._reader.get, state_root).items(after):
             account = decode_account(encoded)
             has_code = account.code_hash != EMPTY_CODE_HASH and not is_delegation(self._stored_code(account.code_hash))
@@ -178,13 +159,12 @@ class ReferenceEngine:
 
 
 class _Overlay:
-    """State that is stored, and what simulated blocks wrote on top of it."""
+    """A `NodeReader` that overlays the writes of simulated blocks on the stored state."""
 
     def __init__(self, reader: NodeReader) -> None:
         self._reader = reader
         self.writes: dict[bytes, bytes] = {}
 
     def get(self, key: bytes) -> bytes | None:
-        """See `NodeReader`."""
         found = self.writes.get(key)
         return self._reader.get(key) if found is None else found

@@ -1,4 +1,4 @@
-"""Running messages on a state: user transactions, system calls and calls from another shard, each with its settlement."""
+"""Execution of top-level messages, such as user transactions and system calls, with their fees and refunds."""
 
 from __future__ import annotations
 
@@ -23,51 +23,51 @@ from shard.transactions import Transaction, recover_authority
 from shard.transactions.rlp import creation_address
 
 SYSTEM_CALL_GAS = 30_000_000
-"""EIP-4788."""
+"""Gas limit of a system call (EIP-4788)."""
 REFUND_QUOTIENT = 5
-"""Gas refunds are at most this part of the gas used (EIP-3529)."""
+"""Gas refunds are capped at the gas used divided by this number (EIP-3529)."""
 AUTHORIZATION_REFUND_GAS = 12_500
-"""EIP-7702: PER_EMPTY_ACCOUNT_COST - PER_AUTH_BASE_COST."""
+"""Gas refunded for an EIP-7702 authorization of an existing account: PER_EMPTY_ACCOUNT_COST - PER_AUTH_BASE_COST."""
 
 
 class DeliveryResult(msgspec.Struct, frozen=True):
-    """What delivering a cross-shard receipt did."""
+    """The result of delivering a cross-shard receipt."""
 
     success: bool
     gas_used: int
     price: int
-    """Wei a gas that was burned."""
+    """Gas price charged for the delivery, in wei per gas."""
     logs: tuple[Log, ...]
 
 
 class MessageResult(msgspec.Struct, frozen=True):
-    """What a message did, its state changes made or undone."""
+    """The result of a top-level message, whose state changes have been applied or reverted."""
 
     success: bool
     gas_used: int
-    """After refunds, at least the floor."""
+    """Gas used after refunds, and at least the EIP-7623 floor."""
     logs: tuple[Log, ...]
     output: bytes
     error: str
-    """Name of the EVM's error; empty on success."""
+    """Class name of the EVM error. Empty on success."""
     contract_address: bytes | None = None
     gas_before_refunds: int = 0
 
 
 def mint(state: ShardState, to: bytes, amount: int) -> None:
-    """Adds wei to an account; no code runs."""
-    # Writing a zero would leave an empty account.
+    """Add `amount` wei to an account without running its code."""
+    # Adding zero would create an empty account.
     if amount:
         state.accounts.set_balance(to, state.accounts.get_balance(to) + amount)
 
 
 def created_address(sender: bytes, nonce: int) -> Address:
-    """Address of the contract that a creation by `sender` at `nonce` makes."""
+    """Return the address of the contract that `sender` creates at `nonce`."""
     return Address(creation_address(sender, nonce))
 
 
 def code_to_run(state: ShardState, address: bytes) -> tuple[bytes, bool]:
-    """The code a message to `address` runs, and whether a delegation led to it (EIP-7702); the delegate becomes warm."""
+    """Return the code that a call to `address` runs, and whether it is an EIP-7702 delegate's. The delegate becomes warm."""
     code = state.accounts.get_code(address)
     if not is_delegation(code):
         return code, False
@@ -77,7 +77,7 @@ def code_to_run(state: ShardState, address: bytes) -> tuple[bytes, bool]:
 
 
 def execute(state: ShardState, message: MessageAPI, origin: bytes, gas_price: int) -> ComputationAPI:
-    """Runs a message as the outermost frame."""
+    """Run a message as the top-level frame and return the finished frame."""
     context = CancunTransactionContext(gas_price=gas_price, origin=Address(origin))
     state.calls = {} if message.code else None
     if not message.is_create:
@@ -90,27 +90,27 @@ def execute(state: ShardState, message: MessageAPI, origin: bytes, gas_price: in
 
 
 def effects_of(computation: ComputationAPI) -> Effects:
-    """What a finished computation leaves."""
+    """Return the side effects of a finished frame and its children."""
     return cast(ShardComputation, computation).settle()
 
 
 def logs_of(computation: ComputationAPI) -> tuple[Log, ...]:
-    """Logs of a computation in order."""
+    """Return the logs of a finished frame and its children, in the order emitted."""
     return tuple([log for _, log in sorted(effects_of(computation).logs, key=itemgetter(0))])
 
 
 def gas_used_by(computation: ComputationAPI, gas_limit: int, floor: int) -> int:
-    """Gas of a finished message: at most a fifth given back (EIP-3529), never below the floor (EIP-7623)."""
+    """Return the gas used by a finished message, after the capped refund (EIP-3529) and at least `floor` (EIP-7623)."""
     used = gas_limit - computation.get_gas_remaining()
     return max(used - min(computation.get_gas_refund(), used // REFUND_QUOTIENT), floor)
 
 
 def delete_accounts(state: ShardState, computation: ComputationAPI, *others: bytes) -> None:
-    """Ends what SELFDESTRUCT began and removes touched accounts that are empty (EIP-161)."""
+    """Delete the self-destructed accounts, and the touched accounts that are empty (EIP-161)."""
     accounts = state.accounts
     effects = effects_of(computation)
     for address in sorted(effects.destroyed):
-        # Wei can still have come in after the SELFDESTRUCT.
+        # The account may have received wei after its SELFDESTRUCT.
         accounts.destroy(accounts.get_balance(address))
         accounts.delete_account(address)
     for address in sorted({state.coinbase, *others, *effects.touched}):
@@ -119,7 +119,7 @@ def delete_accounts(state: ShardState, computation: ComputationAPI, *others: byt
 
 
 def result_of(computation: ComputationAPI, gas_used: int, gas_before_refunds: int) -> MessageResult:
-    """What a computation did, as data."""
+    """Convert a finished top-level frame to a `MessageResult`."""
     error = "" if computation.is_success else type(computation.error).__name__
     created = computation.msg.storage_address if computation.msg.is_create else None
     return MessageResult(
@@ -128,12 +128,12 @@ def result_of(computation: ComputationAPI, gas_used: int, gas_before_refunds: in
 
 
 def apply_transaction(state: ShardState, transaction: Transaction, sender: bytes, tip: int) -> MessageResult:
-    """Executes a transaction that passed every check; `tip` and the base fee are what it pays a gas (wei)."""
+    """Execute a fully validated transaction, which pays the base fee plus `tip` wei per gas."""
     return run_transaction(state, transaction, sender, state.context.base_fee + tip, tip)
 
 
 def run_transaction(state: ShardState, transaction: Transaction, sender: bytes, price: int, tip: int) -> MessageResult:
-    """As `apply_transaction`, at any `price` a gas (wei), `tip` of it for the coinbase."""
+    """Execute a transaction at `price` wei per gas, of which `tip` goes to the coinbase."""
     accounts = state.accounts
     accounts.set_balance(sender, accounts.get_balance(sender) - transaction.gas_limit * price)
     accounts.increment_nonce(sender)
@@ -158,7 +158,7 @@ def _message_of(state: ShardState, transaction: Transaction, sender: bytes, refu
     if transaction.to is None:
         create_address = created_address(sender, transaction.nonce)
         to, data, code, delegated = CREATE_CONTRACT_ADDRESS, b"", transaction.data, False
-        # The library charges the words of init code again when the frame starts.
+        # py-evm charges for the words of init code again when the frame starts.
         gas += (len(transaction.data) + 31) // 32 * 2
     else:
         to, data = Address(transaction.to), transaction.data
@@ -176,7 +176,7 @@ def _message_of(state: ShardState, transaction: Transaction, sender: bytes, refu
 
 
 def _apply_authorizations(state: ShardState, transaction: Transaction) -> int:
-    """Sets the delegations that hold; returns the gas refunded (EIP-7702, "Behavior")."""
+    """Apply a transaction's valid EIP-7702 authorizations and return the gas refund."""
     accounts, refund = state.accounts, 0
     for authorization in transaction.authorization_list:
         if authorization.chain_id not in (0, state.execution_context.chain_id):
@@ -199,10 +199,10 @@ def _apply_authorizations(state: ShardState, transaction: Transaction) -> int:
 
 
 def system_call(state: ShardState, to: bytes, data: bytes, value: int = 0) -> tuple[Log, ...]:
-    """Calls a system contract as EIP-4788 does: no nonce, no fee, no sender account; `value` is minted to `to`. Returns the logs.
+    """Call a system contract as EIP-4788 does, without nonce, fee or sender account, and return the logs. `value` is minted to `to`.
 
     Raises:
-        AssertionError: the call failed, which only a bug of ours can bring about.
+        AssertionError: the call failed, which can only be a bug.
     """
     logs = system_message(state, to, data, value)
     state.accounts.end_transaction()
@@ -210,14 +210,14 @@ def system_call(state: ShardState, to: bytes, data: bytes, value: int = 0) -> tu
 
 
 def system_message(state: ShardState, to: bytes, data: bytes, value: int) -> tuple[Log, ...]:
-    """As `system_call`, within a transaction that goes on."""
+    """Call a system contract within the current transaction, assert that it succeeds, and return the logs."""
     computation = run_system_message(state, to, data, value)
     assert computation.is_success, f"system call of 0x{to.hex()} failed: {computation.error!r}"
     return logs_of(computation)
 
 
 def run_system_message(state: ShardState, to: bytes, data: bytes, value: int) -> ComputationAPI:
-    """As `system_message`, which may fail. Then the caller takes the value back."""
+    """Mint `value` to a system contract, call it, and return the finished frame. If the call fails, the caller must revert the mint."""
     accounts = state.accounts
     if value:
         accounts.set_balance(to, accounts.get_balance(to) + value)

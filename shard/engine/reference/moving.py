@@ -1,4 +1,4 @@
-"""What the engine does for Mover: it changes the records of accounts, and delivers what Movers tell each other (PROTOCOL 6)."""
+"""The privileged opcode through which the Mover contract changes accounts (docs/reference/protocol/receipts.md#contract-moves)."""
 
 from __future__ import annotations
 
@@ -20,13 +20,13 @@ from shard.engine.reference.accounts import Accounts
 from shard.moving.stubs import ACCOUNTS_OPCODE, MOVING, decode_stub, encode_stub
 
 CHANGE_GAS = 30_000
-"""Of each change. The longest code is written in less time than this gas takes elsewhere."""
+"""Gas cost of each account change by Mover. Writing even the longest code takes less time than this much gas buys elsewhere."""
 SLOT_GAS = 200
-"""For each slot that the block has changed in a contract that leaves, because its storage root is needed at once."""
+"""Gas per slot changed in this block in a departing contract, whose storage root must be computed immediately."""
 
 
 def run_accounts_opcode(computation: ComputationAPI) -> None:
-    """The one instruction of the account `ACCOUNTS`, which ends its frame. It is invalid everywhere else, and so for everybody else."""
+    """Execute an account change that Mover requested from the `ACCOUNTS` system account, and halt. The opcode is invalid anywhere else."""
     message, state = computation.msg, cast(Any, computation.state)
     if bytes(message.sender) != MOVER or bytes(message.storage_address) != ACCOUNTS or message.is_static:
         InvalidOpcode(ACCOUNTS_OPCODE)(computation)
@@ -34,15 +34,15 @@ def run_accounts_opcode(computation: ComputationAPI) -> None:
     name, kinds, handler = _HANDLERS.get(data[:4], _UNKNOWN)
     computation.consume_gas(CHANGE_GAS, reason=name)
     try:
-        # The account comes first.
+        # The first argument is always the account.
         address, *rest = abi_decode(kinds, data[4:])
     except DecodingError:
-        # Mover calls as it should, but a simulated call can have its name.
+        # Mover always encodes correctly, but a simulated call can impersonate it.
         raise Revert(b"") from None
     account = bytes.fromhex(address[2:])
     accounts: Accounts = state.accounts
     if message.value:
-        # What comes with the call is for the account.
+        # The call's value goes to the account.
         accounts.set_balance(ACCOUNTS, accounts.get_balance(ACCOUNTS) - message.value)
         accounts.set_balance(account, accounts.get_balance(account) + message.value)
     computation.output = handler(computation, accounts, account, *rest)
@@ -50,7 +50,10 @@ def run_accounts_opcode(computation: ComputationAPI) -> None:
 
 
 def _close(computation: ComputationAPI, accounts: Accounts, address: bytes, target: int) -> bytes:
-    """Puts a sign before a contract's code, and gives its coins to Mover. Returns the contract as `Carried` of mover.vy."""
+    """Freeze a departing contract behind a "moving" stub, and give its balance to Mover.
+
+    Return it as the `Carried` struct of mover.vy.
+    """
     code, account = accounts.get_code(address), accounts.get(address) or EMPTY_ACCOUNT
     if not code or is_delegation(code) or decode_stub(code) is not None:
         raise Revert(b"")
@@ -64,8 +67,8 @@ def _close(computation: ComputationAPI, accounts: Accounts, address: bytes, targ
     )
 
 
-def _sign(_: ComputationAPI, accounts: Accounts, address: bytes, error: bytes, shard: int) -> bytes:
-    """Leaves nothing but a sign at an address. Returns whether it was free, or had a sign already."""
+def _write_stub(_: ComputationAPI, accounts: Accounts, address: bytes, error: bytes, shard: int) -> bytes:
+    """Put a stub that names a contract's shard at an address that is unused or has a stub. Return whether it was, as an ABI bool."""
     code = accounts.get_code(address)
     is_free = decode_stub(code) is not None if code else not accounts.get_nonce(address)
     if is_free:
@@ -75,20 +78,20 @@ def _sign(_: ComputationAPI, accounts: Accounts, address: bytes, error: bytes, s
 
 
 def _open(computation: ComputationAPI, accounts: Accounts, address: bytes, nonce: int, code_hash: bytes, storage_root: bytes) -> bytes:
-    """Puts a contract in the place of its sign.
+    """Replace the stub at an address with the moved contract's code and storage.
 
     Raises:
-        InvalidTransaction: STORAGE_MISSING: this node does not have all of it.
+        InvalidTransaction: STORAGE_MISSING, if this node has not yet downloaded all of them.
     """
     sign = decode_stub(accounts.get_code(address))
     if sign is None:
         raise Revert(b"")
     if sign.behind and keccak256(sign.behind) == code_hash:
-        # It never left.
+        # The contract never left.
         accounts.set_code(address, sign.behind)
         return b""
     if cast(Any, computation).is_mandatory:
-        # A block has to deliver a call from another shard, whatever its nodes hold.
+        # A cross-shard call must have the same result on all nodes, whichever storage they have.
         raise Revert(b"")
     if not cast(Any, computation.state).context.is_whole(storage_root, code_hash):
         raise InvalidTransaction(
@@ -99,7 +102,7 @@ def _open(computation: ComputationAPI, accounts: Accounts, address: bytes, nonce
 
 
 def _pay(_computation: ComputationAPI, _accounts: Accounts, _address: bytes) -> bytes:
-    """The coins of the call have been added; no code runs."""
+    """Do nothing more: the call's value has already been credited to the account, without running its code."""
     return b""
 
 
@@ -112,9 +115,9 @@ _HANDLERS: dict[bytes, tuple[str, tuple[str, ...], Callable[..., bytes]]] = {
     keccak256(f"{name}({','.join(kinds)})".encode())[:4]: (name, kinds, handler)
     for name, kinds, handler in (
         ("close", ("address", "uint32"), _close),
-        ("sign", ("address", "bytes4", "uint32"), _sign),
+        ("sign", ("address", "bytes4", "uint32"), _write_stub),
         ("open", ("address", "uint64", "bytes32", "bytes32"), _open),
         ("pay", ("address",), _pay),
     )
 }
-"""As mover.vy calls it, by selector."""
+"""Name, argument types and handler of each function that mover.vy calls, by selector."""

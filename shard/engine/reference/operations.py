@@ -1,4 +1,4 @@
-"""A developer's operations, carried out by the engine (shard/operations.py)."""
+"""Execution of the developer operations that shard/operations.py defines."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ UNKNOWN = "the data is no operation"
 
 
 def apply_operation(state: ShardState, transaction: Transaction, tip: int, rules: Rules) -> MessageResult:
-    """Does what an operation says, or nothing; it pays for its intrinsic gas as every transaction does, `tip` wei a gas to the coinbase."""
+    """Apply a developer operation if it is valid. Either way, charge its intrinsic gas, with `tip` wei per gas for the coinbase."""
     accounts, coinbase = state.accounts, state.context.coinbase
     gas = max(transaction.intrinsic_gas, transaction.floor_gas)
     accounts.set_balance(DEVELOPER, accounts.get_balance(DEVELOPER) - gas * (state.context.base_fee + tip))
@@ -31,7 +31,7 @@ def apply_operation(state: ShardState, transaction: Transaction, tip: int, rules
 
 
 def settle_next_block(accounts: Accounts, number: int, *, is_used: bool) -> int | None:
-    """Keeps what was set for block `number` for the next one, where no transaction has used it; returns the next base fee, if it is set."""
+    """Carry the one-time overrides of block `number` forward unless `is_used`. Return the next block's base fee override, or None."""
     if not is_used:
         for field in ONCE:
             word, after = accounts.get_storage(DEVELOPER, block_slot(field, number)), block_slot(field, number + 1)

@@ -1,4 +1,4 @@
-"""The precompiled contracts as functions of the library's computations, with and without a meter, for users and other shards."""
+"""Adapters that plug our precompiles into py-evm, with or without a meter, and at user or cross-shard prices."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ PrecompileFunction = Callable[[ComputationAPI], None]
 
 
 def _never_stop() -> None:
-    """The meter of work that must come to its end."""
+    """Do nothing. This is the meter for execution that must not be interrupted."""
 
 
 def _contract(precompile: Precompile, factor: int, is_metered: bool) -> PrecompileFunction:
@@ -41,10 +41,10 @@ def _table(*, is_metered: bool, is_inbound: bool) -> dict[bytes, PrecompileFunct
 
 
 PRECOMPILES = _table(is_metered=False, is_inbound=False)
-"""By address."""
+"""Precompiles by address, for user transactions that run without a meter."""
 METERED_PRECOMPILES = _table(is_metered=True, is_inbound=False)
-"""In users' transactions, while a proposer builds and while others execute what is not certified."""
+"""Precompiles by address, for interruptible user transactions: in blocks being built or not yet certified."""
 INBOUND_PRECOMPILES = _table(is_metered=False, is_inbound=True)
-"""In calls from another shard."""
+"""Precompiles by address, at the higher gas prices of cross-shard calls."""
 METERED_INBOUND_PRECOMPILES = _table(is_metered=True, is_inbound=True)
-"""In calls from another shard, where the work can be taken back or is only looked at again."""
+"""Precompiles by address, at the higher gas prices of cross-shard calls, for execution that can be interrupted."""

@@ -1,4 +1,4 @@
-"""The one instruction of the account Replay, which judges a block of a rollup (PROTOCOL 6, "Replay")."""
+"""The opcode of the Replay system account, which re-executes a rollup block (docs/reference/protocol/receipts.md#replay)."""
 
 from __future__ import annotations
 
@@ -16,17 +16,17 @@ from shard.engine.interface import BadWitness
 from shard.system import REPLAY_GAS_SLOT
 
 INPUT = ("uint256", "bytes32", "bytes", "bytes")
-"""Chain id of the rollup, output of the parent, the block, and the witness."""
+"""ABI types of Replay's input: the rollup's chain id, the parent's output, the block and the witness."""
 CHAIN_ID_END = 2**32
 WITNESS_BYTE_GAS = 8
 INPUT_BYTES_MAX = 256 * 1024
 
 
 def run_replay(computation: ComputationAPI) -> None:
-    """Ends the frame with the output of the block. The instruction is invalid for everybody else.
+    """Re-execute the rollup block in the call data, and halt with its output. The opcode is invalid outside the Replay account.
 
     Raises:
-        InvalidTransaction: REPLAY_TAKEN: another transaction of this block has called it.
+        InvalidTransaction: REPLAY_TAKEN, if another transaction of this block has already called Replay.
     """
     message, state = computation.msg, cast(Any, computation.state)
     if bytes(message.storage_address) != REPLAY or cast(Any, computation).is_mandatory:
@@ -48,7 +48,7 @@ def run_replay(computation: ComputationAPI) -> None:
             raise BadWitness("no chain id")
         computation.output = state.replay(chain_id, gas, before, block, witness, state.meter)
     except (BadWitness, DecodingError, OverflowError):
-        # The ABI decoder overflows at a length of 2**63. Contracts can read revert data, so it must hold no text of a library.
+        # The ABI decoder overflows at a length of 2**63. Contracts can read revert data, so it must not contain a library's error text.
         raise Revert(b"") from None
     finally:
         state.is_replaying = False

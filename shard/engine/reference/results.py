@@ -1,4 +1,4 @@
-"""Delivering results: what comes back from a call is credited, and its outcome handed to the sender's callback (PROTOCOL 6)."""
+"""Delivery of call results: credit the refund and run the sender's callback (docs/reference/protocol/receipts.md#callbacks)."""
 
 from __future__ import annotations
 
@@ -19,9 +19,9 @@ from shard.inbound import CREDIT_GAS, PRICE_FLOOR_QUOTIENT, counted_gas
 
 
 def deliver_result(state: ShardState, receipt: CrossShardReceipt, parameters: Parameters, guard: SupplyGuard) -> DeliveryResult:
-    """Delivers a result. Only what this shard itself wrote down is believed of whom to call, with how much gas, and for what.
+    """Deliver the result of a cross-shard call. The callback's target, gas and price come from this shard's own record.
 
-    A corrupted shard can lie about the outcome of calls that were sent to it, once each, and about nothing else.
+    So a corrupted shard can lie about the outcome of each call that was sent to it, once, and about nothing else.
     """
     accounts, value = state.accounts, receipt.amount + receipt.fee
     outcome = Outcome.decode(receipt.data, parameters.callback_data_max)
@@ -29,14 +29,14 @@ def deliver_result(state: ShardState, receipt: CrossShardReceipt, parameters: Pa
     if outcome is None or awaited is None or awaited.destination != receipt.source:
         messages.mint(state, receipt.refund_to, value)
         return DeliveryResult(False, CREDIT_GAS, 0, ())
-    # It is closed before any code runs: whatever the callback does, it comes once.
+    # Clear the record before any code runs, so that the callback runs at most once.
     _write(state, callbacks.closed_words(outcome.call_id))
     if parameters.rules.has_call_with_callback:
         _write(state, callbacks.result_count_words(accounts.get_storage, awaited.sender))
     accounts.set_balance(OUTBOX, accounts.get_balance(OUTBOX) - awaited.escrow)
     messages.mint(state, awaited.refund_to, value)
     delivered = DeliveryResult(False, CREDIT_GAS, 0, ())
-    # More gas than the block has counted for the receipt would undo the bound on its time.
+    # Running more gas than the block counted for this receipt would break the bound on the block's time.
     is_counted = awaited.gas <= counted_gas(receipt, parameters.receipt_gas_max)
     is_covered = guard.covers(awaited.gas * min(state.context.base_fee, awaited.price) - value)
     if is_counted and is_covered and PRICE_FLOOR_QUOTIENT * awaited.price >= state.context.base_fee:
@@ -49,14 +49,14 @@ def deliver_result(state: ShardState, receipt: CrossShardReceipt, parameters: Pa
 
 
 def _call(state: ShardState, awaited: PendingCallback, outcome: Outcome, guard: SupplyGuard, value: int) -> DeliveryResult:
-    """`value` wei have come with the result."""
+    """Run a callback, and revert it if it fails. `value` is the wei that arrived with the result."""
     accounts = state.accounts
     price = min(state.context.base_fee, awaited.price)
     before = accounts.snapshot()
     accounts.mark_address_warm(INBOX)
     accounts.mark_address_warm(awaited.sender)
     code, delegated = messages.code_to_run(state, awaited.sender)
-    # The outcome's bytes cost the callback nothing, or whoever was called could leave it without gas by returning much.
+    # The callback pays nothing for its call data. Otherwise the callee could starve it of gas by returning a lot.
     message = Message(
         gas=awaited.gas - CREDIT_GAS, to=Address(awaited.sender), sender=Address(INBOX), value=0, data=callbacks.callback_data(outcome),
         code=code, is_delegation=delegated, should_transfer_value=False,

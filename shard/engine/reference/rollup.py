@@ -1,4 +1,4 @@
-"""The engine of rollups: the reference's, with the prices that let a block of theirs be judged on a shard (PROTOCOL 6, "Replay")."""
+"""The rollup engine: the reference engine, with prices and limits that let a shard re-execute any rollup block in bounded time."""
 
 from __future__ import annotations
 
@@ -23,53 +23,55 @@ from shard.engine.reference.tracing.state import TracedState
 from shard.views import AccessOutcome, CallOutcome, CallRequest
 
 HISTORY_WINDOW = 8191
-"""EIP-2935."""
+"""Number of block hashes in the ring buffer of the EIP-2935 history contract."""
 CALL_READ_BYTES_MAX = 40_000
-"""A call from the shard that has read so much fails at its next read. With one more contract of 24 KiB, and what every block reads, a block
-that holds nothing else is still small enough for Replay (`READ_BYTES_MAX`). So no call can stop those after it."""
+"""Bytes of state that a call from the shard into the rollup may read before its next read fails.
+
+Even with one more 24 KiB contract and the reads of every block, a block with only this call stays within Replay's `READ_BYTES_MAX`. So no
+call can block the calls queued after it.
+"""
 CLEARED_WORD_BYTES = 600
-"""Counted for a word that is set to zero: the end of the block may read the node beside it."""
+"""Bytes counted as read when a storage slot is cleared, because committing the deletion may read the sibling trie node."""
 _CODE_DEPOSIT_REASON = "Write contract code for CREATE"
-"""The library's name for that charge."""
+"""The reason string with which py-evm charges gas for storing a new contract's code."""
 
 
 class RollupComputation(InboundComputation):
-    """Precompiled contracts cost what they do in calls from other shards, and storing code is free, or no contract would fit a block."""
+    """A rollup call frame. Precompiles have cross-shard prices, and storing code is free, since otherwise no contract would fit a block."""
 
     def consume_gas(self, amount: int, reason: str) -> None:
-        """See above."""
+        """Charge gas, except for storing a new contract's code."""
         if reason != _CODE_DEPOSIT_REASON:
             self._gas_meter.consume_gas(amount, reason)
 
 
 class MeteredRollupComputation(MeteredInboundComputation):
-    """As RollupComputation."""
+    """A rollup call frame that calls the meter, so that it can be interrupted."""
 
     consume_gas = RollupComputation.consume_gas
 
 
 class ReadLimitExceeded(Exception):
-    """A call from the shard does."""
+    """A call from the shard into the rollup has read more state than `CALL_READ_BYTES_MAX`."""
 
 
 class ReadLimiter:
-    """Counts what a call from the shard reads."""
+    """A `NodeReader` that raises `ReadLimitExceeded` once a given number of bytes has been read."""
 
     def __init__(self, reader: NodeReader) -> None:
         self._reader = reader
         self._left: int | None = None
 
     def limit(self, size: int | None) -> None:
-        """Allows so many bytes from here on; None: any."""
+        """Allow `size` more bytes of reads. None removes the limit."""
         self._left = size
 
     def count(self, size: int) -> None:
-        """Adds to what was read."""
+        """Count `size` bytes against the read limit."""
         if self._left is not None:
             self._left -= size
 
     def get(self, key: bytes) -> bytes | None:
-        """See `NodeReader`."""
         if self._left is not None and self._left <= 0:
             raise ReadLimitExceeded
         node = self._reader.get(key)
@@ -78,35 +80,33 @@ class ReadLimiter:
 
 
 class RollupAccounts(Accounts):
-    """Accounts of a block in the making."""
+    """Account state of a rollup block, which counts cleared storage slots against the read limit."""
 
     def __init__(self, reads: ReadLimiter, state_root: bytes) -> None:
         super().__init__(reads, state_root)
         self._reads = reads
 
     def change_word(self, storage: Storage, slot: int, old: int, value: int) -> None:
-        """See `Accounts`."""
         if not value:
             self._reads.count(CLEARED_WORD_BYTES)
         super().change_word(storage, slot, old, value)
 
 
 class RollupBlock(ReferenceBlock):
-    """A block in which a call from the shard fails if it reads too much, and its coins go back."""
+    """Execution of a rollup block. A call from the shard that reads too much state fails, and its coins are refunded."""
 
     def __init__(self, state: ShardState, parameters: Parameters, shard: int, reads: ReadLimiter) -> None:
         super().__init__(state, parameters, shard)
         self._reads = reads
 
     def deliver(self, receipt: CrossShardReceipt, meter: Meter | None = None) -> TransactionOutcome:
-        """See `BlockExecution.deliver`."""
         parameters = self._parameters
         self._reads.limit(CALL_READ_BYTES_MAX)
         try:
             return super().deliver(receipt, meter)
         except ReadLimitExceeded:
             self._reads.limit(None)
-            # as a call that names more gas than it may have
+            # Deliver it again as if its gas limit were too high, so that it is refunded without running.
             self._parameters = parameters.model_copy(update={"receipt_gas_max": 0})
             return super().deliver(receipt, meter)
         finally:
@@ -115,48 +115,44 @@ class RollupBlock(ReferenceBlock):
 
 
 class RollupState(ShardState):
-    """State of a block in the making."""
+    """State of the rollup block being executed, whose messages run in rollup call frames."""
 
     def use_meter(self, meter: Meter | None) -> None:
-        """See `ShardState`."""
         self.meter = meter
         self.computation_class = cast(Any, MeteredRollupComputation if meter is not None else RollupComputation)
 
     use_inbound_prices = use_meter
 
     def get_ancestor_hash(self, block_number: int) -> Hash32:
-        """As the contract of EIP-2935 has it, because a block that is judged comes without earlier headers."""
+        """Return an ancestor's hash from the EIP-2935 contract, because a challenged block comes without earlier headers."""
         if not max(0, self.context.number - ANCESTORS_MAX) <= block_number < self.context.number:
             return Hash32(b"")
         return Hash32(self.accounts.get_storage(BLOCK_HASHES, block_number % HISTORY_WINDOW).to_bytes(32, "big"))
 
 
 class RollupEngine(ReferenceEngine):
-    """Implements `shard.engine.interface.Engine`, but for traces and simulated blocks, which know the prices of shards only."""
+    """The `Engine` of rollups. It rejects traces and eth_simulateV1, which support only a shard's gas prices."""
 
     @property
     def parameters(self) -> Parameters:
-        """Of the rollup."""
+        """The rollup's chain parameters."""
         return self._parameters
 
     def call(self, state_root: bytes, context: BlockContext, request: CallRequest, meter: Meter | None = None) -> CallOutcome:
-        """See `Engine.call`."""
         return simulate(self._on(SimulatedAccounts(self._reader, state_root), context), request, meter)
 
     def access_list(self, state_root: bytes, context: BlockContext, request: CallRequest, meter: Meter | None = None) -> AccessOutcome:
-        """See `Engine.access_list`."""
         accesses = AccessListAccounts(self._reader, state_root)
         return simulate_accesses(self._on(accesses, context), accesses, request, meter)
 
     def simulation(self, validation: bool, transfers: bool, meter: Meter) -> SimulateBlock:
-        """Refuses."""
+        """Raise `InvalidQuery`: rollups do not support eth_simulateV1."""
         raise InvalidQuery(QueryReason.NOT_TRACEABLE, "a rollup simulates no blocks: use eth_call")
 
     def _traced(self, state_root: bytes, context: BlockContext, meter: Meter) -> TracedState:
         raise InvalidQuery(QueryReason.NOT_TRACEABLE, "a rollup has no traces: use eth_call, or the logs of the receipt")
 
     def begin(self, parent_state_root: bytes, context: BlockContext) -> ReferenceBlock:
-        """See `Engine.begin`."""
         reads = ReadLimiter(self._reader)
         return RollupBlock(self._on(RollupAccounts(reads, parent_state_root), context), self._parameters, self._shard, reads)
 

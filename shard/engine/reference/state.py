@@ -1,4 +1,4 @@
-"""The library's Prague state over our accounts, opened at a root for one block."""
+"""py-evm's Prague state class, backed by our `Accounts`."""
 
 from __future__ import annotations
 
@@ -14,20 +14,20 @@ from shard.engine.reference.computation import InboundComputation, MeteredComput
 
 
 class ShardState(PragueState):
-    """State of a block in the making."""
+    """The state and block environment that py-evm's call frames see while a block executes."""
 
     def __init__(self, accounts: Accounts, context: BlockContext, chain_id: int, replay: ReplayFunction) -> None:
         self.context = context
         self.accounts = accounts
         self.replay = replay
-        # The library's own constructor builds its account database and rewrites the system contracts' code.
+        # py-evm's constructor is skipped: it would build its own account database and rewrite the system contracts' code.
         self._account_db = cast(Any, accounts)
         self.calls: dict[tuple[bytes, bytes], tuple[int, int]] | None = None
-        """Number and gas of the calls between contracts in the transaction that runs, by caller and called contract."""
+        """(Number of calls, gas used) for each (caller, callee) pair in the current transaction."""
         self.replayed_by: object = None
-        """The transaction that has called Replay in this block."""
+        """Context of the transaction that has called Replay in this block, or None. Only one per block may."""
         self.is_replaying = False
-        """Whether it works."""
+        """True while Replay is re-executing a rollup block."""
         self.use_meter(None)
         self.execution_context = ExecutionContext(
             coinbase=Address(context.coinbase),
@@ -43,44 +43,40 @@ class ShardState(PragueState):
         )
 
     def use_meter(self, meter: Meter | None) -> None:
-        """Has computations from here on ask `meter`."""
+        """Run the following messages as user transactions, which `meter` can interrupt unless it is None."""
         self.meter: Meter | None = meter
         self.computation_class = MeteredComputation if meter is not None else ShardComputation
 
     def use_inbound_prices(self, meter: Meter | None) -> None:
-        """Has computations from here on, until `use_meter`, be calls from another shard, and ask `meter`."""
+        """Run the following messages at the precompile prices of cross-shard calls, until the next `use_meter`."""
         self.meter = meter
         self.computation_class = MeteredInboundComputation if meter is not None else InboundComputation
 
     def take_calls(self) -> tuple[Call, ...] | None:
-        """The calls of the transaction that ran last. None if it ran no contract."""
+        """Return and clear the call statistics of the last transaction. Return None if it ran no contract code."""
         calls, self.calls = self.calls, None
         return None if calls is None else tuple([(*pair, *sums) for pair, sums in calls.items()])
 
     def get_ancestor_hash(self, block_number: int) -> Hash32:
-        """Hash of one of the last blocks; empty when it is none of them."""
+        """Return the hash of one of the last 256 blocks, or empty bytes for any other number."""
         if not max(0, self.context.number - ANCESTORS_MAX) <= block_number < self.context.number:
             return Hash32(b"")
         return Hash32(self.context.block_hash(block_number) or b"")
 
     def snapshot(self) -> Any:
-        """A point to go back to."""
         return self.accounts.snapshot()
 
     def revert(self, snapshot: Any) -> None:
-        """Undoes everything since `snapshot`."""
         self.accounts.revert(snapshot)
 
     def commit(self, snapshot: Any) -> None:
-        """Nothing to do: what happened stays in the undo log of whatever lies around."""
+        """Do nothing: the changes stay in the undo log, because an enclosing frame may still revert them."""
 
     def get_transient_storage(self, address: Address, slot: int) -> bytes:
-        """EIP-1153."""
         return self.accounts.get_transient_storage(address, slot)
 
     def set_transient_storage(self, address: Address, slot: int, value: bytes) -> None:
-        """EIP-1153."""
         self.accounts.set_transient_storage(address, slot, value)
 
     def clear_transient_storage(self) -> None:
-        """Nothing to do: it ends with `Accounts.end_transaction`."""
+        """Do nothing: `Accounts.end_transaction` clears transient storage."""

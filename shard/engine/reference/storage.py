@@ -1,4 +1,4 @@
-"""Storage words of one account while a block is executed: a cache over the account's storage trie."""
+"""A write-back cache over one account's storage trie, used while a block executes."""
 
 from __future__ import annotations
 
@@ -12,11 +12,11 @@ from shard.engine.trie import Trie
 from shard.transactions.rlp import encode_number
 
 WORD_BYTES_MAX = 33
-"""As the trie holds it. Whoever calls Replay chooses what it holds, and nothing may take long to read."""
+"""Size of the longest RLP-encoded storage word. A rollup challenger supplies arbitrary values, and none may be slow to decode."""
 
 
 class Storage:
-    """The words of the account at `address`. `Accounts` does all writing, because it can undo it."""
+    """The cached storage of one account. All writes go through `Accounts`, which holds the undo log."""
 
     __slots__ = ("_read", "_trie", "address", "changed", "is_open", "originals", "root", "warm", "words")
 
@@ -25,25 +25,25 @@ class Storage:
         self._trie: Trie | None = None
         self.address, self.root = address, root
         self.words: dict[int, int] = {}
-        """Words by slot, as far as they were read or written."""
+        """Current value of each slot that has been read or written."""
         self.changed: set[int] = set()
-        """Slots that may differ from the trie."""
+        """Slots whose cached value may differ from the trie."""
         self.originals: dict[int, int] = {}
-        """Words that the current transaction changed, as they were before it (EIP-2200)."""
+        """Value at the start of the current transaction, for each slot that the transaction changed (EIP-2200)."""
         self.warm: set[int] = set()
-        """Slots that the current transaction accessed (EIP-2929)."""
+        """Slots that the current transaction has accessed (EIP-2929)."""
         self.is_open = False
-        """Whether the current transaction used it."""
+        """True if the current transaction has used this storage."""
 
     def get(self, slot: int) -> int:
-        """The word at `slot`."""
+        """Return the current value of `slot`."""
         word = self.words.get(slot)
         if word is None:
             word = self.words[slot] = self.stored_word(slot)
         return word
 
     def stored_word(self, slot: int) -> int:
-        """The word at `slot` in the trie, without the changes of this block."""
+        """Return the value of `slot` in the trie, ignoring this block's changes."""
         if self.root == EMPTY_TRIE_ROOT:
             return 0
         encoded = self._opened().get(keccak256(slot.to_bytes(32, "big")))
@@ -53,7 +53,7 @@ class Storage:
         return int.from_bytes(rlp.decode(encoded), "big")
 
     def commit(self, writes: dict[bytes, bytes]) -> bytes:
-        """Writes the changes to the trie and returns its root. New nodes go to `writes`."""
+        """Write the changes to the trie and return its root. New trie nodes are added to `writes`."""
         trie = self._opened()
         self._write_changes(trie)
         self.changed.clear()
@@ -61,7 +61,7 @@ class Storage:
         return self.root
 
     def root_now(self, writes: dict[bytes, bytes]) -> bytes:
-        """The root with the changes so far, which stay as they are. New nodes go to `writes`."""
+        """Return the storage root with the changes so far, without committing them. New trie nodes are added to `writes`."""
         if not self.changed:
             return self.root
         trie = Trie(self._read, self.root)
@@ -69,7 +69,7 @@ class Storage:
         return trie.commit(writes)
 
     def end_transaction(self) -> None:
-        """Forgets which slots are warm and what was original."""
+        """Reset the per-transaction state: warm slots and original values."""
         self.warm.clear()
         self.originals.clear()
         self.is_open = False

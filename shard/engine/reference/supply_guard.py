@@ -1,7 +1,7 @@
-"""Coins that a corrupted committee invented stay on their shard (PROTOCOL 4, Containment).
+"""Containment: coins that a corrupted committee invented cannot leave their shard (docs/reference/protocol/beacon.md#beacon-blocks).
 
-The beacon chain knows how much a shard holds. If more left, no later crosslink would be valid. On an honest shard nothing is ever refused
-here.
+The beacon chain records each shard's supply. If more than that left, no later crosslink would be valid. On an honest shard these checks
+always pass.
 """
 
 from __future__ import annotations
@@ -13,15 +13,15 @@ from shard.engine.reference.accounts import Accounts
 
 
 class SupplyGuard:
-    """How much of its recorded supply a shard still has, in one block."""
+    """Tracks one block's inflows and outflows, so that no more wei leaves the shard than its recorded supply."""
 
     def __init__(self, accounts: Accounts, shard_count: int, supply: int | None) -> None:
-        """`supply` is recorded after the parent, in wei; None: nothing is refused."""
+        """Start from `supply`, the wei recorded after the parent block. None disables the checks."""
         self._accounts, self._shard_count = accounts, shard_count
         self._is_limited, self._supply = supply is not None, supply or 0
         self._sent_before = self._sent_ever()
         self.sent = 0
-        """Wei in receipts sent by this block."""
+        """Wei in the cross-shard receipts that this block has sent."""
         self.taken_in = 0
         self.base_fees = 0
 
@@ -29,22 +29,22 @@ class SupplyGuard:
         return system.sent_value(self._accounts.get_storage, self._shard_count)
 
     def refresh_sent(self) -> None:
-        """Outbox may have sent something."""
+        """Update `sent` from Outbox's storage, after execution that may have sent a cross-shard receipt."""
         self.sent = self._sent_ever() - self._sent_before
 
     def covers(self, more: int) -> bool:
-        """Whether `more` wei can leave or be burned, besides what the transaction under way has sent and destroyed."""
+        """Return whether the recorded supply covers `more` wei, on top of all that the block has sent, burned and paid in base fees."""
         if not self._is_limited:
             return True
-        # whoever calls Outbox makes it warm
+        # Any call to Outbox makes its address warm.
         sent = self._sent_ever() - self._sent_before if OUTBOX in self._accounts.warm_addresses else self.sent
         return self._supply + self.taken_in >= sent + self._accounts.destroyed + self.base_fees + more
 
     def check(self, fee: int) -> None:
-        """Looks at a user transaction that has run and pays at most `fee` wei of base fees.
+        """Check that the recorded supply covers an executed user transaction that pays at most `fee` wei of base fees.
 
         Raises:
-            InvalidTransaction: INSUFFICIENT_FUNDS: it must not be in this block.
+            InvalidTransaction: INSUFFICIENT_FUNDS, if it does not.
         """
         if self.covers(fee):
             if OUTBOX in self._accounts.warm_addresses:

@@ -41,9 +41,8 @@ from primitives.headers import EMPTY_TRIE_ROOT, ShardHeader
 from primitives.parameters import Parameters
 from primitives.receipts import empty_summary
 from shard.database import MemoryDatabase
-from shard.engine.encoding import bloom_of
+from shard.engine.encoding import EMPTY_BLOOM, bloom_of
 from shard.engine.interface import Log
-from shard.executor.rules import EMPTY_BLOOM
 from shard.executor.schema import STORE_VERSION, StoredBlock, StoredGenesis, StoredLog, StoredTransaction
 from shard.executor.store import BlockStore
 from shard.executor.terms import next_base_fee

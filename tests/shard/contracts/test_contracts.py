@@ -307,4 +307,4 @@ def test_a_stale_artefact_is_named(tmp_path, monkeypatch, capsys):
     monkeypatch.setattr(build, "find_compiler", lambda: compiler)
     monkeypatch.setattr(build, "HERE", tmp_path)
     assert build.main(["--check"]) == 1
-    assert "inbox.json: not what the sources compile to" in capsys.readouterr().err
+    assert "inbox.json: out of date with the Vyper sources" in capsys.readouterr().err

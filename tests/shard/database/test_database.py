@@ -96,7 +96,7 @@ def test_a_lock_that_cannot_be_opened_is_told_as_it_is(tmp_path):
     LevelDatabase(path).close()
     (path / "LOCK").unlink()
     (path / "LOCK").mkdir()
-    with pytest.raises(StartupRefused, match=r"block cannot be opened as a database \(IO error: .*LOCK: Is a directory\): put this right"):
+    with pytest.raises(StartupRefused, match=r"block cannot be opened as a database \(IO error: .*LOCK: Is a directory\): fix the cause"):
         LevelDatabase(path)
 
 

@@ -32,7 +32,7 @@ def test_after_a_write_that_failed_none_is_taken_until_the_database_is_opened_an
     first, second = result.stdout.splitlines()
     assert first == second
     assert first.startswith(f"{tmp_path / 'db'} cannot be written (IO error: ")
-    assert first.endswith("make room on the disk and start the node again, it goes on where it was")
+    assert first.endswith("make room on the disk and start the node again to resume")
     database = LevelDatabase(tmp_path / "db")
     assert list(database.iterate(b"", b"\xff")) == [(b"kept", b"1")]
     database.write_batch([(b"new", b"4")], sync=True)

@@ -1,4 +1,7 @@
-"""The curve alt_bn128 and its precompiled contracts."""
+"""The precompiled contracts of the curve alt_bn128 (BN254), on GMP integers.
+
+`field`, `curve` and `pairing` hold the arithmetic. `contracts` decodes the inputs and sets the gas prices.
+"""
 
 from shard.engine.precompiles.bn254.contracts import ADD, MULTIPLY, PAIRING
 

@@ -1,6 +1,6 @@
-"""The precompiled contracts 0x06 to 0x08: operations of the curve alt_bn128 (EIP-196, EIP-197, priced by EIP-1108).
+"""The precompiled contracts 0x06 to 0x08: alt_bn128 curve operations (EIP-196 and EIP-197, priced by EIP-1108).
 
-No maintained package has this curve in native code. The long numbers are GMP's, and so most of the work is.
+No maintained package has this curve in native code. It is written in Python here, and GMP does most of the work.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ _TWIST_B = over((_B, mpz(0)), (mpz(9), mpz(1)))
 
 
 def _numbers(data: bytes, count: int) -> list[mpz]:
-    """Field elements of the input; what lies beyond it is zeros."""
+    """Decode `count` field elements from the zero-padded input."""
     words = (data[place : place + _WORD].ljust(_WORD, b"\0") for place in range(0, count * _WORD, _WORD))
     numbers = [mpz(int.from_bytes(word, "big")) for word in words]
     if max(numbers) >= PRIME:
@@ -37,7 +37,7 @@ def _g1(x: mpz, y: mpz) -> Point | None:
 
 
 def _g2(x2: mpz, x1: mpz, y2: mpz, y1: mpz) -> TwistPoint | None:
-    """A point of the curve, whose imaginary parts come first."""
+    """Validate and return a point of the twist curve, or None for infinity. Each coordinate has its imaginary part first."""
     if not (x1 or x2 or y1 or y2):
         return None
     x, y = (x1, x2), (y1, y2)
@@ -62,7 +62,7 @@ def _multiply(data: bytes, _meter: Meter) -> bytes:
 
 
 def _pair(data: bytes) -> tuple[Point, Lines] | None:
-    """A point of G1 and the lines of one of G2; None if either is infinity, which leaves a product as it is."""
+    """Decode one pairing input into a G1 point and the Miller loop lines of a G2 point. Return None if either is infinity."""
     x, y, *numbers = _numbers(data, 6)
     left, right = _g1(x, y), _g2(*numbers)
     if right is None:
@@ -75,7 +75,7 @@ def _pair(data: bytes) -> tuple[Point, Lines] | None:
 
 
 def _pairing(data: bytes, meter: Meter) -> bytes:
-    """Whether the product of pairings is one, which it is of none."""
+    """Run the pairing check: return the word 1 if the product of the pairings is one, as it is for an empty input, and 0 otherwise."""
     if len(data) % _PAIRING_BYTES:
         raise InvalidInput(f"the input has {len(data)} bytes, which is not a multiple of {_PAIRING_BYTES}")
     product, starts = ONE, range(0, len(data), _PAIRING_BYTES)

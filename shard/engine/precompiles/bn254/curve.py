@@ -1,6 +1,6 @@
-"""Points of alt_bn128: sums and multiples in G1, and for a point of G2 the lines that a pairing evaluates.
+"""Point arithmetic on alt_bn128: addition and multiplication in G1, and the Miller loop lines of a G2 point.
 
-Points have affine coordinates, since an inverse is cheap with GMP. None of them is infinity.
+Points use affine coordinates, because inversion is cheap with GMP. Infinity is represented by None.
 """
 
 from __future__ import annotations
@@ -12,22 +12,22 @@ from gmpy2 import invert, mpz
 from shard.engine.precompiles.bn254.field import ORDER, PRIME, TWIST, Pair, conjugate, over, times
 
 Point = tuple[mpz, mpz]
-"""On the curve y**2 = x**3 + 3."""
+"""An affine point on the curve y**2 = x**3 + 3."""
 TwistPoint = tuple[Pair, Pair]
-"""On the curve y**2 = x**3 + 3 / (9 + i), which G2 is a subgroup of."""
+"""An affine point on the twist y**2 = x**3 + 3 / (9 + i), of which G2 is a subgroup."""
 Line = tuple[Pair, Pair]
-"""The slope of a line, negated, and `slope * x - y` of its points. Each is a pair (a, b) for a + b * w**6."""
+"""A Miller loop line: its negated slope, and the constant `slope * x - y`. Each is a pair (a, b) that means a + b * w**6."""
 Lines = tuple[tuple[Line, ...], ...]
-"""What each round of a pairing's loop evaluates."""
+"""The precomputed lines of a G2 point, grouped by round of the Miller loop."""
 
 SEED = 4965661367192848881
-"""The prime and the order are polynomials of this number."""
+"""The BN curve parameter, from which the field prime and the group order are derived."""
 LINES_CACHED_MAX = 64
-"""Points of G2 whose lines are kept, with 30 KiB each: those who verify proofs use the same points again and again."""
+"""Number of G2 points whose lines are cached, at 30 KiB each. Proof verifiers use the same points repeatedly."""
 
 
 def _signed_digits(number: int) -> list[int]:
-    """Binary digits with 1, 0 and -1, the highest first; of any two neighbours one is 0."""
+    """Return the non-adjacent form of `number` (digits 1, 0 and -1), most significant digit first."""
     digits = []
     while number:
         digit = 2 - number % 4 if number % 2 else 0
@@ -42,7 +42,7 @@ _TWIST_3 = times(_TWIST_2, TWIST)
 
 
 def added(a: Point | None, b: Point | None) -> Point | None:
-    """The sum of two points of G1; None is infinity."""
+    """Return the sum of two G1 points. None is the point at infinity."""
     if a is None or b is None:
         return a or b
     (x1, y1), (x2, y2) = a, b
@@ -57,7 +57,7 @@ def added(a: Point | None, b: Point | None) -> Point | None:
 
 
 def multiplied(point: Point | None, factor: int) -> Point | None:
-    """A point of G1 times a number."""
+    """Return a G1 point multiplied by a scalar."""
     if point is None:
         return None
     opposite, result = (point[0], PRIME - point[1]), None
@@ -74,13 +74,13 @@ def _opposite(point: TwistPoint) -> TwistPoint:
 
 
 def _moved(point: TwistPoint) -> TwistPoint:
-    """The endomorphism that multiplies points of G2 by the prime."""
+    """Apply the Frobenius endomorphism, which multiplies a G2 point by the field prime."""
     x, y = point
     return times(conjugate(x), _TWIST_2), times(conjugate(y), _TWIST_3)
 
 
 def _line(point: TwistPoint, other: TwistPoint) -> tuple[Line, TwistPoint]:
-    """The line through two points, or the tangent where they are one, and the sum of the points."""
+    """Return the line through two points, or the tangent if they are the same object, and the sum of the points."""
     ((x1, x2), (y1, y2)), ((u1, u2), (v1, v2)) = point, other
     if point is other:
         a, b = over((3 * (x1 + x2) * (x1 - x2), 6 * x1 * x2), (2 * y1, 2 * y2))
@@ -94,11 +94,7 @@ def _line(point: TwistPoint, other: TwistPoint) -> tuple[Line, TwistPoint]:
 
 @lru_cache(maxsize=LINES_CACHED_MAX)
 def lines_of(point: TwistPoint) -> Lines:
-    """The lines of a point other than infinity.
-
-    Raises:
-        ValueError: the point is not in G2.
-    """
+    """Precompute the Miller loop lines of a finite point. Raise `ValueError` if the point is not in G2."""
     opposite, once = _opposite(point), _moved(point)
     twice = _moved(once)
     rounds, current = [], point
@@ -111,7 +107,7 @@ def lines_of(point: TwistPoint) -> Lines:
         first, current = _line(current, once)
         last, current = _line(current, _opposite(twice))
     except ZeroDivisionError:
-        # No point of G2 meets infinity on this way.
+        # A point of G2 never reaches infinity in this loop.
         raise ValueError("point is not in G2") from None
     # For q in G2, and for no other point, (6 * SEED + 2) * q + p * q - p**2 * q + p**3 * q is infinity.
     if current != _opposite(_moved(twice)):

@@ -1,7 +1,7 @@
-"""Numbers of the curve alt_bn128: the field, its extension of degree 2, and that of degree 12, which pairings come to.
+"""Field arithmetic of alt_bn128: the extensions Fp2 and Fp12 of the prime field.
 
-An element of degree 2 is a pair (a, b), for a + b * i, where i * i = -1. One of degree 12 is a polynomial in w, where w**6 = 9 + i, so
-that w**12 = 18 * w**6 - 82. Its twelve coefficients stand side by side in one long number: GMP multiplies two polynomials as two numbers.
+An Fp2 element is a pair (a, b) that means a + b * i, where i * i = -1. An Fp12 element is a polynomial in w, where w**6 = 9 + i, so that
+w**12 = 18 * w**6 - 82. Its twelve coefficients are packed into one integer, so one GMP multiplication multiplies two polynomials.
 """
 
 from __future__ import annotations
@@ -13,41 +13,37 @@ from gmpy2 import invert, mpz, pack, unpack
 
 PRIME = mpz(21888242871839275222246405745257275088696311157297823662689037894645226208583)
 ORDER = 21888242871839275222246405745257275088548364400416034343698204186575808495617
-"""Number of points of G1, and of G2."""
+"""Order of the groups G1 and G2."""
 Pair = tuple[mpz, mpz]
 Polynomial: TypeAlias = mpz
 
 _SLOT_BITS = 528
-"""Of a coefficient: room for sums of products."""
+"""Bits per coefficient in a packed polynomial, with room for sums of products."""
 _HALF_BITS = 6 * _SLOT_BITS
 _HALF = (mpz(1) << _HALF_BITS) - 1
 _NO_BORROW = pack([PRIME * PRIME << 15] * 6, _SLOT_BITS)
-"""A multiple of the prime in each of six coefficients, larger than what `reduced` takes away from them."""
+"""A multiple of the prime in each of six packed coefficients, added so that the subtractions in `reduced` never borrow."""
 ONE: Polynomial = mpz(1)
 
 
 def times(a: Pair, b: Pair) -> Pair:
-    """The product of two pairs."""
+    """Return the product of two Fp2 elements."""
     return (a[0] * b[0] - a[1] * b[1]) % PRIME, (a[0] * b[1] + a[1] * b[0]) % PRIME
 
 
 def over(a: Pair, b: Pair) -> Pair:
-    """The quotient of two pairs.
-
-    Raises:
-        ZeroDivisionError: `b` is zero.
-    """
+    """Return the quotient of two Fp2 elements. Raise `ZeroDivisionError` if `b` is zero."""
     factor = invert(b[0] * b[0] + b[1] * b[1], PRIME)
     return (a[0] * b[0] + a[1] * b[1]) * factor % PRIME, (a[1] * b[0] - a[0] * b[1]) * factor % PRIME
 
 
 def conjugate(a: Pair) -> Pair:
-    """A pair to the power of the prime."""
+    """Return the conjugate of an Fp2 element, which equals the element to the power of the prime."""
     return a[0], -a[1] % PRIME
 
 
 def reduced(product: mpz) -> Polynomial:
-    """The polynomial of degree 11 at most that a longer one is equal to, with coefficients below the prime."""
+    """Reduce a product of packed polynomials to an Fp12 element: degree at most 11, and coefficients below the prime."""
     third, fourth = product >> 2 * _HALF_BITS & _HALF, product >> 3 * _HALF_BITS
     low = (product & _HALF) + _NO_BORROW - 82 * third - 1476 * fourth
     high = (product >> _HALF_BITS & _HALF) + 18 * third + 242 * fourth
@@ -55,7 +51,7 @@ def reduced(product: mpz) -> Polynomial:
 
 
 def times_line(value: Polynomial, free: mpz, first: Pair, third: Pair) -> Polynomial:
-    """A polynomial times `free + first * w + third * w**3`. Here a pair (a, b) stands for a + b * w**6."""
+    """Multiply an Fp12 element by the sparse line `free + first * w + third * w**3`. Here a pair (a, b) means a + b * w**6."""
     return reduced(
         value * free
         + (value * first[0] << _SLOT_BITS)
@@ -66,7 +62,7 @@ def times_line(value: Polynomial, free: mpz, first: Pair, third: Pair) -> Polyno
 
 
 def power(value: Polynomial, exponent: int) -> Polynomial:
-    """A polynomial to the power of a positive number."""
+    """Raise an Fp12 element to a positive power."""
     result = value
     for digit in f"{exponent:b}"[1:]:
         result = reduced(result * result)
@@ -76,27 +72,27 @@ def power(value: Polynomial, exponent: int) -> Polynomial:
 
 
 def _to_pairs(value: Polynomial) -> list[Pair]:
-    """The factors of 1 to w**5, of which a polynomial is the sum."""
+    """Unpack an Fp12 element into its six Fp2 coefficients, for the powers w**0 to w**5."""
     found = unpack(value, _SLOT_BITS)
     numbers = found + [mpz(0)] * (12 - len(found))
     return [(low + 9 * high, high) for low, high in zip(numbers[:6], numbers[6:], strict=True)]
 
 
 def _from_pairs(pairs: Iterable[Pair]) -> Polynomial:
-    """The inverse of `_to_pairs`; the parts may have any size and sign."""
+    """Pack six Fp2 coefficients, whose parts may have any size and sign, into an Fp12 element."""
     whole = [((a - 9 * b) % PRIME, b % PRIME) for a, b in pairs]
     return pack([a for a, _ in whole] + [b for _, b in whole], _SLOT_BITS)
 
 
 TWIST = _to_pairs(power(mpz(1) << _SLOT_BITS, int(PRIME)))[1]
-"""w to the power of the prime, divided by w."""
+"""The Frobenius coefficient w**(PRIME - 1), as an Fp2 element."""
 _TWISTS: list[Pair] = [(mpz(1), mpz(0))]
 for _ in range(5):
     _TWISTS.append(times(_TWISTS[-1], TWIST))
 
 
 def frobenius(value: Polynomial, count: int) -> Polynomial:
-    """A polynomial to the power of `PRIME**count`."""
+    """Apply the Frobenius map `count` times: raise an Fp12 element to the power `PRIME**count`."""
     pairs = _to_pairs(value)
     for _ in range(count):
         pairs = [times(conjugate(pair), twist) for pair, twist in zip(pairs, _TWISTS, strict=True)]
@@ -104,12 +100,12 @@ def frobenius(value: Polynomial, count: int) -> Polynomial:
 
 
 def opposite(value: Polynomial) -> Polynomial:
-    """A polynomial to the power of `PRIME**6`, which is the same with -w for w."""
+    """Return the conjugate of an Fp12 element. Replacing w by -w equals raising it to the power `PRIME**6`."""
     return _from_pairs((-a, -b) if number % 2 else (a, b) for number, (a, b) in enumerate(_to_pairs(value)))
 
 
 def inverse(value: Polynomial) -> Polynomial:
-    """The inverse of a polynomial other than zero, by its norm, which is a pair."""
+    """Return the inverse of a nonzero Fp12 element, computed through its norm in Fp2."""
     other = opposite(value)
     norm = reduced(value * other)
     others = reduced(frobenius(norm, 2) * frobenius(norm, 4))

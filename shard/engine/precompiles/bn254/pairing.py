@@ -1,4 +1,4 @@
-"""The pairing of alt_bn128, as far as checking a product of pairings needs it."""
+"""The Miller loop and final exponentiation of alt_bn128, as needed to check a product of pairings."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from shard.engine.precompiles.bn254.field import ONE, PRIME, Polynomial, frobeni
 
 
 def product_of_lines(pairs: Sequence[tuple[Point, Lines]]) -> Polynomial:
-    """The product of the pairings of points of G1 with points of G2, given by their lines, before the last power."""
+    """Run the Miller loop over (G1 point, lines of a G2 point) pairs. Return the product before the final exponentiation."""
     product = ONE
     for number, rounds in enumerate(zip(*(lines for _, lines in pairs), strict=True)):
         if 0 < number < len(pairs[0][1]) - 1:
@@ -21,14 +21,14 @@ def product_of_lines(pairs: Sequence[tuple[Point, Lines]]) -> Polynomial:
 
 
 def is_one(product: Polynomial) -> bool:
-    """Whether a product of pairings is one after the last power.
+    """Apply the final exponentiation to a Miller loop result, and return whether it gives one.
 
-    That power is `(PRIME**12 - 1) // ORDER`, times `2 * SEED * (6 * SEED**2 + 3 * SEED + 1)`, which makes it easier and has no
-    factor in common with the order.
+    The exponent is `(PRIME**12 - 1) // ORDER` times `2 * SEED * (6 * SEED**2 + 3 * SEED + 1)`. The extra factor makes the computation
+    cheaper, and is coprime to the order.
     """
     unit = reduced(opposite(product) * inverse(product))
     unit = reduced(frobenius(unit, 2) * unit)
-    # From here on the opposite is the inverse.
+    # From here on, the conjugate (`opposite`) is the inverse.
     power2 = power(unit, 2 * SEED)
     power6 = reduced(reduced(power2 * power2) * power2)
     square6 = power(power6, SEED)

@@ -1,1 +1,5 @@
-"""Watching transactions and simulated calls run: what geth's tracers tell, written out as JSON where it comes up."""
+"""geth-compatible and Otterscan tracers, and eth_simulateV1, on the reference engine.
+
+`replay` re-executes a block or a call with a `tracer.Tracer` attached, and the call frames in `computation` report to it.
+Tracers write JSON directly, within a byte budget per request.
+"""

@@ -1,4 +1,4 @@
-"""Computations that tell a tracer: of frames and logs, of what calls them, and of every step."""
+"""Call frame classes that report to a tracer, at three levels of detail: frames and logs, call types, and every opcode."""
 
 from __future__ import annotations
 
@@ -20,22 +20,22 @@ ADDRESS_MASK = 2**160 - 1
 
 
 def tracer_of(state: object) -> Any:
-    """The tracer of a `TracedState`."""
+    """Return the tracer attached to a `TracedState`."""
     return cast(Any, state).tracer
 
 
 class UntracedComputation(MeteredComputation):
-    """Runs with what the state has built in."""
+    """A metered call frame without a tracer. It uses the state's precompile table, which eth_simulateV1 can override."""
 
     @property
     def precompiles(self) -> dict[Address, Callable[[ComputationAPI], Any]]:
-        """By address."""
+        """The precompiles by address: the state's overridden table if it has one, and else the default."""
         moved: dict[Address, Callable[[ComputationAPI], Any]] | None = cast(Any, self.state).precompiles
         return super().precompiles if moved is None else moved
 
 
 class TracedComputation(UntracedComputation):
-    """Tells of frames and logs."""
+    """A call frame that reports its start, its end and its logs to the tracer."""
 
     @classmethod
     def apply_message(
@@ -45,7 +45,7 @@ class TracedComputation(UntracedComputation):
         transaction_context: TransactionContextAPI,
         parent_computation: ComputationAPI | None = None,
     ) -> ComputationAPI:
-        """As the library's; `apply_create_message`, which runs this too, tells of its frame itself."""
+        """Execute a call and report its frame to the tracer. Creations are reported by `apply_create_message` instead."""
         if message.is_create:
             return super().apply_message(state, message, transaction_context, parent_computation)
         tracer = tracer_of(state)
@@ -62,7 +62,6 @@ class TracedComputation(UntracedComputation):
         transaction_context: TransactionContextAPI,
         parent_computation: ComputationAPI | None = None,
     ) -> ComputationAPI:
-        """As the library's."""
         tracer = tracer_of(state)
         tracer.enter(message, parent_computation)
         computation = super().apply_create_message(state, message, transaction_context, parent_computation)
@@ -70,20 +69,19 @@ class TracedComputation(UntracedComputation):
         return computation
 
     def add_log_entry(self, account: Address, topics: tuple[int, ...], data: bytes) -> None:
-        """As the library's."""
         super().add_log_entry(account, topics, data)
         tracer_of(self.state).log(account, topics, data)
 
 
 class InboundTracedComputation(TracedComputation):
-    """The same for calls from another shard."""
+    """A `TracedComputation` with the precompile prices of cross-shard calls."""
 
     is_mandatory = True
     _precompiles = cast(Any, METERED_INBOUND_PRECOMPILES)
 
 
 def stack_item(computation: ComputationAPI, depth: int) -> int:
-    """An item of the stack, 0 the top, as a number; 0 when there is none."""
+    """Return the stack item at `depth` (0 is the top) as an integer, or 0 if the stack is not that deep."""
     values = cast(Any, computation)._stack.values
     if depth >= len(values):
         return 0
@@ -93,7 +91,7 @@ def stack_item(computation: ComputationAPI, depth: int) -> int:
 
 def _calling(kind: str, original: Run) -> Run:
     def step(computation: ComputationAPI) -> Any:
-        # the message of a call through a delegation no longer names the account that was called
+        # After an EIP-7702 delegation is resolved, the message no longer names the account that was called.
         tracer_of(computation.state).next_call = kind, (stack_item(computation, 1) & ADDRESS_MASK).to_bytes(20, "big")
         return original(computation)
 
@@ -136,13 +134,13 @@ def _framed(opcodes: dict[int, OpcodeAPI]) -> dict[int, OpcodeAPI]:
 
 
 class FramesComputation(TracedComputation):
-    """Tells besides what makes a frame, and of SELFDESTRUCT."""
+    """A traced call frame that also reports SELFDESTRUCT, and the opcode that starts each child frame."""
 
     opcodes = _framed(cast(Any, MeteredComputation.opcodes))
 
 
 class InboundFramesComputation(FramesComputation):
-    """The same for calls from another shard."""
+    """A `FramesComputation` with the precompile prices of cross-shard calls."""
 
     is_mandatory = True
     _precompiles = cast(Any, METERED_INBOUND_PRECOMPILES)
@@ -169,18 +167,17 @@ def _stepping(code: int, original: Run) -> Run:
 
 
 class RecordingGasMeter(GasMeter):
-    """Remembers what is asked for: where it is not there, it is part of a step's cost all the same."""
+    """A gas meter that remembers the last amount requested, because a trace shows a step's cost even if it ran out of gas."""
 
     requested = 0
 
     def consume_gas(self, amount: int, reason: str) -> None:
-        """As the library's."""
         self.requested = amount
         super().consume_gas(amount, reason)
 
 
 class StepsComputation(TracedComputation):
-    """Tells of every step."""
+    """A call frame that reports every opcode to the tracer."""
 
     opcodes = {  # noqa: RUF012
         code: cast(OpcodeAPI, _stepping(code, cast(Run, MeteredComputation.opcodes.get(code) or InvalidOpcode(code))))
@@ -192,7 +189,7 @@ class StepsComputation(TracedComputation):
 
 
 class InboundStepsComputation(StepsComputation):
-    """The same for calls from another shard."""
+    """A `StepsComputation` with the precompile prices of cross-shard calls."""
 
     is_mandatory = True
     _precompiles = cast(Any, METERED_INBOUND_PRECOMPILES)

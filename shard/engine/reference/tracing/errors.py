@@ -1,4 +1,4 @@
-"""The EVM's errors in geth's words, for calls and traces (docs/reference/json-rpc.md)."""
+"""geth's texts for EVM errors, as shown in call results and traces."""
 
 from __future__ import annotations
 
@@ -25,12 +25,12 @@ _ERROR_SELECTOR = bytes.fromhex("08c379a0")
 
 
 def geth_error(error: str) -> str:
-    """An error of the EVM by the name of its class, which it stays where geth has no words for it."""
+    """Return geth's text for a py-evm exception class name, or the name itself if geth has no equivalent."""
     return _GETH_ERRORS.get(error, error)
 
 
 def revert_reason(output: bytes) -> str | None:
-    """The text of Solidity's `Error(string)`."""
+    """Decode the message of Solidity's `Error(string)` from revert data. Return None for any other data."""
     if output[:4] != _ERROR_SELECTOR:
         return None
     try:

@@ -1,4 +1,4 @@
-"""The frames of a transaction: callTracer, and the flat forms that explorers ask for."""
+"""Tracers of a transaction's call frames: geth's callTracer, and Otterscan's flat formats."""
 
 from __future__ import annotations
 
@@ -16,13 +16,13 @@ from shard.engine.reference.tracing.tracer import TraceBudget, TracedTransaction
 from shard.views import TraceConfig
 
 FRAME_BYTES = 320
-"""What a frame comes to in JSON, but for its data."""
+"""Estimated size of a call frame in JSON, without its input and output."""
 LOG_BYTES = 192
 _encode = msgspec.json.Encoder().encode
 _VALUELESS = ("STATICCALL",)
 _CREATIONS = ("CREATE", "CREATE2")
 _INTERNAL = {"CREATE": 2, "CREATE2": 3, "SELFDESTRUCT": 1, "CALL": 0}
-"""Otterscan's kinds of internal operations: transfer, SELFDESTRUCT, CREATE, CREATE2."""
+"""Otterscan's type code for each kind of internal operation."""
 
 
 def _data(value: bytes) -> str:
@@ -31,13 +31,13 @@ def _data(value: bytes) -> str:
 
 @dataclass(slots=True)
 class Frame:
-    """One frame."""
+    """One call frame of a call trace."""
 
     kind: str
     depth: int
     sender: bytes
     to: bytes | None
-    """Of a creation the new contract's address, which callers are not told, as geth's, where it failed."""
+    """The called address, or the address of the created contract. Like geth, the JSON omits it if the creation failed."""
     value: int
     gas: int
     data: bytes
@@ -45,11 +45,11 @@ class Frame:
     output: bytes = b""
     error: str = ""
     inner: int = 0
-    """Frames directly within it, so far."""
+    """Number of direct child frames so far."""
     logs: list[dict[str, object]] = field(default_factory=list)
 
     def body(self, with_logs: bool) -> dict[str, object]:
-        """Its JSON, without the frames within."""
+        """Return the frame's JSON object, without its child frames."""
         body: dict[str, object] = {"from": _data(self.sender), "gas": hex(self.gas), "gasUsed": hex(self.gas_used)}
         if self.to is not None and not (self.error and self.kind in _CREATIONS):
             body["to"] = _data(self.to)
@@ -70,7 +70,7 @@ class Frame:
 
 
 class CallTracer:
-    """Keeps every frame, in the order they began."""
+    """geth's callTracer: records every call frame, in the order in which they start."""
 
     user_class: type[Any] = FramesComputation
     inbound_class: type[Any] = InboundFramesComputation
@@ -80,15 +80,14 @@ class CallTracer:
         self._config, self._budget = config, budget
         self._frames: list[Frame] = []
         self._open: list[tuple[Frame, int]] = []
-        """Frames that run, each with its place."""
+        """Stack of the running frames, each with its index in the list of all frames."""
         self._skipped = 0
-        """Frames that run and are not kept."""
+        """Number of running frames that are not recorded, because only the top call was requested."""
         self._logs = 0
         self.next_call: tuple[str, bytes | None] = ("CALL", None)
-        """What the instruction that runs calls, and as what."""
+        """Opcode name and target address of the call that the current instruction is about to make."""
 
     def enter(self, message: MessageAPI, parent: ComputationAPI | None) -> None:
-        """See `Tracer`."""
         if self._skipped or (self._config.only_top_call and self._open):
             self._skipped += 1
             return
@@ -98,7 +97,7 @@ class CallTracer:
         target = message.storage_address if message.is_create or to is None else to
         frame = self.frame_class(kind, len(self._open), message.sender, target, message.value, message.gas, data)
         if kind == "DELEGATECALL" and parent is not None:
-            # a message carries on its caller's sender, and geth tells who calls
+            # A DELEGATECALL message keeps the outer sender, but geth reports the calling contract.
             frame.sender = parent.msg.storage_address
         if self._open:
             self._open[-1][0].inner += 1
@@ -106,7 +105,6 @@ class CallTracer:
         self._frames.append(frame)
 
     def leave(self, computation: ComputationAPI) -> None:
-        """See `Tracer`."""
         if self._skipped:
             self._skipped -= 1
             return
@@ -123,7 +121,6 @@ class CallTracer:
         self._budget.take(2 * len(frame.output))
 
     def log(self, address: bytes, topics: tuple[int, ...], data: bytes) -> None:
-        """See `Tracer`."""
         if not self._config.with_log or self._skipped:
             return
         self._budget.take(LOG_BYTES + 2 * len(data) + 70 * len(topics))
@@ -133,7 +130,7 @@ class CallTracer:
         self._logs += 1
 
     def destroyed(self, address: bytes, beneficiary: bytes, balance: int) -> None:
-        """A contract ends itself: to callers it is one more frame."""
+        """Record a SELFDESTRUCT, which the trace shows as one more frame."""
         if self._skipped or self._config.only_top_call:
             return
         self._budget.take(FRAME_BYTES)
@@ -141,10 +138,10 @@ class CallTracer:
         self._frames.append(self.frame_class("SELFDESTRUCT", len(self._open), address, beneficiary, balance, 0, b""))
 
     def end_transaction(self) -> None:
-        """See `Tracer`."""
+        """Do nothing: call traces do not need the final state."""
 
     def frames(self, traced: TracedTransaction) -> Sequence[Frame]:
-        """All frames, the transaction's own first, with its gas as a whole."""
+        """Return all frames. The first is the top-level frame, with the whole transaction's gas limit and gas used."""
         if not self._frames:
             kind = "CREATE" if traced.to is None else "CALL"
             self._frames.append(self.frame_class(kind, 0, traced.sender, traced.to, traced.value, 0, traced.data, error=traced.error))
@@ -153,12 +150,11 @@ class CallTracer:
         return self._frames
 
     def result(self, traced: TracedTransaction) -> bytes:
-        """See `Tracer`."""
         return b"".join(_nested(self.frames(traced), self._config.with_log))
 
 
 def _nested(frames: Sequence[Frame], with_logs: bool) -> Iterator[bytes]:
-    """Frames within frames; a thousand levels are more than an encoder that recurses should be given."""
+    """Yield the frames as nested JSON without recursion, because calls can nest 1,024 deep."""
     depth = 0
     for i, frame in enumerate(frames):
         if frame.depth > depth:
@@ -171,10 +167,9 @@ def _nested(frames: Sequence[Frame], with_logs: bool) -> Iterator[bytes]:
 
 
 class FlatTracer(CallTracer):
-    """ots_traceTransaction: the frames one after another, with their depth, and an address in each, of a creation that failed too."""
+    """Tracer for ots_traceTransaction: a flat list of frames with their depth. Even a failed creation has an address."""
 
     def result(self, traced: TracedTransaction) -> bytes:
-        """See `Tracer`."""
         return _encode([
             {
                 "type": frame.kind,
@@ -190,10 +185,9 @@ class FlatTracer(CallTracer):
 
 
 class InternalTracer(CallTracer):
-    """ots_getInternalOperations: transfers of value, creations and ends of contracts within a transaction, but for what failed."""
+    """Tracer for ots_getInternalOperations: a transaction's successful internal transfers, creations and self-destructs."""
 
     def result(self, traced: TracedTransaction) -> bytes:
-        """See `Tracer`."""
         found: list[dict[str, Any]] = []
         failed: int | None = None
         for frame in self.frames(traced):
@@ -208,9 +202,8 @@ class InternalTracer(CallTracer):
 
 
 class ErrorTracer(CallTracer):
-    """ots_getTransactionError: the raw output of a transaction that failed."""
+    """Tracer for ots_getTransactionError: the raw revert data of a failed transaction."""
 
     def result(self, traced: TracedTransaction) -> bytes:
-        """See `Tracer`."""
         top = self.frames(traced)[0]
         return _encode(_data(top.output if top.error else b""))

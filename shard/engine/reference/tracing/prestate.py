@@ -1,4 +1,4 @@
-"""What a transaction touches, as it was before and is after: prestateTracer."""
+"""geth's prestateTracer: the state that a transaction touches, before and after it runs."""
 
 from __future__ import annotations
 
@@ -15,36 +15,33 @@ from shard.engine.reference.tracing.tracer import TraceBudget, TracedTransaction
 from shard.views import TraceConfig
 
 ACCOUNT_BYTES = 160
-"""What an account comes to in JSON, but for code and storage."""
+"""Estimated size of an account in JSON, without code and storage."""
 SLOT_BYTES = 140
 _encode = msgspec.json.Encoder().encode
 _Body = dict[str, Any]
 
 
 class TouchedAccounts(SimulatedAccounts):
-    """Remembers which accounts and slots were looked at, as far as EIP-2929 counts; and tells how they were."""
+    """Account state that records which addresses and slots were accessed, in the sense of EIP-2929."""
 
     def __init__(self, reader: NodeReader, state_root: bytes) -> None:
         super().__init__(reader, state_root)
         self.touched: dict[bytes, set[int]] = {}
 
     def is_address_warm(self, address: bytes) -> bool:
-        """See `Accounts`."""
         self.touched.setdefault(address, set())
         return super().is_address_warm(address)
 
     def mark_address_warm(self, address: bytes) -> None:
-        """See `Accounts`."""
         self.touched.setdefault(address, set())
         super().mark_address_warm(address)
 
     def is_storage_warm(self, address: bytes, slot: int) -> bool:
-        """See `Accounts`."""
         self.touched.setdefault(address, set()).add(slot)
         return super().is_storage_warm(address, slot)
 
     def before_transaction(self) -> tuple[dict[bytes, Account | None], dict[tuple[bytes, int], int]]:
-        """Accounts and storage words that the transaction changed, as they were; a wiped storage's touched words too."""
+        """Return the original values of the accounts and slots that this transaction changed, or accessed and then wiped."""
         accounts: dict[bytes, Account | None] = {}
         words: dict[tuple[bytes, int], int] = {}
         wiped: set[bytes] = set()
@@ -63,7 +60,7 @@ class TouchedAccounts(SimulatedAccounts):
 
 
 class PrestateTracer:
-    """Accounts, code and words that were read or written; with `diff_mode` those that changed, before and after."""
+    """Reports the prior state of all accessed accounts and slots. In `diff_mode`, it reports the changed ones, before and after."""
 
     user_class = TracedComputation
     inbound_class = InboundTracedComputation
@@ -81,9 +78,8 @@ class PrestateTracer:
             self._accounts.touched.setdefault(code[len(DELEGATION_PREFIX) :], set())
 
     def enter(self, message: MessageAPI, parent: ComputationAPI | None) -> None:
-        """See `Tracer`."""
         if not self._begun:
-            # an access list alone touches nothing; accounts that authorizations change are told by `ending`
+            # An access list alone touches nothing. Accounts changed by authorizations are picked up in `end_transaction`.
             self._begun = True
             self._accounts.touched.clear()
             for address in (message.sender, self._coinbase):
@@ -91,15 +87,14 @@ class PrestateTracer:
         self._touch(message.storage_address)
 
     def leave(self, computation: ComputationAPI) -> None:
-        """See `Tracer`."""
+        """Do nothing: the state is read once, at the end of the transaction."""
 
     def log(self, address: bytes, topics: tuple[int, ...], data: bytes) -> None:
-        """See `Tracer`."""
+        """Do nothing: logs are not part of the state."""
 
     def end_transaction(self) -> None:
-        """See `Tracer`."""
         accounts, words = self._accounts.before_transaction()
-        # an account whose record changed was touched, whatever it was for
+        # Every account whose record changed counts as touched.
         touched = {address: set(slots) for address, slots in self._accounts.touched.items()}
         for address in accounts:
             touched.setdefault(address, set())
@@ -150,5 +145,4 @@ class PrestateTracer:
         return body
 
     def result(self, traced: TracedTransaction) -> bytes:
-        """See `Tracer`."""
         return _encode(self._result)

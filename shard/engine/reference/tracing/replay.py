@@ -1,4 +1,4 @@
-"""Running again what a block holds, or a call, and telling what is seen."""
+"""Re-execution of a block or a simulated call with a tracer attached."""
 
 from __future__ import annotations
 
@@ -23,9 +23,9 @@ _FRAMES = {
     "callTracer": CallTracer, "erc7562Tracer": ValidationTracer, "flat": FlatTracer, "internal": InternalTracer, "error": ErrorTracer,
 }  # fmt: skip
 REFUSED = "refused by the network"
-"""A developer's operation (shard/operations.py): the one transaction to an account that runs nothing and can fail."""
+"""Trace error of a failed developer operation, the only transaction that can fail without running code or creating a contract."""
 Item = CrossShardReceipt | tuple[Transaction, bytes]
-"""A receipt, or a user transaction and its sender."""
+"""One entry of a block: an inbound receipt, or a user transaction with its sender."""
 
 
 def _tracer(state: TracedState, config: TraceConfig, budget: TraceBudget) -> Tracer:
@@ -37,18 +37,10 @@ def _tracer(state: TracedState, config: TraceConfig, budget: TraceBudget) -> Tra
 def trace_items(
     block: ReferenceBlock, state: TracedState, items: Sequence[Item], indices: Container[int], config: TraceConfig, meter: Meter
 ) -> Iterator[bytes]:
-    """Runs a block's items in order; the traces of those in `wanted` as JSON.
-
-    Args:
-        block: on `state`, nothing run yet.
-        state: that of the block's parent.
-        items: the block's, or as many of them as are needed.
-        wanted: places in `items`.
-        config: of each trace.
-        meter: asked at every dear step.
+    """Execute `items` in order, and yield the JSON traces of those at `indices`. `block` must be newly started on `state`.
 
     Raises:
-        InvalidQuery: OVER_LIMIT.
+        InvalidQuery: OVER_LIMIT, if the traces together are too large.
         Interrupted: raised by `meter`.
     """
     budget = TraceBudget()
@@ -82,13 +74,7 @@ def _traced_receipt(receipt: CrossShardReceipt, outcome: TransactionOutcome) -> 
 
 
 def trace_request(state: TracedState, request: CallRequest, config: TraceConfig, meter: Meter) -> bytes:
-    """The trace of a simulated call as JSON; see `calls.simulate`.
-
-    Raises:
-        InvalidTransaction: as `Engine.call` says.
-        InvalidQuery: OVER_LIMIT.
-        Interrupted: raised by `meter`.
-    """
+    """Simulate a call and return its trace as JSON. Raises the errors of `Engine.call`, and `InvalidQuery` if the trace is too large."""
     calls.override(state, request.overrides, meter)
     tracer = _tracer(state, config, TraceBudget())
     state.set_tracer(tracer)

@@ -1,6 +1,6 @@
-"""One block of eth_simulateV1: overrides, system calls, then calls, each on the state the one before left.
+"""One block of eth_simulateV1: state overrides, system calls, then the calls in sequence.
 
-Source: execution API specification, eth_simulateV1; go-ethereum's words and order of checks.
+This follows the execution API specification, with geth's error texts and order of checks.
 """
 
 from __future__ import annotations
@@ -34,12 +34,12 @@ from shard.views import CallOutcome, big, small
 TRANSFER_ADDRESS = b"\xee" * 20
 TRANSFER_TOPIC = keccak256(b"Transfer(address,address,uint256)")
 CALL_BYTES = 1024
-"""What a call and its transaction come to in JSON, but for data, output and logs."""
+"""Estimated size of a simulated call and its transaction in JSON, without input, output and logs."""
 NONCE_MAX = 2**64 - 1
 
 
 class TransferTracer:
-    """Logs as they are written, and, where asked for, transfers of value among them as if they were a token's."""
+    """Collects a simulated call's logs. On request, it adds an ERC-20 style Transfer log for each transfer of value."""
 
     user_class = FramesComputation
     inbound_class = InboundFramesComputation
@@ -51,7 +51,6 @@ class TransferTracer:
         self.next_call: object = None
 
     def enter(self, message: MessageAPI, parent: ComputationAPI | None) -> None:
-        """See `Tracer`."""
         self._starts.append(len(self.logs))
         if message.should_transfer_value:
             self._transfer(message.sender, message.storage_address, message.value)
@@ -65,53 +64,43 @@ class TransferTracer:
         self.logs.append(log)
 
     def leave(self, computation: ComputationAPI) -> None:
-        """See `Tracer`."""
         start = self._starts.pop()
         if computation.is_error:
             del self.logs[start:]
 
     def log(self, address: bytes, topics: tuple[int, ...], data: bytes) -> None:
-        """See `Tracer`."""
         self._add(Log(address, tuple(topic.to_bytes(32, "big") for topic in topics), data))
 
     def destroyed(self, address: bytes, beneficiary: bytes, balance: int) -> None:
-        """What a contract that ends hands on."""
+        """Record the transfer of a self-destructed contract's balance to its beneficiary."""
         self._transfer(address, beneficiary, balance)
 
     def end_transaction(self) -> None:
-        """See `Tracer`."""
+        """Do nothing: collecting logs does not need the final state."""
 
     def result(self, traced: TracedTransaction) -> bytes:
-        """See `Tracer`; what is asked for here are the logs."""
+        """Return no trace. Callers read `logs` instead."""
         return b""
 
 
 @dataclass(slots=True)
 class SimulationOptions:
-    """How strict a simulation is, and what it tells."""
+    """Settings of one eth_simulateV1 request."""
 
     validation: bool
     transfers: bool
     gas_max: int
-    """Of one call, whatever the limit its block is given: gas is what bounds memory, and built-in contracts that never look up."""
+    """Gas cap per call, even if the block's limit is overridden. Only gas bounds memory use and uninterruptible precompiles."""
 
 
 def simulate_block(
     state: TracedState, block: BlockToSimulate, options: SimulationOptions, budget: TraceBudget, writes: dict[bytes, bytes], meter: Meter
 ) -> SimulatedResult:
-    """Runs a block on a state nobody else uses.
-
-    Args:
-        state: its parent's, with the block's own context.
-        block: its overrides and calls; the rest of it is in the context.
-        options: how.
-        budget: of the whole simulation.
-        writes: where the state it leaves goes.
-        meter: asked at every dear step.
+    """Simulate one block on `state`, a throwaway copy of its parent's state, and add the new trie nodes and code to `writes`.
 
     Raises:
-        InvalidTransaction: a call is no transaction that could be in the block.
-        InvalidQuery: OVER_LIMIT.
+        InvalidTransaction: a call would be invalid as a transaction of this block.
+        InvalidQuery: OVER_LIMIT, if the response exceeds `budget`, which all blocks of the request share.
         Interrupted: raised by `meter`.
     """
     _move_precompiles(state, block)
@@ -140,7 +129,7 @@ def _move_precompiles(state: TracedState, block: BlockToSimulate) -> None:
 
 
 def _system_call(state: TracedState, to: bytes, data: bytes) -> None:
-    """A system call; overrides may have put any code there, so it may fail."""
+    """Call a system contract and ignore a failure, since state overrides may have replaced its code."""
     code = state.accounts.get_code(to)
     message = Message(
         gas=messages.SYSTEM_CALL_GAS, to=Address(to), sender=Address(SYSTEM_ADDRESS), value=0, data=data, code=code,
@@ -151,7 +140,7 @@ def _system_call(state: TracedState, to: bytes, data: bytes) -> None:
 
 
 class _Block:
-    """A block's calls so far."""
+    """Runs the calls of one simulated block and collects their results."""
 
     def __init__(self, state: TracedState, options: SimulationOptions, budget: TraceBudget, meter: Meter) -> None:
         self._state, self._options, self._budget, self._meter = state, options, budget, meter
@@ -163,7 +152,7 @@ class _Block:
         self.all_logs: list[Log] = []
 
     def add(self, call: CallToSimulate) -> None:
-        """Runs one more call."""
+        """Run the block's next call and record its result."""
         state, accounts = self._state, self._state.accounts
         transaction = self._transaction_of(call)
         price = self._check(transaction, call.sender)
@@ -187,7 +176,7 @@ class _Block:
         self.all_logs += result.logs
 
     def _check(self, transaction: Transaction, sender: bytes) -> int:
-        """Wei a gas that the call pays."""
+        """Validate a simulated transaction and return its effective gas price in wei."""
         state, base_fee = self._state, self._state.context.base_fee
         nonce, balance = state.accounts.get_nonce(sender), state.accounts.get_balance(sender)
         fee, tip = transaction.max_fee_per_gas, transaction.max_priority_fee_per_gas
@@ -250,7 +239,7 @@ class _Block:
 
 
 def _encode(call: CallToSimulate, kind: int, chain_id: int, nonce: int, gas: int) -> bytes:
-    """The transaction with a signature of zeros."""
+    """Encode a simulated call as a transaction with an all-zero signature."""
     parts = [encode_number(value) for value in (chain_id, nonce, small(call.tip), small(call.max_fee), gas)]
     parts += [encode_text(call.to or b""), encode_number(small(call.value)), encode_text(call.data), _list(
         _list((encode_text(address), _list([encode_text(key) for key in keys]))) for address, keys in call.access_list

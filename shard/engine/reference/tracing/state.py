@@ -1,4 +1,4 @@
-"""The state that traces run on."""
+"""The state class used for tracing."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from shard.engine.reference.tracing.tracer import Tracer
 
 
 class TracedState(ShardState):
-    """As ShardState, always asking a meter; what runs between `watch` and `unwatch` is told to a tracer."""
+    """A `ShardState` that is always metered, and reports execution to the tracer attached with `set_tracer`."""
 
     def __init__(
         self, reader: NodeReader, context: BlockContext, chain_id: int, replay: ReplayFunction, state_root: bytes, meter: Meter
@@ -21,35 +21,34 @@ class TracedState(ShardState):
         self._meter = meter
         self.tracer: Tracer | None = None
         self.precompiles: dict[bytes, Any] | None = None
-        """What is built in where; None: as the rules have it."""
+        """Precompiles by address, as overridden by eth_simulateV1. None selects the default table."""
         self.touched_accounts = TracedAccounts(reader, state_root)
         self.touched_accounts.state = self
         super().__init__(self.touched_accounts, context, chain_id, replay)
 
     def set_tracer(self, tracer: Tracer | None) -> None:
-        """Has `tracer` told of what runs from here on."""
+        """Report all following execution to `tracer`, or stop reporting if it is None."""
         self.tracer = tracer
         self.use_meter(self._meter)
 
     def use_meter(self, meter: Meter | None) -> None:
-        """See `ShardState`; system calls of a block are not watched, as they run before anything is."""
+        """Select the tracer's call frames for user transactions. A block's system calls run before any tracer is attached."""
         super().use_meter(self._meter)
         self.computation_class = UntracedComputation if self.tracer is None else self.tracer.user_class
 
     def use_inbound_prices(self, meter: Meter | None) -> None:
-        """See `ShardState`; the meter is always that of the trace."""
+        """Select the tracer's call frames for cross-shard calls. `meter` is ignored, because the trace's own meter always applies."""
         del meter
         self.meter = self._meter
         self.computation_class = MeteredInboundComputation if self.tracer is None else self.tracer.inbound_class
 
 
 class TracedAccounts(TouchedAccounts):
-    """Tells the tracer that a transaction is over while it can still be seen what it changed."""
+    """Account state that notifies the tracer at the end of a transaction, before the undo log is cleared."""
 
     state: TracedState
 
     def end_transaction(self) -> None:
-        """See `Accounts`."""
         tracer = self.state.tracer
         if tracer is not None:
             tracer.end_transaction()

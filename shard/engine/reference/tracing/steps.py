@@ -1,4 +1,4 @@
-"""Every step of a transaction: geth's struct logs, in the form of the execution API specification."""
+"""The opcode-level tracer: geth's struct logs, in the format of the execution API specification."""
 
 from __future__ import annotations
 
@@ -23,9 +23,9 @@ _CALLING = (
 )  # fmt: skip
 _STORING = (opcode_values.SLOAD, opcode_values.SSTORE)
 _STEP_ERRORS = (OutOfGas, InsufficientStack, FullStack)
-"""What geth notices before a step runs, and tells with it; anything else is told by how its frame ends."""
+"""Errors that geth detects before executing a step, and reports on that step. Other errors show only in the frame's result."""
 _STEP_BYTES = 200
-"""Characters of a step without what it holds."""
+"""Estimated size of one struct log in JSON, without stack, memory and storage."""
 
 
 def _name(code: int) -> str:
@@ -40,25 +40,25 @@ _NAMES = [_name(code) for code in range(256)]
 
 
 class _OpenFrame:
-    """A frame that runs."""
+    """The opcode tracer's bookkeeping for a call frame that is still running."""
 
     __slots__ = ("counter", "gas", "left", "refund", "slots")
 
     def __init__(self, refund: int, slots: dict[str, str]) -> None:
         self.counter = 0
-        """Place of the next instruction."""
+        """Program counter of the next instruction."""
         self.refund = refund
-        """Refund counter of all that lies around it."""
+        """Gas refund accumulated by the enclosing frames."""
         self.gas = 0
-        """Before the step."""
+        """Gas left before the current step."""
         self.left = -1
-        """At the start of the frame that the step calls."""
+        """Gas left when the current step started a child frame, or -1 if it has started none."""
         self.slots = slots
-        """Words its account has read or written."""
+        """Storage slots that this frame's account has read or written, with their values, in hex."""
 
 
 class StructLogTracer:
-    """Writes out each step when it is done; a frame's steps come between the call that began it and what follows."""
+    """Records one struct log per opcode. A child frame's steps follow directly after the call that started it."""
 
     user_class = StepsComputation
     inbound_class = InboundStepsComputation
@@ -71,10 +71,9 @@ class StructLogTracer:
         self._output = b""
         self._limit = config.limit
         self.is_full = False
-        """Whether nothing more is told; steps that began before still are."""
+        """True once the step limit is reached. Steps that have already started are still completed."""
 
     def enter(self, message: MessageAPI, parent: ComputationAPI | None) -> None:
-        """See `Tracer`."""
         slots = self._storage.setdefault(message.storage_address, {})
         if parent is None:
             self._open.append(_OpenFrame(cast(Any, message).refund, slots))
@@ -89,20 +88,19 @@ class StructLogTracer:
         return frame.refund + int(inside._gas_meter.gas_refunded) + int(inside._effects.refund)
 
     def leave(self, computation: ComputationAPI) -> None:
-        """See `Tracer`."""
         self._open.pop()
         if not self._open and (computation.is_success or isinstance(computation.error, Revert)):
             self._output = bytes(computation.output)
             self._budget.take(2 * len(self._output))
 
     def log(self, address: bytes, topics: tuple[int, ...], data: bytes) -> None:
-        """See `Tracer`."""
+        """Do nothing: struct logs do not list EVM logs."""
 
     def end_transaction(self) -> None:
-        """See `Tracer`."""
+        """Do nothing: struct logs do not need the final state."""
 
     def before(self, computation: ComputationAPI, code: int) -> tuple[int, str, str] | None:
-        """A step begins; where it is to be told, and what is known of it so far."""
+        """Start a struct log before an opcode runs. Return its index and its JSON so far, or None if the frame has no code."""
         inside: Any = computation
         if not inside.code._length_cache:
             return None
@@ -136,7 +134,7 @@ class StructLogTracer:
         return len(self._steps) - 1, f'{{"pc":{frame.counter},"op":"{_NAMES[code]}","gas":{frame.gas}', details
 
     def after(self, computation: ComputationAPI, code: int, place: tuple[int, str, str] | None) -> None:
-        """A step is done, or ends its frame as it should."""
+        """Complete the struct log of an opcode that succeeded or halted normally, by adding its gas cost."""
         inside: Any = computation
         frame = self._open[-1]
         frame.counter = inside.code.program_counter
@@ -145,7 +143,7 @@ class StructLogTracer:
             self._steps[place[0]] = f'{place[1]},"gasCost":{frame.gas - left},{place[2]}}}'
 
     def failed(self, computation: ComputationAPI, code: int, place: tuple[int, str, str] | None, error: VMError) -> None:
-        """A step fails its frame, or reverts it."""
+        """Complete the struct log of an opcode that failed or reverted."""
         if place is None:
             return
         inside: Any = computation
@@ -156,6 +154,5 @@ class StructLogTracer:
         self._steps[place[0]] = f'{place[1]},"gasCost":{cost},{place[2]}{error_field}}}'
 
     def result(self, traced: TracedTransaction) -> bytes:
-        """See `Tracer`."""
         head = {"gas": traced.gas_used, "failed": not traced.success, "returnValue": "0x" + self._output.hex()}
         return _encode(head)[:-1] + b',"structLogs":[' + ",".join(self._steps).encode() + b"]}"

@@ -1,4 +1,4 @@
-"""What a tracer is told, and what it may hold."""
+"""The tracer interface, and the size limit of traces."""
 
 from __future__ import annotations
 
@@ -10,21 +10,17 @@ from eth.abc import ComputationAPI, MessageAPI
 from primitives.errors import InvalidQuery, QueryReason
 
 TRACE_BYTES_MAX = 16 * 1024 * 1024
-"""JSON of all traces of one question; below what one answer may have."""
+"""Limit on the JSON size of all traces of one request. It is below the size limit of a response."""
 
 
 class TraceBudget:
-    """Bytes of JSON that one question's traces may still come to."""
+    """The number of JSON bytes that the traces of one request may still use."""
 
     def __init__(self, bytes_max: int = TRACE_BYTES_MAX) -> None:
         self._max = self._left = bytes_max
 
     def take(self, size: int) -> None:
-        """Counts bytes.
-
-        Raises:
-            InvalidQuery: OVER_LIMIT.
-        """
+        """Use up `size` bytes of the budget. Raise `InvalidQuery` (OVER_LIMIT) if that exceeds it."""
         self._left -= size
         if self._left < 0:
             raise InvalidQuery(QueryReason.OVER_LIMIT, f"trace is over the limit of {self._max} bytes: narrow it by the tracer's options")
@@ -32,44 +28,40 @@ class TraceBudget:
 
 @dataclass(frozen=True, slots=True)
 class TracedTransaction:
-    """The transaction, delivery or call that was traced, as a whole."""
+    """Top-level inputs and outcome of the transaction, delivery or call that was traced."""
 
     sender: bytes
     to: bytes | None
-    """None for a creation."""
+    """The recipient, or None for a contract creation."""
     value: int
     data: bytes
     gas: int
-    """Its limit."""
+    """The transaction's gas limit."""
     gas_used: int
     success: bool
     error: str
-    """Why no frame was begun at all, in geth's words; for a credit, which has no code to run, empty."""
+    """Error to report if no call frame ever started. Empty for a cross-shard credit, which runs no code."""
 
 
 class Tracer(Protocol):
-    """Watches one transaction."""
+    """Observer of one transaction's execution. Any method may raise `InvalidQuery` if the trace grows too large."""
 
     user_class: type[Any]
-    """Computation class of its frames."""
+    """Call frame class that this tracer needs for user transactions."""
     inbound_class: type[Any]
-    """The same in a call from another shard."""
+    """Call frame class that this tracer needs for cross-shard calls."""
 
     def enter(self, message: MessageAPI, parent: ComputationAPI | None) -> None:
-        """A frame begins."""
+        """Handle the start of a call frame."""
 
     def leave(self, computation: ComputationAPI) -> None:
-        """The innermost frame has ended; its state changes are made or undone."""
+        """Handle the end of the innermost frame, whose state changes have been applied or reverted."""
 
     def log(self, address: bytes, topics: tuple[int, ...], data: bytes) -> None:
-        """The innermost frame writes a log."""
+        """Handle a log emitted by the innermost frame."""
 
     def end_transaction(self) -> None:
-        """The transaction is settled, and what undoes it is about to be forgotten."""
+        """Handle the end of the transaction. Fees are settled, and the undo log is still available."""
 
     def result(self, traced: TracedTransaction) -> bytes:
-        """The trace as JSON.
-
-        Raises:
-            InvalidQuery: OVER_LIMIT, as anything above may.
-        """
+        """Return the finished trace as JSON."""

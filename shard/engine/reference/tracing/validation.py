@@ -1,4 +1,4 @@
-"""erc7562Tracer: what bundlers of ERC-4337 have to know of a user operation's validation, in geth's form (ERC-7562)."""
+"""geth's erc7562Tracer, with which ERC-4337 bundlers check the validation rules of a user operation (ERC-7562)."""
 
 from __future__ import annotations
 
@@ -16,31 +16,30 @@ from shard.engine.reference.tracing.tracer import TraceBudget, TracedTransaction
 from shard.views import TraceConfig
 
 ENTRY_BYTES = 80
-"""What an entry of a frame's lists comes to in JSON."""
+"""Estimated JSON size of one recorded slot, opcode or address."""
 _CODE_OPCODES = frozenset({op.EXTCODEHASH, op.EXTCODESIZE, op.EXTCODECOPY})
 _CALLS = frozenset({op.CALL, op.CALLCODE, op.DELEGATECALL, op.STATICCALL})
 IGNORED = frozenset({
     *range(op.PUSH0, op.SWAP16 + 1), op.POP, op.ADD, op.SUB, op.MUL, op.DIV, op.EQ, op.LT, op.GT, op.SLT, op.SGT, op.SHL, op.SHR, op.AND,
     op.OR, op.NOT, op.ISZERO,
 })  # fmt: skip
-"""Instructions that are not counted unless the caller names others."""
+"""Opcodes that the tracer does not count, unless the request supplies its own list."""
 
 
 @dataclass(slots=True)
 class ValidationFrame(Frame):
-    """A frame, and what it looked at."""
+    """A call frame of an ERC-7562 trace, with the slots, opcodes and contracts that it used."""
 
     reads: dict[str, list[str]] = field(default_factory=dict)
-    """The word that each slot held, if it was read before it was written."""
+    """Original value of each slot that the frame read before writing it."""
     counts: dict[str, dict[str, int]] = field(default_factory=lambda: {"writes": {}, "transientReads": {}, "transientWrites": {}})
     code_accesses: list[str] = field(default_factory=list)
     used: dict[str, int] = field(default_factory=dict)
     sizes: dict[str, dict[str, int]] = field(default_factory=dict)
     keccak: list[str] = field(default_factory=list)
-    """Of the outermost frame: all that was hashed."""
+    """All keccak preimages of the transaction. Set on the top-level frame only."""
 
     def body(self, with_logs: bool) -> dict[str, object]:
-        """See `Frame.body`."""
         body = Frame.body(self, with_logs)
         body |= {
             "accessedSlots": {"reads": self.reads, **self.counts}, "extCodeAccessInfo": self.code_accesses, "usedOpcodes": self.used,
@@ -61,7 +60,7 @@ def _observed(code: int, original: Run) -> Run:
             return original(computation)
         start, size = stack_item(computation, 0), stack_item(computation, 1)
         original(computation)
-        # only now memory is known to reach so far
+        # Only after the opcode has run is memory known to cover this range.
         tracer.hashed(bytes(cast(Any, computation)._memory._bytes[start : start + size]) if size else b"")
         return None
 
@@ -69,7 +68,7 @@ def _observed(code: int, original: Run) -> Run:
 
 
 class ValidationComputation(FramesComputation):
-    """Tells of every instruction before it runs."""
+    """A call frame that reports every opcode to the ERC-7562 tracer before executing it."""
 
     opcodes = {  # noqa: RUF012
         code: cast(OpcodeAPI, _observed(code, cast(Run, FramesComputation.opcodes.get(code) or InvalidOpcode(code)))) for code in range(256)
@@ -77,14 +76,14 @@ class ValidationComputation(FramesComputation):
 
 
 class InboundValidationComputation(ValidationComputation):
-    """The same for calls from another shard."""
+    """A `ValidationComputation` with the precompile prices of cross-shard calls."""
 
     is_mandatory = True
     _precompiles = cast(Any, METERED_INBOUND_PRECOMPILES)
 
 
 class ValidationTracer(CallTracer):
-    """Notes what each frame looks at."""
+    """geth's erc7562Tracer: a call tracer that also records each frame's storage accesses, opcodes and code accesses."""
 
     user_class = ValidationComputation
     inbound_class = InboundValidationComputation
@@ -94,11 +93,11 @@ class ValidationTracer(CallTracer):
         super().__init__(config, budget)
         self._ignored = IGNORED if config.ignored_opcodes is None else frozenset(config.ignored_opcodes)
         self._last: tuple[int, int] | None = None
-        """The instruction before, in whichever frame, and what lay on top of its stack."""
+        """The previous opcode, from any frame, and the item that was on top of its stack."""
         self._hashed: set[bytes] = set()
 
     def step(self, computation: ComputationAPI, code: int) -> None:
-        """An instruction is about to run. The order of what is noted is geth's."""
+        """Record an opcode that is about to run. The checks follow geth's order."""
         if not cast(Any, computation).code._length_cache:
             return
         frame = cast(ValidationFrame, self._open[-1][0])
@@ -140,13 +139,12 @@ class ValidationTracer(CallTracer):
             self._count(frame.counts[_SLOTS[code]], _word(slot))
 
     def hashed(self, preimage: bytes) -> None:
-        """Something was hashed."""
+        """Record the preimage of a KECCAK256."""
         if preimage not in self._hashed:
             self._budget.take(2 * len(preimage) + ENTRY_BYTES)
             self._hashed.add(preimage)
 
     def result(self, traced: TracedTransaction) -> bytes:
-        """See `Tracer`."""
         top = cast(ValidationFrame, self.frames(traced)[0])
         top.keccak = ["0x" + preimage.hex() for preimage in sorted(self._hashed)]
         return super().result(traced)
