@@ -260,14 +260,9 @@ class Engine(Protocol):
         """Simulate a call and return its trace as JSON. Raises the errors of `call`, and `InvalidQuery` if the trace is too large."""
 
     def trace_block(
-        self,
-        parent_state_root: bytes,
-        context: BlockContext,
-        items: Sequence[CrossShardReceipt | tuple[Transaction, bytes]],
-        indices: Container[int],
-        config: TraceConfig,
-        meter: Meter,
-    ) -> tuple[bytes, ...]:
+        self, parent_state_root: bytes, context: BlockContext, items: Sequence[CrossShardReceipt | tuple[Transaction, bytes]],
+        indices: Container[int], config: TraceConfig, meter: Meter,
+    ) -> tuple[bytes, ...]:  # fmt: skip
         """Re-execute a valid block, or a prefix of it, and return the JSON traces of the items at `indices`.
 
         `items` are the block's inbound receipts, followed by its (transaction, sender) pairs.

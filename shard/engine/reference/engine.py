@@ -96,14 +96,9 @@ class ReferenceEngine:
         return trace_request(self._traced(state_root, context, meter), request, config, meter)
 
     def trace_block(
-        self,
-        parent_state_root: bytes,
-        context: BlockContext,
-        items: Sequence[CrossShardReceipt | tuple[Transaction, bytes]],
-        indices: Container[int],
-        config: TraceConfig,
-        meter: Meter,
-    ) -> tuple[bytes, ...]:
+        self, parent_state_root: bytes, context: BlockContext, items: Sequence[CrossShardReceipt | tuple[Transaction, bytes]],
+        indices: Container[int], config: TraceConfig, meter: Meter,
+    ) -> tuple[bytes, ...]:  # fmt: skip
         state = self._traced(parent_state_root, context, meter)
         block = ReferenceBlock(state, self._parameters, self._shard)
         return tuple(trace_items(block, state, items, indices, config, meter))

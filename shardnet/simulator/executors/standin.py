@@ -16,9 +16,10 @@ from primitives.genesis import Genesis
 from primitives.headers import EMPTY_TRIE_ROOT, ShardHeader
 from primitives.receipts import BUNDLE_RECEIPTS_MAX, Bundle, CrossShardReceipt, empty_summary
 from shard.body import check_body
+from shard.engine.encoding import EMPTY_BLOOM
 from shard.engine.list_root import list_root
 from shard.executor.executor import BLOCKS_PAGE_MAX
-from shard.executor.rules import EMPTY_BLOOM, check_header, check_results, child_header, decode_header, genesis_header
+from shard.executor.rules import check_header, check_results, child_header, decode_header, genesis_header
 from shard.executor.terms import HeaderTerms, next_base_fee
 from shard.inbound import choose_inbound
 from shard.results import BlockResult, BuildContext, BuiltBlock, FillProgress, FinalizedBlock, HeadInfo, RejectedTransaction
