@@ -45,7 +45,7 @@ class Token:
         except CallRefused as error:
             if error.code != REVERTED:
                 raise
-            raise UserError(f"what is at {self.address} on shard {shard} is no token: check the address") from error
+            raise UserError(f"the contract at {self.address} on shard {shard} is not a token: check the address") from error
         if any(len(result) != 66 for result in results):
             raise UserError(f"there is no token at {self.address} on shard {shard} yet: check the address, or wait for the next crosslink")
         return [int(result, 16) for result in results]

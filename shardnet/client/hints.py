@@ -52,7 +52,7 @@ class CommandTarget:
         if self.url is None:
             return f"{self.status} shows whether the chains grow"
         parts = urlsplit(self.url)
-        return f"{parts.scheme}://{parts.netloc}/health tells whether that node is well"
+        return f"{parts.scheme}://{parts.netloc}/health shows whether that node is healthy"
 
 
 def _program() -> str:

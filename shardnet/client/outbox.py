@@ -90,6 +90,6 @@ def _check(limits: int, terms: int, shard: int, options: Call) -> None:
     if not gas_min <= options.gas <= gas_max:
         raise InvalidConfig("--gas", f"{options.gas} is out of range: this call may have {gas_min} to {gas_max}")
     if terms & _CLOSED:
-        raise UserError(f"shard {shard} has more messages waiting than it may: try again when it has taken some in")
+        raise UserError(f"shard {shard} has too many undelivered messages: try again when it has processed some")
     if options.callback_gas is not None and terms & _RETURN_CLOSED:
-        raise UserError(f"shard {shard} has more messages waiting on the way back than it may: try again later, or without a callback")
+        raise UserError(f"shard {shard} has too many undelivered messages in the return direction: try again later, or without a callback")

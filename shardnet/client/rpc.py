@@ -19,7 +19,7 @@ RESPONSE_DEPTH_MAX = 4096
 """Maximum JSON nesting depth of a response. A call trace has two levels for each of 1,024 calls."""
 CALL_TIMEOUT_SECONDS = 15.0
 ERROR_HINTS = {
-    -32601: "the node is of another version, or its network not for development",
+    -32601: "the node runs another version, or this is not a development network",
     -32002: "it takes longer than the node may spend on it",
     -32005: "the node is busy, try again in a moment",
 }
@@ -66,9 +66,9 @@ class Client:
         try:
             port = parts.port
         except ValueError as error:
-            raise InvalidConfig(option, f"{url} is not an address of JSON-RPC: write http://HOST:PORT") from error
+            raise InvalidConfig(option, f"{url} is not a valid JSON-RPC URL: write http://HOST:PORT") from error
         if parts.scheme != "http" or not parts.hostname:
-            raise InvalidConfig(option, f"{url} is not an address of JSON-RPC: write http://HOST:PORT")
+            raise InvalidConfig(option, f"{url} is not a valid JSON-RPC URL: write http://HOST:PORT")
         self._connection = http.client.HTTPConnection(parts.hostname, port or 80, timeout=timeout)
         self._lock = threading.Lock()
         """Serializes the requests of several threads on the one connection."""
@@ -93,7 +93,7 @@ class Client:
             entries = [_parse_entry(by_id[i]) for i in range(len(calls))]
         except (ValueError, TypeError, KeyError, RecursionError) as error:
             raise Unreachable(
-                f"{self.url} answers, but not as JSON-RPC does: it may be another of the node's ports; {_ADDRESS_HINT}"
+                f"{self.url} sent a response that is not JSON-RPC: it may be another of the node's ports; {_ADDRESS_HINT}"
             ) from error
         for (method, _), (_, failure) in zip(calls, entries, strict=True):
             if failure is not None:
@@ -124,7 +124,7 @@ class Client:
         self._connection.request("POST", path, body, {"Content-Type": "application/json"})
         content = self._connection.getresponse().read(RESPONSE_BYTES_MAX + 1)
         if len(content) > RESPONSE_BYTES_MAX:
-            raise http.client.HTTPException(f"an answer over {RESPONSE_BYTES_MAX} bytes")
+            raise http.client.HTTPException(f"a response over {RESPONSE_BYTES_MAX} bytes")
         return content
 
 

@@ -160,7 +160,7 @@ class TransactionTracker:
         status_command = self._client.place.status
 
         def explain() -> str:
-            return f"the message goes on without this command, and {status_command} shows whether receipts lack on their way to {where}"
+            return f"delivery continues without this command, and {status_command} shows any backlog of messages to {where}"
 
         problem = f"not delivered on {where}"
         message: dict[str, Any] = self._wait(
@@ -292,7 +292,7 @@ class TransactionTracker:
                 raise
             request = self._request
             target = request.to if request.through is not None or request.to_shard == request.shard else "the Outbox contract"
-            refusal = f"{target} on {request.source} does not take this, nothing was sent ({error.message})"
+            refusal = f"{target} on {request.source} rejects this transaction, nothing was sent ({error.message})"
             raise NotCompleted(f"{refusal}: {self._advise()}") from error
 
     def _advise(self) -> str:

@@ -70,7 +70,7 @@ class Chain:
         except CallRefused as error:
             if error.code in ERROR_HINTS:
                 raise  # the node is busy
-            raise Reverted(f"{address} on {self.name} does not answer {method}: {error.message}") from error
+            raise Reverted(f"{address} on {self.name} reverted the call of {method}: {error.message}") from error
         return None if result == "0x" else code.decode_result(method, len(arguments), bytes.fromhex(result[2:]))
 
     def transact(self, key: str, contract: str, address: str, method: str, *arguments: object, value: int = 0) -> dict[str, Any]:
@@ -83,7 +83,7 @@ class Chain:
         address = created_address(SALT, creation)
         if not self.has_code(address):
             if not self.has_code(DEPLOYER):
-                raise UserError(f"{self.name} has no contract at {DEPLOYER}, which creates others: send it its public deployment first")
+                raise UserError(f"{self.name} lacks the deployer contract at {DEPLOYER}: send its public deployment transaction first")
             self.send(key, DEPLOYER, SALT + creation, 0, f"the creation of {contract}")
         return address
 

@@ -14,8 +14,8 @@ def catch_malformed_responses() -> Iterator[None]:
     try:
         yield
     except _parse_errors() as error:
-        why = f"a node of one of the two chains gives answers that make no sense ({type(error).__name__}: {error!s:.100})"
-        raise UserError(f"{why}: see that --to and --rpc are JSON-RPC addresses of Ethereum nodes") from error
+        why = f"the node of one of the two chains sent a malformed response ({type(error).__name__}: {error!s:.100})"
+        raise UserError(f"{why}: check that --to and --rpc are JSON-RPC URLs of Ethereum nodes") from error
 
 
 def _parse_errors() -> tuple[type[Exception], ...]:

@@ -52,7 +52,7 @@ class Side:
     def __init__(self, chain: Chain, peer: int, settings: Settings) -> None:
         """Compute the contract addresses. `peer` is the other chain's id. Raise UserError if both chains have the same id."""
         if chain.id == peer:
-            raise UserError(f"both chains have the id {peer}, so transactions could be repeated: give one another with up --chain-id-base")
+            raise UserError(f"both chains have the id {peer}, so transactions could be replayed: change one with up --chain-id-base")
         self.chain, self.peer = chain, peer
         name = keccak256(encode(["uint256[]", "string"], [sorted((chain.id, peer)), settings.name]))
         self._gateway: tuple[object, ...] = settings.owner, name
@@ -85,7 +85,7 @@ class Side:
         for number, block in blocks.items():
             message = next((each for id, each in sent[block] if id == each.id(self.chain.id, self.gateway, number)), None)
             if message is None:
-                raise UserError(f"the node of {self.chain.name} has forgotten the events of block {block}: use one that keeps old blocks")
+                raise UserError(f"the node of {self.chain.name} has pruned the logs of block {block}: use one that keeps old blocks")
             found.append(message)
         return found
 

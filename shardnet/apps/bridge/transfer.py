@@ -49,7 +49,7 @@ def send_transfer(source: Side, destination: Side, key: str, transfer: Transfer,
     if transfer.is_back:
         token = chain.read(LOCKBOX, source.lockbox, "tokenOf", transfer.token)
     if transfer.is_back and int(token, 16) == 0:
-        raise UserError(f"nothing of it has come to {chain.name} yet: send some there first")
+        raise UserError(f"this asset has not been bridged to {chain.name} yet: send some there first")
     amount = transfer.amount if token == COINS else _to_units(source, token, transfer.amount)
     if token != COINS:
         _require_tokens(source, token, key, transfer, amount)
@@ -83,14 +83,14 @@ def _to_units(side: Side, token: str, amount: int) -> int:
         decimals: int = side.chain.read(MODEL, token, "decimals")
         side.chain.read(MODEL, token, "symbol")
     except (Reverted, DecodingError, OverflowError) as error:
-        why = f"{token} on {side.chain.name} is no token with decimals and a symbol"
+        why = f"{token} on {side.chain.name} is not a token with decimals and a symbol"
         raise InvalidConfig("--token", f"{why}: only those can cross the bridge") from error
     scale: int = 10**decimals
     units, rest = divmod(amount * scale, COIN)
     if rest:
-        raise InvalidConfig("--amount", f"the token has {decimals} decimals, and this amount more")
+        raise InvalidConfig("--amount", f"the token has {decimals} decimals, and this amount has more: round it")
     if units >> 256:
-        raise InvalidConfig("--amount", f"the token has {decimals} decimals, so this is more than there can be: send less")
+        raise InvalidConfig("--amount", f"the token has {decimals} decimals, so this amount overflows 256 bits: send less")
     return units
 
 
@@ -107,6 +107,6 @@ def _wait_for_arrival(destination: Side, id: str, start: int, transfer: Transfer
     arrived = "0x" + artefact(LOCKBOX).topics["Arrived"].hex()
     receipt = chain.rpc.call("eth_getTransactionReceipt", log["transactionHash"])
     if not any((each["address"].lower(), *each["topics"][:2]) == (destination.lockbox, arrived, id) for each in receipt["logs"]):
-        raise NotCompleted(f"{transfer.to} does not take it on {chain.name}: it returns to its sender")
+        raise NotCompleted(f"{transfer.to} rejected the transfer on {chain.name}: it returns to its sender")
     where = {"block": int(log["blockNumber"], 16), "hash": log["transactionHash"]}
     return Step("arrived", f"arrived on {chain.name} in block {where['block']}: {where['hash']}", where)

@@ -58,7 +58,7 @@ def create_witness(key: str, source: Chain, there: Chain, holders: Sequence[str]
     )
     count, limit = len(found["members"]), MEMBERS_MAX if there.parameters is None else MEMBERS_ON_SHARDS_MAX
     if count > limit:
-        raise UserError(f"{source.name} is of a network with {count} validators, and a light client on {there.name} can follow {limit}")
+        raise UserError(f"{source.name} has {count} beacon validators, but a light client on {there.name} can verify at most {limit}")
     finality = Finality(found)
     return there.create(key, LIGHT, creation_arguments(source.parameters, finality.instance, finality.committee))
 
@@ -109,7 +109,7 @@ class LightClientWitness:
     def _finality(self, epoch: int | None = None) -> Finality:
         epoch = self._read("epoch") if epoch is None else epoch
         chain = self._source.chain
-        problem = f"{chain.name} does not know the committee of epoch {epoch}, and may be of another network than this bridge,"
+        problem = f"{chain.name} does not know the committee of epoch {epoch}, and may belong to a different network than this bridge,"
         # For a moment, the newest block may be final without having a signature of its own.
         return Finality(
             wait_for_value(lambda: chain.rpc.call("beacon_getFinality", hex(chain.shard), hex(epoch)), problem, FINALITY_TIMEOUT_SECONDS)
@@ -221,7 +221,7 @@ class AttesterWitness:
             last -= 1
             if last < first:
                 why = f"the named accounts have vouched for messages that {self._source.chain.name} undid"
-                raise UserError(f"{why}: the bridge goes on with the next message, so send another one")
+                raise UserError(f"{why}: the bridge resumes with the next message, so send another one")
         value = self._source.read("accumulators", last)
         if not self._should_attest(str(Account.from_key(key).address).lower(), (*word, value)):
             return first - 1

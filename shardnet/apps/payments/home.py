@@ -170,4 +170,4 @@ class Home:
 def require_contract(home: Home, terms: Terms) -> None:
     """Raise UserError if `terms` name another chain or contract than `home`."""
     if (terms.home, terms.chain_id, terms.contract) != (home.shard, home.chain_id, home.address):
-        raise UserError("the other party uses another network or another version of shardnet: give both the same")
+        raise UserError("the other party uses another network or another version of shardnet: use the same for both parties")

@@ -93,19 +93,19 @@ class Party(Payer):
         known, route = self.store.secret(lock.hash), None
         if known is None:
             if message.onward is None or not self._forwards:
-                raise Refused("this party does not know the secret" + ("" if message.onward is None else ", and forwards nothing"))
+                raise Refused("this party does not know the secret" + ("" if message.onward is None else " and does not forward payments"))
             before = self.store.locked(lock.hash)
             route = self._route_to(message.onward, lock.amount) if before is None else before[0]
             if before is None and lock.expiry < self._now() + HUB_SECONDS + LOCK_SECONDS_MIN:
-                raise Refused(f"the lock is over too early: let it last {FIRST_LOCK_SECONDS} s")
+                raise Refused(f"the lock expires too early: let it last {FIRST_LOCK_SECONDS} s")
         else:
             require_promised(lock, known[1])
         channel = self._accept(message.channel, [message.signed])
         if lock not in channel.newest(1 - channel.me).locks:
-            raise Refused("the newest voucher does not have this lock: it is paid or over")
+            raise Refused("the newest voucher does not have this lock: it is paid or has expired")
         if known is not None:
             if lock.expiry < self._now() + LOCK_SECONDS_MIN:
-                raise Refused("the lock is over too soon to tell the secret: send the payment again")
+                raise Refused("the lock expires too soon to disclose the secret: send the payment again")
             return Secret(known[0])
         assert route is not None, "nothing is taken without a secret or a way to it"
         expiry = min(lock.expiry - HUB_SECONDS, self._now() + LAST_LOCK_SECONDS)
@@ -126,7 +126,7 @@ class Party(Payer):
             channel = self.store.channel(message.channel)
             if message.amounts != balances_at_end(channel, self._now()):
                 first, second = map(show_coins, channel.balances())
-                raise Refused(f"the parties get {first} and {second} coins: see that all payments have arrived")
+                raise Refused(f"the parties get {first} and {second} coins: check that all payments have arrived")
             self.mark_closing(message.channel)
         return Agreed(sign(self.key, finish_digest(channel.terms, *message.amounts)))
 

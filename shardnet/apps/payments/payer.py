@@ -112,7 +112,7 @@ class Payer:
             try:
                 self._deliver(channel, vouchers)
             except Refused as error:
-                signed = f"{done + size} of {count} payments are signed, and the next command brings them: do not send them again"
+                signed = f"{done + size} of {count} payments are signed, and the next command delivers them: do not send them again"
                 raise Refused(f"{error}; {signed}") from error
             done += size
             yield done
@@ -134,7 +134,7 @@ class Payer:
         Raise Refused if the secret does not arrive. The amount then stays locked until the lock expires.
         """
         if len(hash) != 32:
-            raise Refused("the payee names no hash of a secret: see that it uses the same version of shardnet")
+            raise Refused("the payee sent an invalid hash: check that it uses the same version of shardnet")
         self._resend(id)
         with self.store.transaction():
             before = self.store.locked(hash)
@@ -159,10 +159,10 @@ class Payer:
             raise Refused(f"{error}; {SILENT_CLOSE_HINT}") from error
         digest = finish_digest(channel.terms, *amounts)
         if not has_signed(channel.terms.parties[1 - channel.me], digest, theirs):
-            raise Refused(f"the other party has not signed what each gets: {SILENT_CLOSE_HINT}")
+            raise Refused(f"the other party has not signed the final balances: {SILENT_CLOSE_HINT}")
         with self.store.transaction():
             if self.store.channel(id).balances() != amounts:
-                raise Refused(f"a payment came meanwhile: use pay close again; {SILENT_CLOSE_HINT}")
+                raise Refused(f"a payment arrived in the meantime: use pay close again; {SILENT_CLOSE_HINT}")
             channel = self._change(id, is_closing=True)
         mine = sign(self.key, digest)
         return channel, amounts, (mine, theirs) if channel.me == 0 else (theirs, mine)
@@ -214,7 +214,7 @@ class Payer:
             except NoResponse:
                 secret = self._other(channel).request("lock", request, Secret).secret  # the next hop may have been slow
             if len(secret) != 32 or hashlib.sha256(secret).digest() != hash:
-                raise Refused("the other party told a wrong secret")
+                raise Refused("the other party sent a wrong secret")
         except Refused as error:
             left = max(0, lock.expiry - self._now())
             stays = f"{show_coins(amount)} coins stay locked for {left} s, and may still be paid: see pay list then"
@@ -272,7 +272,7 @@ class Payer:
 
     def _other(self, channel: Channel) -> Peer:
         if not channel.url:
-            raise Refused("nobody knows where the other party listens: let it run pay serve, and use pay open with its address")
+            raise Refused("the other party's URL is unknown: let it run pay serve, and use pay open with its address")
         return self._peer(channel.url)
 
     def _peer(self, url: str) -> Peer:

@@ -73,7 +73,7 @@ def check_terms(terms: Terms) -> None:
     if terms.parties[0] == terms.parties[1] or any(len(party) != 20 for party in terms.parties):
         raise Refused("a payment channel needs two different accounts: name another key with --from")
     if not all(0 <= shard < 2**32 for shard in terms.shards) or not 0 <= terms.salt < 2**64:
-        raise Refused("a shard or the salt is out of range: see that both parties use the same version of shardnet")
+        raise Refused("a shard or the salt is out of range: check that both parties use the same version of shardnet")
 
 
 def require_covered(channel: Channel, amount: int, count: int, now: int) -> None:
@@ -122,7 +122,7 @@ def accept_voucher(channel: Channel, signed: Signed, known: Mapping[bytes, int],
     if channel.is_closing:
         raise Refused("the payment channel is closing: end it with pay close, and open another one")
     if new.payer != 1 - channel.me or not old.version < new.version < 2**64:
-        raise Refused(f"the newest voucher has version {old.version}: begin with the next one")
+        raise Refused(f"the newest voucher has version {old.version}: send the next version")
     if not 0 <= new.total < 2**256 or len(new.locks) > LOCKS_MAX:
         raise Refused(f"a voucher has a total below 2^256 and at most {LOCKS_MAX} locks")
     added = [lock for lock in new.locks if lock not in old.locks]
@@ -132,7 +132,7 @@ def accept_voucher(channel: Channel, signed: Signed, known: Mapping[bytes, int],
     # Expired locks may be dropped: they could only be claimed before expiry, which the watchtower does in time.
     paid = [lock for lock in old.locks if lock not in new.locks and lock.expiry > now]
     if any(lock.hash not in known for lock in paid):
-        raise Refused("a lock is left out that can still be claimed: keep it until it is over, or pay it")
+        raise Refused("a lock is left out that can still be claimed: keep it until it expires, or pay it")
     due = sum(lock.amount for lock in paid)
     if new.total < old.total + due:
         raise Refused(f"the total is {show_coins(new.total)} coins: it never falls, and is {show_coins(old.total + due)} at least")
@@ -160,7 +160,7 @@ def _check_new_locks(locks: list[Lock], old: Voucher, period: int, now: int) -> 
     known = {lock.hash for lock in old.locks}
     for lock in locks:
         if len(lock.hash) != 32 or lock.hash in known or lock.amount <= 0:
-            raise Refused("each lock has an amount and a hash of its own")
+            raise Refused("each lock needs a positive amount and a unique 32-byte hash")
         if not 0 <= lock.expiry <= now + period // 2:  # an expired lock is worthless and harmless
-            raise Refused(f"a lock lasts {period // 2} s at most: see that the clocks of both machines are right")
+            raise Refused(f"a lock lasts {period // 2} s at most: check that the clocks of both machines are right")
         known.add(lock.hash)

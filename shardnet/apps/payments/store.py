@@ -69,7 +69,7 @@ class Store:
         try:
             yield
         except (sqlite3.Error, OSError) as error:
-            advice = "see that the disk has room and that no other command holds the file, then try again"
+            advice = "check that the disk has room and that no other command holds the file, then try again"
             raise StorageFailed(f"payments in {self._path} cannot be read or written ({error}): {advice}") from error
 
     @contextmanager
@@ -170,7 +170,7 @@ class Store:
         id, payer = claim.terms.id, claim.signed.voucher.payer
         with self.transaction():
             if not self.has_claim(id) and self._rows("select count(distinct id) from kept")[0][0] >= CLAIMS_MAX:
-                raise Refused(f"this watchtower looks after {CLAIMS_MAX} payment channels: use another one")
+                raise Refused(f"this watchtower already watches {CLAIMS_MAX} payment channels: use another one")
             rows = self._rows("select body from kept where id = ? and payer = ?", id, payer)
             if not rows or _rank(_CLAIM.decode(rows[0][0])) < _rank(claim):
                 self._rows("insert or replace into kept values (?, ?, ?)", id, payer, msgspec.json.encode(claim))

@@ -128,7 +128,7 @@ class Peer:
         except ValueError:
             host = None
         if not host or parts.scheme != "http":
-            raise InvalidConfig("", f"{url} is not an address of a party: write http://HOST:PORT")
+            raise InvalidConfig("", f"{url} is not a valid URL of a party: write http://HOST:PORT")
         self.url = url
         self._lock, self._slots = threading.Lock(), threading.BoundedSemaphore(WAITING_MAX)
         self._connection = http.client.HTTPConnection(host, port, timeout=RESPONSE_TIMEOUT_SECONDS)
@@ -136,7 +136,7 @@ class Peer:
     def request(self, name: str, message: msgspec.Struct, kind: type[Response]) -> Response:
         """Send a request and return the response as `kind`. Raise Refused if it is rejected, and NoResponse if no response arrives."""
         if not self._slots.acquire(blocking=False):
-            raise Refused(f"{self.url} has {WAITING_MAX} questions to answer: try again in a minute")
+            raise Refused(f"{self.url} has {WAITING_MAX} pending requests: try again in a minute")
         try:
             with self._lock:
                 status, content = self._exchange(name, msgspec.json.encode(message))
@@ -151,7 +151,7 @@ class Peer:
         try:
             return _decode(content, kind)
         except msgspec.MsgspecError as error:
-            raise Refused(f"{self.url} answers, but not as a party of payment channels does: see that it is one") from error
+            raise Refused(f"{self.url} sent an invalid response: check that it is a payment channel server") from error
 
     def _exchange(self, name: str, body: bytes) -> tuple[int, bytes]:
         is_last = self._connection.sock is None
@@ -162,7 +162,7 @@ class Peer:
                 self._connection.close()
                 if is_last or isinstance(error, TimeoutError):
                     why = getattr(error, "strerror", None) or error or type(error).__name__
-                    raise NoResponse(f"{self.url} does not answer ({why}): see that its command runs") from error
+                    raise NoResponse(f"{self.url} does not answer ({why}): check that it is running") from error
                 is_last = True  # the server may have closed an idle connection
 
     def _post(self, name: str, body: bytes) -> tuple[int, bytes]:
@@ -258,7 +258,7 @@ class _Connection(BaseHTTPRequestHandler):
         length = self.headers.get("Content-Length", "")
         if not length.isdecimal() or len(length) > 9 or int(length) > BODY_BYTES_MAX:
             self.close_connection = True
-            return HTTPStatus.REQUEST_ENTITY_TOO_LARGE, b"a message has a length, of at most 256 KiB\n"
+            return HTTPStatus.REQUEST_ENTITY_TOO_LARGE, b"a request needs a Content-Length of at most 256 KiB\n"
         body = self.rfile.read(int(length))
         self.server.deadlines.pop(self.connection, None)
         known = self.server.handlers.get(self.path.removeprefix("/"))

@@ -112,7 +112,7 @@ class Poster:
                 if not self.follower.is_paying:
                     break
         except BlockReplaced as replaced:
-            text = f"somebody else has posted block {replaced.number}: start again to go on from there; blocks promised since are void"
+            text = f"somebody else has posted block {replaced.number}: restart to continue from there; blocks promised since are void"
             raise PostingAborted(text) from replaced
         previous = self._previous()
         self.posted = previous.number
@@ -133,7 +133,7 @@ class Poster:
             outputs.append(entry.output)
         if self._leaves_out(previous, outputs[-1], DEPOSIT_SECONDS):
             if is_full:
-                raise PostingAborted("the promised blocks leave out a deposit for too long: start again, and they are made again with it")
+                raise PostingAborted("the promised blocks leave out a deposit for too long: restart to rebuild them with it")
             return
         for place, output in enumerate(outputs):
             if output.number == self._lie_at:

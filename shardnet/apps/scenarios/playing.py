@@ -90,7 +90,7 @@ def perform(client: Callable[[], BatchClient], options: PlayOptions, tell: Calla
     `client` opens a new connection for each run, and `tell` receives the narration of the first run.
     """
     if options.load and options.name in OF_NETWORK:
-        raise WrongNetwork(f"{options.name} looks at the whole network, so only one play at a time makes sense: leave out --load")
+        raise WrongNetwork(f"{options.name} measures the whole network, so it cannot run in parallel: leave out --load")
     first_client, pack = client(), load(options.name)
     network = first_client.batch([("shard_getNetwork", ())])[0]
     count = int(network["shardCount"], 16)

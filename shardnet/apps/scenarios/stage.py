@@ -101,7 +101,7 @@ def plain(value: Any) -> Any:
 
 def no_key(validator: int) -> bytes:
     """Raise InvalidConfig. This is the default lookup of validator keys, used when no data folder is known."""
-    raise InvalidConfig("--data-dir", f"nobody told where the key of validator {validator} is")
+    raise InvalidConfig("--data-dir", f"the key of validator {validator} is unknown: name the network's folder")
 
 
 class Stage:
@@ -196,7 +196,7 @@ class Stage:
         """Simulate an order that should revert, and return the revert reason. Raise NotPlayed if it would succeed."""
         reason = self.chain(order.shard).refusal(order.actor.address, order.to, order.value, order.data)
         if reason is None:
-            raise NotPlayed(f"{order.words} was to be refused, and is not: this scenario shows nothing")
+            raise NotPlayed(f"{order.words} should revert but succeeds: check the scenario's script")
         return reason
 
     def _transaction(self, order: Order, chain: int) -> Transaction:

@@ -89,5 +89,5 @@ def test_a_thing_is_created_and_moved_and_exists_once(cluster: Cluster) -> None:
     not_minter = cluster.command("token", "mint", contract, "--from", "6", "--to", "6")
     assert f"only the deployer {sender_of(5)} can create NFTs of {contract}" in not_minter.stderr
     no_token = cluster.command("token", "balance", "0x" + OUTBOX.hex(), "5")
-    assert "is no token: check the address" in no_token.stderr
+    assert "is not a token: check the address" in no_token.stderr
     assert [each.returncode for each in (again, foreign, not_minter, no_token)] == [1] * 4

@@ -162,8 +162,8 @@ def test_a_failed_call_that_leaves_nothing() -> None:
         (call(data=bytes(4089), callback_gas=50_000), {}, "option --data: 4089 bytes are too many for a call on another shard, at most"),
         (call(callback_gas=20_999), {}, "option --callback-gas: 20999 is out of range: a callback may have 21000 to 1000000"),
         (call(callback_gas=1_000_001), {}, "option --callback-gas: 1000001 is out of range: a callback may have 21000 to 1000000"),
-        (call(), {"terms": CLOSED | 7}, "shard 1 has more messages waiting than it may"),
-        (call(callback_gas=50_000), {"terms": RETURN_CLOSED | 7}, "shard 1 has more messages waiting on the way back than it may"),
+        (call(), {"terms": CLOSED | 7}, "shard 1 has too many undelivered messages: try"),
+        (call(callback_gas=50_000), {"terms": RETURN_CLOSED | 7}, "shard 1 has too many undelivered messages in the return direction"),
     ],
 )
 def test_what_outbox_would_refuse_is_not_sent(asked: Any, changes: dict[str, int], words: str) -> None:

@@ -311,7 +311,7 @@ def test_nobody_answers(tmp_path: Path, capsys: Captured) -> None:
     assert re.search(r"does not answer \(connection refused\): the status command shows the addresses", capsys.readouterr().err)
     for command, option in (("balance", "--rpc"), ("audit", "--rpc"), ("status", "--observer")):
         assert run(*((command, "0") if command == "balance" else (command,)), option, "foo", "--data-dir", folder) == 2
-        assert f"error: option {option}: foo is not an address of JSON-RPC: write http://HOST:PORT" in capsys.readouterr().err
+        assert f"error: option {option}: foo is not a valid JSON-RPC URL: write http://HOST:PORT" in capsys.readouterr().err
 
 
 @pytest.mark.network

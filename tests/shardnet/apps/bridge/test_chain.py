@@ -50,14 +50,14 @@ def test_a_busy_shard_is_not_taken_for_another_chain():
 @pytest.mark.parametrize("nonsense", [None, "zz", [], {}, -1])
 def test_answers_that_make_no_sense_are_told_in_a_sentence(nonsense):
     with (
-        pytest.raises(UserError, match=r"answers that make no sense .* see that --to and --rpc are JSON-RPC addresses"),
+        pytest.raises(UserError, match=r"a malformed response .* check that --to and --rpc are JSON-RPC URLs"),
         catch_malformed_responses(),
     ):
         Chain(Node(eth_chainId=nonsense))
     node = ready(eth_call=nonsense, eth_getBlockByNumber=nonsense)
-    with pytest.raises(UserError, match="no sense"), catch_malformed_responses():
+    with pytest.raises(UserError, match="malformed response"), catch_malformed_responses():
         Chain(node).read("kit/gateway", TO, "sent")
-    with pytest.raises(UserError, match="no sense"), catch_malformed_responses():
+    with pytest.raises(UserError, match="malformed response"), catch_malformed_responses():
         Chain(node).send(KEYS[0], TO, b"", 0, "receive")
 
 

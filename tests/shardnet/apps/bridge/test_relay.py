@@ -179,7 +179,7 @@ def test_a_chain_that_began_anew_is_told():
     bridge.send(5)
     relay(bridge.out)
     bridge.home.chain.world = LocalChain(1).world
-    with pytest.raises(UserError, match=r"does not have the 1 message that arrived from it\. If it began anew"):
+    with pytest.raises(UserError, match=r"does not have the 1 message that arrived from it\. If it was reset"):
         bridge.out.counts()
     # the same contracts again, and as many messages: they are others
     chain = bridge.home.chain
@@ -249,7 +249,7 @@ def test_a_named_account_that_vouched_for_undone_messages_goes_on_with_the_next(
 
     send_back()
     home.chain.transact(RELAYER, "kit/holders", home.witness, "attest", away.chain.id, away.gateway, accumulator_slot(1), b"\1" * 32)
-    with pytest.raises(UserError, match="vouched for messages that chain 735700 undid: the bridge goes on with the next message"):
+    with pytest.raises(UserError, match="vouched for messages that chain 735700 undid: the bridge resumes with the next message"):
         relay(bridge.back)
     send_back()
     assert relay(bridge.back)[0].startswith("2 messages")
@@ -303,18 +303,22 @@ def test_tokens_and_coins_of_a_user_are_followed_to_their_arrival(relayed):
     gold, coins = "0x" + token.at.hex(), COINS
     me = "0x" + address(2).hex()
     for what in (gold, coins):
-        with pytest.raises(UserError, match="nothing of it has come to"):
+        with pytest.raises(UserError, match="has not been bridged to"):
             list(send_transfer(away, home, USER, Transfer(what, FRIEND, 1, True), 5))
         steps = list(send_transfer(home, away, USER, Transfer(what, me, 300, False), 5))
         steps += send_transfer(away, home, USER, Transfer(what, FRIEND, 100, True), 5)
         assert [step.name for step in steps] == ["sent", "arrived"] * 2
         assert home.chain.read(LOCKBOX, home.lockbox, "locked", what) == 200
     assert token.ask("balanceOf", bytes.fromhex(FRIEND[2:])) == home.chain.world.balance(bytes.fromhex(FRIEND[2:])) == 100
-    with pytest.raises(NotCompleted, match=r"does not take it .* it returns to its sender"):
+    with pytest.raises(NotCompleted, match=r"rejected the transfer .* it returns to its sender"):
         list(send_transfer(away, home, USER, Transfer(coins, home.gateway, 5, True), 5))
     with pytest.raises(UserError, match=r"has 0\.0{15}195 of these coins on .*: send less"):
         list(send_transfer(away, home, USER, Transfer(coins, FRIEND, 500, True), 5))
-    wrongs = (FRIEND, 5, "there is no contract"), (home.gateway, 5, "is no token with decimals"), (gold, 10**60, "these tokens .*send less")
+    wrongs = (
+        (FRIEND, 5, "there is no contract"),
+        (home.gateway, 5, "is not a token with decimals"),
+        (gold, 10**60, "these tokens .*send less"),
+    )
     for what, amount, why in wrongs:
         with pytest.raises(UserError, match=why):
             list(send_transfer(home, away, USER, Transfer(what, me, amount, False), 5))
@@ -327,7 +331,7 @@ def test_an_amount_is_in_the_least_parts_of_a_token():
         return transfer._to_units(SimpleNamespace(chain=chain), FRIEND, amount)
 
     assert units(6, 15 * 10**17) == 1_500_000
-    with pytest.raises(InvalidConfig, match="the token has 6 decimals, and this amount more"):
+    with pytest.raises(InvalidConfig, match="the token has 6 decimals, and this amount has more"):
         units(6, 10**11)
-    with pytest.raises(InvalidConfig, match="more than there can be: send less"):
+    with pytest.raises(InvalidConfig, match="overflows 256 bits: send less"):
         units(255, 10**18)

@@ -314,7 +314,7 @@ def test_a_payment_that_comes_while_both_end_it_is_not_lost(play, monkeypatch):
         return Agreed(sign(KEYS[BOB], finish_digest(play.terms(id), *message.amounts)))
 
     answers(play, monkeypatch, BOB, "finish", pays_first)
-    with pytest.raises(Refused, match="a payment came meanwhile"):
+    with pytest.raises(Refused, match="a payment arrived in the meantime"):
         play.alice.finish(id)
 
 
@@ -431,7 +431,7 @@ def test_a_payee_takes_nothing_that_its_watchtower_does_not_have(tmp_path, monke
     try:
         with playing(tmp_path, monkeypatch, **{"2": {"tower": server.url}}) as play:
             id = play.open(ALICE, BOB)
-            with pytest.raises(Refused, match="not now; 5 of 5 payments are signed, and the next command brings them"):
+            with pytest.raises(Refused, match="not now; 5 of 5 payments are signed, and the next command delivers them"):
                 list(play.alice.pay(id, COIN, 5))
             assert play.bob.store.channel(id).taken is None
             towers.append(play.tower)

@@ -45,7 +45,7 @@ def test_a_hub_that_cannot_pay_on_takes_nothing(tmp_path):
 def test_nobody_but_a_hub_forwards(tmp_path):
     with members(tmp_path) as all_:
         first = all_.open(0, 1)
-        with pytest.raises(Refused, match="forwards nothing"):
+        with pytest.raises(Refused, match="does not forward"):
             all_.parties[0].send_through(first, 40, all_.servers[2].url)
 
 
@@ -54,7 +54,7 @@ def test_a_wrong_secret_is_not_paid(tmp_path, monkeypatch):
         id = all_.open(0, 2)
         kind, _ = all_.servers[2].handlers["lock"]
         monkeypatch.setitem(all_.servers[2].handlers, "lock", (kind, lambda message: Secret(b"?" * 32)))
-        with pytest.raises(Refused, match="told a wrong secret"):
+        with pytest.raises(Refused, match="sent a wrong secret"):
             all_.parties[0].pay_locked(id, 40, hashlib.sha256(b"s").digest(), int(time.time()) + 30)
         assert all_.balances(2, id) == (100, 0)
 

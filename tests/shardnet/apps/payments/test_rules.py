@@ -24,8 +24,8 @@ def signed(voucher, key=KEYS[0]):
 @pytest.mark.parametrize(("voucher", "why"), [
     (Voucher(1, 1, 10), "version"), (Voucher(0, 0, 10), "version"), (Voucher(0, 2**64, 10), "version"),
     (Voucher(0, 1, 101), "does not cover"), (Voucher(0, 1, 80, (LOCK,)), "does not cover"),
-    (Voucher(0, 1, 0, (Lock(1, b"short", NOW + 90),)), "a hash of its own"), (Voucher(0, 1, 0, (LOCK, LOCK)), "a hash of its own"),
-    (Voucher(0, 1, 0, (Lock(0, LOCK.hash, NOW + 90),)), "an amount"),
+    (Voucher(0, 1, 0, (Lock(1, b"short", NOW + 90),)), "a unique 32-byte hash"), (Voucher(0, 1, 0, (LOCK, LOCK)), "a unique 32-byte hash"),
+    (Voucher(0, 1, 0, (Lock(0, LOCK.hash, NOW + 90),)), "a positive amount"),
     (Voucher(0, 1, 0, (Lock(1, LOCK.hash, NOW + 301),)), "a lock lasts"), (Voucher(0, 1, 0, (LOCK,) * (LOCKS_MAX + 1)), "locks"),
 ])  # fmt: skip
 def test_a_voucher_that_could_cost_the_payee_is_refused(voucher, why):

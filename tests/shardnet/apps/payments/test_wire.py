@@ -123,13 +123,13 @@ def test_a_reason_is_short_and_cannot_write_on_the_screen():
 
 def test_an_answer_in_another_form_is_refused():
     with saying(b"HTTP/1.1 200 OK\r\nContent-Length: 100001\r\n\r\n[" + b"[" * 100_000) as url:
-        with pytest.raises(Refused, match="not as a party of payment channels does"):
+        with pytest.raises(Refused, match="sent an invalid response"):
             ask(url, Ack)
 
 
 @pytest.mark.parametrize("url", ["", "ftp://a", "https://a", "http://a:99999", "http://:5", "http://[::1"])
 def test_an_address_that_is_none(url):
-    with pytest.raises(InvalidConfig, match=r"^\S* is not an address of a party: write http://HOST:PORT"):
+    with pytest.raises(InvalidConfig, match=r"^\S* is not a valid URL of a party: write http://HOST:PORT"):
         Peer(url)
 
 
@@ -151,7 +151,7 @@ def test_nobody_waits_behind_many_others(monkeypatch):
         thread = threading.Thread(target=peer.request, args=("bill", Bill(1), Bill))
         thread.start()
         asked.wait(20)
-        with pytest.raises(Refused, match="1 questions to answer"):
+        with pytest.raises(Refused, match="1 pending requests"):
             peer.request("bill", Bill(1), Bill)
         goes_on.set()
         thread.join()
