@@ -12,7 +12,7 @@ SHARE_REPLACED = 3
 """At most one in this many seats of a shard is redrawn per epoch."""
 
 Seats = tuple[tuple[int, ...], ...]
-"""For each shard, the registry indices of its committee in ascending order."""
+"""The sorted registry indices of each shard's committee."""
 
 
 def sizes(validators: int, shards: int) -> list[int]:

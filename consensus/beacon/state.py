@@ -60,7 +60,7 @@ class EpochSet(Container):
     members: Annotated[tuple[FrozenMember, ...], Repeated(VALIDATORS_MAX)]
     """The epoch's validators, sorted by registry index."""
     runs: Annotated[tuple[Uint64, ...], Repeated(CHANNELS_MAX)]
-    """For each chain, the epoch since which its committee has been unchanged. That epoch identifies its consensus instance."""
+    """The epoch since which each chain's committee has been unchanged. That epoch identifies its consensus instance."""
 
     @cached_property
     def everyone(self) -> Committee:
@@ -93,7 +93,7 @@ class ShardRecord(Container):
     supply: Uint256
     """Wei held by the shard's accounts."""
     closed: Annotated[tuple[Uint8, ...], Repeated(CHANNELS_MAX)]
-    """For each destination chain, 1 if the shard's Outbox refuses to send there."""
+    """One flag per destination chain: 1 if the shard's Outbox refuses to send there."""
 
 
 @dataclass(frozen=True)
@@ -111,9 +111,9 @@ class BeaconState(Container):
     """The RANDAO mix after this block: SHA-256 of the previous mix and the block's reveal."""
     validators: Annotated[tuple[ValidatorRecord, ...], Repeated(VALIDATORS_MAX)]
     votes_due: Annotated[tuple[Uint32, ...], Repeated(VALIDATORS_MAX)]
-    """For each validator, how many certificates in this epoch's blocks and crosslinks it could have signed."""
+    """Number of certificates in this epoch's blocks and crosslinks that each validator could have signed."""
     votes_seen: Annotated[tuple[Uint32, ...], Repeated(VALIDATORS_MAX)]
-    """For each validator, how many certificates in this epoch's blocks and crosslinks it did sign."""
+    """Number of certificates in this epoch's blocks and crosslinks that each validator signed."""
     epoch_sets: Annotated[tuple[EpochSet, ...], Repeated(EPOCH_SETS_MAX)]
     """Validator sets in epoch order. The last two belong to the next block's epoch and the one after it."""
     shards: Annotated[tuple[ShardRecord, ...], Repeated(SHARDS_MAX)]
@@ -173,11 +173,11 @@ class SeatedState(BeaconState):
     ]
     """Sorted registry indices of each committee, indexed by position in `epoch_sets` and then by shard."""
     crosslinked_at: Annotated[tuple[Uint64, ...], Repeated(SHARDS_MAX)]
-    """For each shard, the beacon height of its newest crosslink."""
+    """Beacon height of each shard's newest crosslink."""
     forced_at: Annotated[tuple[Uint64, ...], Repeated(SHARDS_MAX)]
-    """For each shard, the beacon height of its last forced handover, or 0."""
+    """Beacon height of each shard's last forced handover, or 0."""
     successions: Annotated[tuple[Succession, ...], Repeated(SHARDS_MAX)]
-    """For each shard, the progress of its handover to the next committee."""
+    """Progress of each shard's handover to the next committee."""
 
     def seated(self, place: int, shard: int) -> EpochSet:
         """Return `epoch_sets[place]` reduced to the validators with a seat on `shard`, each with weight 1."""

@@ -56,13 +56,13 @@ class Ledger:
     votes_due: list[int]
     votes_seen: list[int]
     points: list[int]
-    """For each validator, the number of votes in the certificates that it included as a proposer."""
+    """Number of votes in the certificates that each validator included as a proposer."""
     ordered: list[int]
-    """For each shard, 1 if its staking order has arrived in this epoch."""
+    """One flag per shard: 1 if its staking order has arrived in this epoch."""
     requests: list[Request] = field(default_factory=list)
     lots: list[Lot] = field(default_factory=list)
     results: list[list[Result]] = field(default_factory=list)
-    """For each shard, the results waiting for its next settlement."""
+    """Results waiting for each shard's next settlement."""
     proposals: list[Proposal] = field(default_factory=list)
     proposed: int = 0
     """Number of proposals ever opened."""

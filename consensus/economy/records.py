@@ -32,7 +32,7 @@ class Validator(ValidatorRecord):
     shares: Uint256
     """Total shares issued to this validator's delegators."""
     held: Annotated[tuple[Uint256, ...], Repeated(SHARDS_MAX)]
-    """For each shard, the delegation shares that its accounts own."""
+    """Delegation shares that each shard's accounts own."""
     commission: Uint32
     """The owner's commission on all rewards, in basis points."""
     next_commission: Uint32

@@ -22,7 +22,7 @@ class OpeningThrottle:
         self._opening: set[bytes] = set()
         """Storage roots of the contracts that the block being built opens."""
         self._proposed: dict[bytes, BlockResult] = {}
-        """For each storage root, this node's last proposed block that opened it, until that block is final."""
+        """This node's last proposed block that opened each storage root, until that block is final."""
 
     def begin(self, height: int) -> Callable[[bytes, bytes], bool]:
         """Start a new block at `height`. Return a predicate for whether it may open a contract, given storage root and code hash."""

@@ -75,9 +75,9 @@ class Graph:
     """Gas used per epoch, by contract."""
     slots: dict[bytes, int] = field(default_factory=dict)
     near: dict[bytes, dict[bytes, float]] = field(default_factory=lambda: defaultdict(dict))
-    """For each pair of contracts, the gas per epoch that it costs to have them on different shards."""
+    """Gas per epoch that it costs to have each pair of contracts on different shards."""
     crossings: dict[bytes, dict[bytes, int]] = field(default_factory=lambda: defaultdict(dict))
-    """For each pair of contracts, the transactions per epoch that cross shards if the two are apart."""
+    """Transactions per epoch between each pair of contracts, which cross shards if the two are apart."""
     loads: list[int] = field(default_factory=list)
     """Total gas per epoch, by shard."""
     transactions: int = 0

@@ -45,7 +45,7 @@ class StateSync:
         """Parts that still have to be downloaded. The newest are requested first, so that few subtrees are incomplete at a time."""
         self._open: dict[Part, _Open] = {}
         self._above: dict[Part, list[Part]] = {}
-        """For each missing part, the downloaded nodes that refer to it."""
+        """The downloaded nodes that refer to each missing part."""
         self._marked: set[bytes] = set()
         """Hashes seen so far that are stored only as code, not as trie nodes."""
         self.nodes = 0

@@ -19,9 +19,9 @@ class Conduct:
         self._report, self._personas = report, personas
         self._names = {f"node-{index}" for index in personas}
         self._votes: dict[int, dict[tuple[Instance, int, int], list[Vote]]] = {}
-        """For each node, the misbehaving validators' votes received since it started, by (instance, view, validator)."""
+        """Misbehaving validators' votes that each node has received since it started, by (instance, view, validator)."""
         self._caught: dict[int, set[int]] = {}
-        """For each node, the validators caught equivocating in a turn whose records are not on disk yet."""
+        """Validators that each node caught equivocating in a turn whose records are not on disk yet."""
         self.guilty: set[int] = set()
         """Validators whose equivocation an honest node has seen and persisted."""
 

@@ -19,7 +19,7 @@ class Value:
     def __init__(self, report: Callable[[str], None]) -> None:
         self._report = report
         self._delivered: dict[bytes, dict[tuple[int, int], int]] = {}
-        """For each final shard block, the number of receipts delivered up to it, by (source, destination)."""
+        """Number of receipts delivered up to each final shard block, by (source, destination)."""
         self._balanced: set[int] = set()
         """Beacon heights whose supply terms have been checked."""
         self._audited: set[bytes] = set()
