@@ -101,8 +101,8 @@ async def test_who_created_a_contract_is_found_through_other_contracts(network):
 @pytest.mark.parametrize(
     ("group", "target", "message"),
     [
-        ([], "0x1", "1 to 8 addresses"), (["0x" + "77" * 20], "0x1", "is no contract"), (["0x" + MOVER.hex()], "0x1", "need not move"),
-        (["0x" + "77" * 20] * 2, "0x1", "there twice"), (["0x" + "77" * 20], "0x9", "there is no shard 9"),
+        ([], "0x1", "1 to 8 addresses"), (["0x" + "77" * 20], "0x1", "is not a contract"), (["0x" + MOVER.hex()], "0x1", "need not move"),
+        (["0x" + "77" * 20] * 2, "0x1", "duplicate address"), (["0x" + "77" * 20], "0x9", "there is no shard 9"),
     ],
 )  # fmt: skip
 async def test_bad_input_gets_a_sentence(network, group, target, message):

@@ -40,5 +40,5 @@ class NestingPeer(Peer):
 async def test_an_unknown_field_that_nests_too_deeply_is_no_answer(level):
     """The node asks in tasks of its own, where any other error would end it."""
     assert await fetch_leaving(NestingPeer(level), 1) == ()
-    with pytest.raises(RpcError, match="no valid answer"):
+    with pytest.raises(RpcError, match="invalid response"):
         await fetch_pooled(NestingPeer(level), 1, 0)
