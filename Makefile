@@ -6,8 +6,11 @@ ARGS ?=
 PYTHON := .venv/bin/python
 PACKAGES := primitives consensus shard p2p node shardnet benchmarks
 HAVE := $(wildcard $(PACKAGES))
-# Tests of real node processes mostly wait, so two networks of them run side by side, each with ports and folders of its own.
-TEST_JOBS ?= 2
+# Two workers run networks of real nodes, which mostly wait. The others compute meanwhile (tests/scheduling.py).
+TEST_JOBS ?= 3
+PARALLEL = $(PYTHON) -m pytest -n $(TEST_JOBS) --dist loadgroup
+# Floods take a whole processor, and the Docker engine has its own target.
+RUN_ALONE := --ignore tests/e2e/hostile --ignore tests/docker/engine
 WITH_PROCESSES := tests/e2e tests/docker tests/network
 # Makes Python import the modules that mypyc compiled instead of those in the working directory.
 ON_COMPILED := PYTHONSAFEPATH=1 PYTHONPATH="$(CURDIR)/build/compiled"
@@ -28,23 +31,20 @@ up: setup ## Start a local network in the foreground; options through ARGS="--no
 	@.venv/bin/shardnet up $(ARGS)
 
 test: setup-checks ## Run all tests except the long ones
-	$(PYTHON) -m pytest -n $(TEST_JOBS) --dist loadfile -m "not long" $(foreach folder,$(WITH_PROCESSES),--ignore $(folder)) $(ARGS)
-	$(PYTHON) -m pytest -n $(TEST_JOBS) --dist loadgroup -m "not long" tests/e2e tests/docker --ignore tests/docker/engine $(ARGS)
+	$(PARALLEL) -m "not long" $(RUN_ALONE) $(ARGS)
 
 test-long: setup-checks ## Run the long tests: faults, floods and partitions; as root
-	$(PYTHON) -m pytest -n $(TEST_JOBS) --dist loadgroup -m long --ignore tests/e2e/hostile --ignore tests/docker/engine --ignore tests/network $(ARGS)
-	@# floods take a whole processor
+	$(PARALLEL) -m long $(RUN_ALONE) $(ARGS)
 	$(PYTHON) -m pytest tests/e2e/hostile $(ARGS)
-	$(PYTHON) -m pytest tests/network --capture no $(ARGS)
 
 test-unit: setup ## Run the tests that start no node process
-	$(PYTHON) -m pytest -n $(TEST_JOBS) --dist loadfile $(foreach folder,$(WITH_PROCESSES) tests/simulation,--ignore $(folder)) $(ARGS)
+	$(PARALLEL) $(foreach folder,$(WITH_PROCESSES) tests/simulation,--ignore $(folder)) $(ARGS)
 
 test-simulation: setup ## Run the simulated networks
-	$(PYTHON) -m pytest -n $(TEST_JOBS) tests/simulation $(ARGS)
+	$(PARALLEL) tests/simulation $(ARGS)
 
 test-e2e: setup-checks ## Run the tests against real node processes
-	$(PYTHON) -m pytest -n $(TEST_JOBS) --dist loadgroup tests/e2e $(ARGS)
+	$(PARALLEL) tests/e2e $(ARGS)
 
 test-network: setup-checks ## Run the tests with partitions, packet loss and killed processes; as root
 	$(PYTHON) -m pytest tests/network --capture no $(ARGS)

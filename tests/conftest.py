@@ -1,7 +1,9 @@
 """What every test shares: the keccak implementation, who runs it, and the rule that CI skips nothing unannounced."""
 
+import gc
 import os
 import signal
+import sys
 import tomllib
 from collections.abc import Iterator
 from pathlib import Path
@@ -9,7 +11,8 @@ from typing import Any
 
 import pytest
 from hypothesis import settings
-from xdist.scheduler import LoadScopeScheduling
+
+from tests.scheduling import Scheduler
 
 # Chosen before anything imports eth_hash, which falls back to a slow implementation without it.
 os.environ["ETH_HASH_BACKEND"] = "pysha3"
@@ -18,12 +21,19 @@ for _name in [name for name in os.environ if name.startswith("SHARDNET_")]:
     del os.environ[_name]
 # A shell starts background jobs with Ctrl-C ignored. Commands that tests interrupt would inherit that.
 signal.signal(signal.SIGINT, signal.default_int_handler)
+# Without cached bytecode, every worker and each of several hundred child processes compiles the source again.
+os.environ.pop("PYTHONDONTWRITEBYTECODE", None)
+sys.dont_write_bytecode = False
+# Simulations allocate millions of small objects, and the default thresholds scan them far too often.
+gc.set_threshold(50_000, 10, 10)
 
 # A machine that is busy with something else must fail no test.
 settings.register_profile("untimed", deadline=None)
 settings.load_profile("untimed")
 
 SKIPS = Path(__file__).parent / "skips.toml"
+LONG_FOLDERS = ("tests/network/", "tests/e2e/hostile/")
+"""Folders in which every test is long."""
 
 
 def _announced() -> set[str]:
@@ -39,22 +49,23 @@ def _in_ci() -> bool:
     return os.environ.get("CI", "").lower() == "true"
 
 
-class ByNetwork(LoadScopeScheduling):
-    """One worker runs all tests of a file, or of a folder of tests/e2e that shares a network; simulations share nothing."""
+@pytest.hookimpl(tryfirst=True)
+def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
+    for item in items:
+        if item.nodeid.startswith(LONG_FOLDERS):
+            item.add_marker("long")
 
-    def _split_scope(self, nodeid: str) -> str:
-        file = nodeid.split("::")[0]
-        if file.startswith("tests/simulation/"):
-            return nodeid
-        folder = Path(file).parent
-        shares = folder.parent == Path("tests/e2e") and (folder / "conftest.py").exists()
-        return str(folder) if shares else file
+
+def pytest_collection_finish() -> None:
+    """Keep the imported modules and collected tests out of all later garbage collections."""
+    gc.collect()
+    gc.freeze()
 
 
 @pytest.hookimpl(optionalhook=True)
-def pytest_xdist_make_scheduler(config: pytest.Config, log: Any) -> LoadScopeScheduling | None:
+def pytest_xdist_make_scheduler(config: pytest.Config, log: Any) -> Scheduler | None:
     """For `--dist loadgroup`; other ways stay as they are."""
-    return ByNetwork(config, log) if config.getoption("dist") == "loadgroup" else None
+    return Scheduler(config, log) if config.getoption("dist") == "loadgroup" else None
 
 
 @pytest.hookimpl(wrapper=True)

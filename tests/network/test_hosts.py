@@ -74,7 +74,7 @@ def final_heights(asked_by: Machine, url: str) -> list[int]:
     return [chain["finalized"]["number"] for chain in node["chains"]]
 
 
-@pytest.mark.timeout(120)
+@pytest.mark.timeout(480)
 def test_three_machines_with_their_own_folders_run_one_network_and_one_may_stop(tmp_path: Path) -> None:
     with machines(tmp_path) as (first, second, third):
         assert [node["index"] for node in first.run("status")[0]["nodes"]] == [0, 1]

@@ -289,15 +289,8 @@ def test_inbox_answers_what_was_taken(shard):
 
 
 @pytest.mark.long
-def test_artefacts_are_what_the_sources_compile_to(capsys):
-    compiler = build.find_compiler()
-    if compiler is None:
-        pytest.skip("no Vyper compiler: make setup-checks installs it")
-    assert build.main(["--check"]) == 0, capsys.readouterr().err
-
-
-@pytest.mark.long
 def test_a_stale_artefact_is_named(tmp_path, monkeypatch, capsys):
+    """`make check` compiles every contract. One is enough here."""
     if build.find_compiler() is None:
         pytest.skip("no Vyper compiler: make setup-checks installs it")
     for source in (*Path(build.HERE).glob("*.vy"), *Path(build.HERE).glob("*.json")):
@@ -306,5 +299,8 @@ def test_a_stale_artefact_is_named(tmp_path, monkeypatch, capsys):
     compiler = build.find_compiler()
     monkeypatch.setattr(build, "find_compiler", lambda: compiler)
     monkeypatch.setattr(build, "HERE", tmp_path)
+    monkeypatch.setattr(build, "CONTRACTS", ("inbox",))
+    for others in ("READY_MADE", "KIT_CONTRACTS", "EXAMPLE_CONTRACTS"):
+        monkeypatch.setattr(build, others, ())
     assert build.main(["--check"]) == 1
     assert "inbox.json: out of date with the Vyper sources" in capsys.readouterr().err

@@ -1,0 +1,62 @@
+"""The order in which pytest-xdist workers get tests, for `--dist loadgroup`.
+
+Tests of real nodes mostly wait, and the others mostly compute, so both kinds run side by side. Only two workers start networks:
+with more, nodes on a two-core machine miss their timeouts. Slow groups start first, so that no worker is left alone at the end.
+"""
+
+from pathlib import Path
+
+from xdist.scheduler import LoadScopeScheduling
+from xdist.workermanage import WorkerController
+
+NETWORK_WORKERS = ("gw0", "gw1")
+NETWORKS = ("tests/e2e/", "tests/network/", "tests/released/test_network.py", "tests/released/test_data.py")
+"""Tests that start node processes."""
+CLOCKLESS = ("tests/simulation/", "tests/conformance/", "tests/consensus/", "tests/shard/", "tests/node/core/", "tests/primitives/")
+"""Tests that a busy machine can only slow down. They run while networks take most of the processors."""
+SHARED_NETWORKS = ("tests/e2e/serving", "tests/e2e/explorer", "tests/network/faults")
+"""Folders whose tests share one network."""
+SLOWEST = ("tests/e2e/serving",)
+"""Groups to start first, in this order. `make test ARGS=--durations=30` shows candidates."""
+
+
+def group_of(test: str) -> str:
+    """Return the name of the group of tests that one worker runs in a row, because they may share fixtures."""
+    file = test.split("::")[0]
+    if file.startswith("tests/simulation/"):
+        return test
+    folder = Path(file).parent.as_posix()
+    return folder if folder in SHARED_NETWORKS else file
+
+
+def next_group(groups: list[str], worker: str) -> str | None:
+    """Choose a worker's next group, or None if only groups for other workers are left."""
+    if worker not in NETWORK_WORKERS:
+        groups = [group for group in groups if not group.startswith(NETWORKS)]
+    preferred = NETWORKS if worker in NETWORK_WORKERS else CLOCKLESS
+
+    def rank(group: str) -> tuple[bool, int]:
+        file = group.split("::")[0]
+        return not group.startswith(preferred), SLOWEST.index(file) if file in SLOWEST else len(SLOWEST)
+
+    return min(groups, key=rank, default=None)
+
+
+class Scheduler(LoadScopeScheduling):
+    """Hands out groups of tests as `next_group` chooses them."""
+
+    def _split_scope(self, nodeid: str) -> str:
+        return group_of(nodeid)
+
+    def _assign_work_unit(self, node: WorkerController) -> None:
+        group = next_group(list(self.workqueue), node.gateway.id)
+        if group is None:
+            node.shutdown()
+            return
+        self.workqueue.move_to_end(group, last=False)
+        super()._assign_work_unit(node)
+
+    def _reschedule(self, node: WorkerController) -> None:
+        # A worker starts a test only when it knows the next one. Anything more would be withheld from idle workers.
+        while not node.shutting_down and self._pending_of(self.assigned_work[node]) < 2:
+            self._assign_work_unit(node)
