@@ -95,7 +95,7 @@ def working(name: str, change: Callable[..., Any]) -> Callable[[], AbstractConte
         selector: (called, kinds, partial(change, work) if called == name else work)
         for selector, (called, kinds, work) in moving._HANDLERS.items()
     }
-    return replaced(moving, "_WORK", works)
+    return replaced(moving, "_HANDLERS", works)
 
 
 def keep_coins(close: Any, computation: Any, accounts: Any, address: bytes, target: int) -> Any:
@@ -153,7 +153,7 @@ BROKEN = {
     "callback not closed": Broken("a callback comes once", replaced(callbacks, "closed_words", lambda call_id: {})),
     "nothing synced": Broken("what is final is on disk", replaced(CrashingDatabase, "write_batch", lose_all)),
     "containment off": Broken("no shard spends more than it holds", replaced(crosslinks, "_book", book_overdrawn)),
-    "answers not counted": Broken("a contract leaves once its answers have come", replaced(callbacks, "answered_words", lambda *_: {})),
+    "answers not counted": Broken("a contract leaves once its answers have come", replaced(callbacks, "result_count_words", lambda *_: {})),
     "coins stay and leave": Broken("a contract's coins leave with it", working("close", keep_coins)),
     "address not looked at": Broken("nothing takes the place of a contract", working("sign", sign_anywhere)),
     "opened without its storage": Broken("a contract opens where its whole storage is", working("open", open_blindly)),
@@ -161,7 +161,7 @@ BROKEN = {
     "storage of the block before": Broken(
         "a contract leaves as it is", replaced(Accounts, "storage_root", lambda self, address: self.get(address).storage_root)
     ),
-    "group kept": Broken("a group that cannot arrive comes back", replaced(delivery, "_tell_mover", keep_group)),
+    "group kept": Broken("a group that cannot arrive comes back", replaced(delivery, "_deliver_to_mover", keep_group)),
     "supply not booked": Broken(
         "the beacon chain knows what every shard holds", replaced(crosslinks, "_book", lambda state, shard, new: state)
     ),
