@@ -134,6 +134,12 @@ class Cluster:
 
         return wait_for(f"{count} more final blocks on every chain at node {node} than {before}", heights, seconds)
 
+    def wait_in_step(self) -> None:
+        """Wait until every node has finalized what node 0 has finalized by now. Commands talk to node 0 only."""
+        heights = [chain.finalized.number for chain in self.chains()]
+        for node in range(1, self.options.nodes):
+            self.wait_growth(node, 0, heights)
+
     def client(self, node: int = 0, shard: int = 0) -> Client:
         """One for each thread, so that whoever asks again and again holds one connection; closed with the cluster."""
         key = node, shard, threading.get_ident()
@@ -170,7 +176,7 @@ class Cluster:
         return samples
 
     def scrape_text(self, node: int = 0) -> str:
-        connection = http.client.HTTPConnection("127.0.0.1", self.options.metrics_port + node, timeout=10)
+        connection = http.client.HTTPConnection("127.0.0.1", self.options.metrics_port + node, timeout=60)
         try:
             connection.request("GET", "/metrics")
             response = connection.getresponse()

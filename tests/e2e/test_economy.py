@@ -69,6 +69,7 @@ def test_a_delegation_earns_and_is_paid_a_slashing_costs_and_a_vote_counts(clust
     assert "was slashed" in cluster.command("stake", "delegate", "--from", "5", "--validator", str(TRAITOR), "--value", "5").stderr
 
     wait_for("decision", lambda: int(cluster.client().call("beacon_getStakes")["policy"]["burn_bp"], 16) == 8000 or None)
+    wait_for("twenty epochs", lambda: int(cluster.client().call("beacon_getHead")["epoch"], 16) >= 20)
     [accounts] = run(cluster, "economy", "--epochs", 200)
     assert accounts["ok"]
     assert len(accounts["epochs"]) > 18

@@ -101,7 +101,7 @@ def test_whatever_is_done_to_a_channel_every_message_comes_once_and_the_supply_a
 
 def test_one_node_without_the_pages_gets_them_of_the_others(cluster: Cluster, begin: Begin) -> None:
     client, receiver = cluster.client(0, 0), new_account().address
-    process = begin("drop", "--channel", "0:1", "--node", "2", "--for", "60s")
+    process = begin("drop", "--channel", "0:1", "--node", "2", "--for", WHILE_LOOKED_AT)
     transfer(client, receiver, 1)
     wait_for("the message, at the node that drops it too", lambda: balance(cluster.client(2, 1), receiver, "finalized") == 10**9)
     assert met(cluster, 2, "drop").get("own")
@@ -117,7 +117,7 @@ def test_a_fault_ends_by_itself_and_at_an_interrupt(cluster: Cluster, begin: Beg
     process = begin("hold", "--channel", "1:0", "--for", "100ms", "--match", "nonce=5-9")
     told, _ = process.communicate(timeout=150)
     assert process.returncode == 0, told
-    process = begin("hold", "--channel", "1:0", "--for", "60s")
+    process = begin("hold", "--channel", "1:0", "--for", WHILE_LOOKED_AT)
     process.send_signal(signal.SIGTERM)
     told, _ = process.communicate(timeout=150)
     assert [json.loads(line)["event"] for line in told.splitlines()][:2] == ["interrupted", "ended"]

@@ -51,7 +51,7 @@ def test_a_partition_stops_every_chain_until_it_ends(cluster: Cluster) -> None:
     events = [json.loads(line) for line in told.splitlines()]
     assert [event["event"] for event in events[:2]] == ["interrupted", "ended"]
     assert all(new <= old + 1 for new, old in zip(events[1]["final"], before[0], strict=True))
-    assert all(wait_for("peers", lambda node=node: cluster.status(node)).peers == 3 for node in range(4))
+    wait_for("all peers at every node", lambda: all((status := cluster.status(node)) and status.peers == 3 for node in range(4)))
 
 
 def test_a_killed_node_is_started_again_and_the_folder_s_own_commands_know_it(cluster: Cluster) -> None:

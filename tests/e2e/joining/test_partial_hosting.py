@@ -13,7 +13,7 @@ from web3.middleware import ExtraDataToPOAMiddleware
 from primitives.dev_accounts import COIN
 from shard.contracts import OUTBOX, OUTBOX_CONTRACT
 from tests.e2e.accounts import GWEI, known_account, new_account
-from tests.e2e.harness import Cluster, make_options, run_command, running, try_call, wait_for
+from tests.e2e.harness import Cluster, balance, make_options, run_command, running, try_call, wait_for
 from tests.e2e.joining.guest import Guest, joining
 from tests.e2e.sockets import check_filters, check_notifications
 
@@ -64,6 +64,10 @@ def test_a_wallet_uses_the_shard_that_is_not_hosted(cluster: Cluster, guest: Gue
     assert before > 1000 * COIN
     receipt = send(web3, sender, to=receiver.address, value=COIN)
     assert receipt["status"] == 1
+    # Each request may be forwarded to another peer, which need not have the block yet.
+    for node in range(cluster.options.nodes):
+        peer = cluster.client(node, 1)
+        wait_for("the transfer at every peer", lambda peer=peer: balance(peer, receiver.address) == COIN)
     assert web3.eth.get_balance(receiver.address) == COIN
     assert web3.eth.get_block(receipt["blockNumber"])["hash"] == receipt["blockHash"]
     with guest.client() as client:

@@ -64,7 +64,8 @@ def test_a_call_from_the_command_line(cluster: Cluster, deployed: dict[str, str]
     steps = lines_of(told)
     assert [step["step"] for step in steps] == CALL_STEPS
     source, destination = cluster.client(2, 0), cluster.client(3, 1)
-    assert int(wait_for("the word", lambda: destination.call("eth_call", {"to": to}, "latest")), 16) == 77
+    cluster.wait_in_step()
+    assert int(destination.call("eth_call", {"to": to}, "latest"), 16) == 77
     sent = source.call("eth_getTransactionReceipt", steps[0]["hash"])
     (log,) = sent["logs"]
     message = system.receipt_of_log(as_log(log), 0)
@@ -125,6 +126,7 @@ def test_a_failed_call_comes_back_to_the_wei(cluster: Cluster, deployed: dict[st
     assert told.returncode == 1
     *steps, error = lines_of(told)
     assert [step["step"] for step in steps] == FAILED_STEPS, told.stdout
+    cluster.wait_in_step()
     sent = source.call("eth_getTransactionReceipt", steps[0]["hash"])
     failed = destination.call("eth_getTransactionReceipt", steps[5]["hash"])
     assert (failed["status"], len(failed["logs"])) == ("0x0", 1)
@@ -161,6 +163,7 @@ def test_a_call_with_a_callback_from_the_command_line(cluster: Cluster, deployed
     assert told.returncode == 0, told.stdout + told.stderr
     steps = lines_of(told)
     assert [step["step"] for step in steps] == CALLBACK_STEPS
+    cluster.wait_in_step()
     source = cluster.client(1, 0)
     ran = source.call("eth_getTransactionByHash", steps[9]["hash"])
     assert (ran["type"], ran["kind"], ran["from"]) == ("0x0", "0x4", "0x" + INBOX.hex())

@@ -169,7 +169,7 @@ def test_a_message_is_followed_from_the_call_that_sends_it_to_its_delivery(clust
     assert int(life["nonce"], 16) < int(channel["delivered"], 16) <= int(channel["crosslinked"], 16)
     other = cluster.client(1, 1)
     try:
-        transaction = other.call("eth_getTransactionByHash", life["id"])
+        transaction = wait_for("the delivery at another node", lambda: other.call("eth_getTransactionByHash", life["id"]))
         assert (transaction["type"], transaction["to"]) == ("0x0", receiver.address.lower())
     finally:
         other.close()

@@ -11,9 +11,8 @@ from web3.middleware import ExtraDataToPOAMiddleware
 
 from primitives.dev_accounts import COIN
 from tests.e2e.accounts import GWEI, KEEPER_INIT, LOG_TOPIC, known_account, new_account, sign
-from tests.e2e.harness import SHARDS, Cluster, try_call, wait_for
+from tests.e2e.harness import EVENT_SECONDS_MAX, SHARDS, Cluster, try_call, wait_for
 
-RECEIPT_SECONDS_MAX = 30.0
 WORD = (0xC0FFEE).to_bytes(32, "big")
 
 
@@ -35,7 +34,7 @@ def send(w3: Any, account: Any, **fields: Any) -> Any:
     nonce = w3.eth.get_transaction_count(account.address, "pending")
     wanted = {"chainId": w3.eth.chain_id, "nonce": nonce, "value": 0} | fields
     signed = account.sign_transaction(wanted | {"gas": wanted.get("gas") or w3.eth.estimate_gas({"from": account.address, **fields})})
-    return w3.eth.wait_for_transaction_receipt(w3.eth.send_raw_transaction(signed.raw_transaction), RECEIPT_SECONDS_MAX)
+    return w3.eth.wait_for_transaction_receipt(w3.eth.send_raw_transaction(signed.raw_transaction), EVENT_SECONDS_MAX)
 
 
 def test_transfers_of_both_forms_arrive(web3: Any, shard: int) -> None:

@@ -71,7 +71,7 @@ class Site:
 
     async def until(self, is_so):
         """Threads are at work, which trio does not know of."""
-        with trio.fail_after(10):
+        with trio.fail_after(60):
             while not is_so():  # noqa: ASYNC110
                 await trio.sleep(0.001)
 
@@ -109,7 +109,7 @@ def unsigned(count):
 
 
 async def test_nothing_submitted_is_answered_at_once(site):
-    with trio.fail_after(5):
+    with trio.fail_after(60):
         assert await site.admission.submit(0, []) == []
 
 

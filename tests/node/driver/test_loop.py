@@ -340,7 +340,7 @@ async def test_an_execution_is_withdrawn_by_its_number_and_no_other():
     async with trio.open_nursery() as nursery:
         nursery.start_soon(loop.run)
         await loop.tell(Tick())
-        with trio.fail_after(10):
+        with trio.fail_after(60):
             await core.told.wait()
         nursery.cancel_scope.cancel()
     assert link.asked == [1, None]

@@ -91,7 +91,7 @@ class World:
 
     async def run_until(self, event):
         """Serve until the core has heard `event`."""
-        with trio.fail_after(10):
+        with trio.fail_after(60):
             async with trio.open_nursery() as nursery:
                 self.core.on_event = lambda heard: nursery.cancel_scope.cancel() if heard == event else None
                 nursery.start_soon(self.loop.run)

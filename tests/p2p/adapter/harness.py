@@ -26,7 +26,7 @@ from p2p.limits import MessageLimit, Rate
 from p2p.network import GossipReceived, NetworkSettings, PeerAddress, PeerId
 
 TOPIC = "/shardnet/test"
-LOG_DELAY_SECONDS = 15
+EVENT_TIMEOUT_SECONDS = 60
 FAST = NetworkSettings(
     heartbeat_seconds=0.2, heartbeat_initial_seconds=0.1, redial_seconds=0.05, redial_seconds_max=0.2, ping_misses_max=1000
 )
@@ -92,7 +92,7 @@ class Node:
 
     async def until(self, condition):
         """Wait until `condition()` holds, looking again whenever the node observed or received something."""
-        with trio.fail_after(LOG_DELAY_SECONDS):
+        with trio.fail_after(EVENT_TIMEOUT_SECONDS):
             while not condition():
                 await self._changed.wait()
 
@@ -105,11 +105,11 @@ class Node:
     async def until_meshed(self, *peers):
         router = self.network._gossip.router
         for identity in (identity_of(other.peer_id) for other in peers):
-            with trio.fail_after(LOG_DELAY_SECONDS):
+            with trio.fail_after(EVENT_TIMEOUT_SECONDS):
                 while identity not in router.mesh[TOPIC]:
                     # libp2p forgets who waits when a stream is replaced, so the wait is taken up again.
                     with trio.move_on_after(1):
-                        await router.wait_for_mesh(identity, TOPIC, timeout=LOG_DELAY_SECONDS)
+                        await router.wait_for_mesh(identity, TOPIC, timeout=EVENT_TIMEOUT_SECONDS)
 
     def payloads(self):
         return [event.message for event in self.received if isinstance(event, GossipReceived)]

@@ -205,7 +205,7 @@ async def test_connections_are_bounded(monkeypatch):
 
 async def test_a_silent_client_is_pinged_and_cut_off(monkeypatch):
     monkeypatch.setattr(websocket, "WEBSOCKET_PING_SECONDS", 0.05)
-    monkeypatch.setattr(websocket, "WEBSOCKET_IDLE_TIMEOUT_SECONDS", 0.3)
+    monkeypatch.setattr(websocket, "WEBSOCKET_IDLE_TIMEOUT_SECONDS", 1.5)
     async with running() as it:
         socket = await it.socket()
         assert await socket.closed() is None

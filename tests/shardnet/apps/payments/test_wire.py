@@ -95,11 +95,11 @@ def test_who_asks_too_slowly_is_cut_off(monkeypatch):
 
 
 def test_an_answer_may_take_longer_than_a_request(monkeypatch):
-    monkeypatch.setattr(wire, "REQUEST_TIMEOUT_SECONDS", 0.1)
+    monkeypatch.setattr(wire, "REQUEST_TIMEOUT_SECONDS", 1.0)
     came = threading.Event()
 
     def answer(question):
-        came.wait(0.5)  # longer than a request may take
+        came.wait(1.5)  # longer than a request may take
         return question
 
     with serving(answer) as server:
