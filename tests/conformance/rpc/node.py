@@ -27,7 +27,7 @@ def _chain(head: HeadInfo) -> Any:
     result = head.result
     record = SimpleNamespace(height=result.number, hash=result.hash)
     held = SimpleNamespace(info=SimpleNamespace(height=result.number, root=result.hash), outcome=SimpleNamespace(result=result))
-    beacon = SimpleNamespace(tree=SimpleNamespace(head=SimpleNamespace(outcome=SimpleNamespace(shards=[record]))))
+    beacon = SimpleNamespace(final_state=SimpleNamespace(shards=[record]))
     return SimpleNamespace(number=0, tree=SimpleNamespace(head=held), beacon=beacon, pool=Pool(PoolLimits()))
 
 
