@@ -14,6 +14,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
+import psutil
 from prometheus_client.parser import text_string_to_metric_families
 
 from primitives.dev_accounts import TEST_ACCOUNTS
@@ -122,14 +123,8 @@ class Cluster:
 
     def process_ids(self) -> list[int]:
         """Return the ids of the network's supervisor, node and executor processes."""
-        roots = {int(path.name) for path in Path("/proc").iterdir() if path.name.isdecimal() and self._is_ours(path)}
-        return sorted(roots | {child for root in roots for child in _descendants(root)})
-
-    def _is_ours(self, process: Path) -> bool:
-        try:
-            return str(self.folder).encode() in (process / "cmdline").read_bytes()
-        except OSError:
-            return False
+        roots = [process for process in psutil.process_iter(["cmdline"]) if str(self.folder) in " ".join(process.info["cmdline"] or ())]
+        return sorted({process.pid for root in roots for process in (root, *root.children(recursive=True))})
 
     def metrics(self, node: int) -> dict[tuple[str, str], float]:
         """Scrape a node. Return values keyed by metric name and its shard or outcome label ("" if neither), summed over other labels."""
@@ -146,14 +141,6 @@ class Cluster:
     def rpc(self, shard: int, node: int = 0) -> ShardClient:
         """Return a JSON-RPC client for one shard on one node."""
         return ShardClient(Client(self.url(node, shard), 30))
-
-
-def _descendants(root: int) -> list[int]:
-    found = []
-    for task in Path(f"/proc/{root}/task").glob("*/children"):
-        for child in task.read_text().split():
-            found += [int(child), *_descendants(int(child))]
-    return found
 
 
 def wait_until(condition: Callable[[], Any], timeout: float = WAIT_TIMEOUT_SECONDS) -> float:

@@ -6,7 +6,8 @@ import random
 import time
 from collections.abc import Callable
 from functools import partial
-from pathlib import Path
+
+import psutil
 
 from benchmarks.cluster import BLOCK_SECONDS, AccountSigner, Cluster, wait_until
 from benchmarks.rpc import measure_rpc, measure_subscribers
@@ -87,9 +88,9 @@ def measure_idle(cluster: Cluster) -> list[Figure]:
     """Measure the CPU and memory use of all processes of an idle network."""
     time.sleep(IDLE_BEFORE_SECONDS)
     processes = cluster.process_ids()
-    before, started = sum(map(_cpu_ticks, processes)), time.monotonic()
+    before, started = sum(map(_cpu_seconds, processes)), time.monotonic()
     time.sleep(IDLE_SECONDS)
-    used = (sum(map(_cpu_ticks, processes)) - before) / 100 / (time.monotonic() - started)
+    used = (sum(map(_cpu_seconds, processes)) - before) / (time.monotonic() - started)
     memory = sum(map(_pss_bytes, processes)) / 1e9
     return [
         Figure("idle", "processor, all processes, over 60 s", used * 100, "% of one core", 35.0),
@@ -97,14 +98,13 @@ def measure_idle(cluster: Cluster) -> list[Figure]:
     ]
 
 
-def _cpu_ticks(process: int) -> int:
-    fields = Path(f"/proc/{process}/stat").read_text().rsplit(")", 1)[1].split()
-    return int(fields[11]) + int(fields[12])
+def _cpu_seconds(process: int) -> float:
+    return sum(psutil.Process(process).cpu_times()[:2])
 
 
 def _pss_bytes(process: int) -> int:
-    lines = Path(f"/proc/{process}/smaps_rollup").read_text().splitlines()
-    return next(int(line.split()[1]) * 1024 for line in lines if line.startswith("Pss:"))
+    """Return a process's proportional set size, or its resident size on systems other than Linux."""
+    return psutil.Process(process).memory_full_info().pss if psutil.LINUX else psutil.Process(process).memory_info().rss
 
 
 def measure_throughput(cluster: Cluster) -> list[Figure]:

@@ -47,6 +47,7 @@ from node.monitoring.logs import QueuedLines, logging_to
 from node.monitoring.metrics import NodeMetrics
 from node.monitoring.pending_receipts import PendingReceipts
 from node.monitoring.problems import log_problems
+from node.open_files import scale_connections
 from node.peers.addresses import AddressBook
 from node.peers.discovery import Discovery
 from node.peers.forwarding import Forwarder, PeerRpc
@@ -58,7 +59,7 @@ from p2p.adapter.host import Network
 from p2p.adapter.identity import check_peer_id
 from p2p.limits import GOSSIP_LIMITS
 from p2p.messages import decode_gossip
-from p2p.network import PeerAddress, PeerId
+from p2p.network import CONNECTIONS_MAX, NetworkSettings, PeerAddress, PeerId
 from primitives.errors import StartupRefused, UserError
 from primitives.genesis import Genesis
 from primitives.log_events import LogEvent
@@ -151,7 +152,7 @@ async def _start_components(
         return honest if persona is None else persona.answer(payload, honest)
 
     network = Network(
-        config.node_key, config.listen_host, config.p2p_port, answer, metrics.observe,
+        config.node_key, config.listen_host, config.p2p_port, answer, metrics.observe, _network_settings(),
         report=lambda peer, reason: loop.penalize(peer, reason),
     )  # fmt: skip
     subscriptions = _ChainSubscriptions(network, genesis, links, metrics)
@@ -279,6 +280,14 @@ class _ChainSubscriptions:
 
     def _measure(self) -> None:
         self._metrics.usage.executors = {shard: link for shard, link in self._links.items() if isinstance(link, ExecutorLink)}
+
+
+def _network_settings() -> NetworkSettings:
+    """Return the network's settings, with a connection limit that fits the limit of open files."""
+    connections = scale_connections(CONNECTIONS_MAX)
+    if connections < CONNECTIONS_MAX:
+        _LOG.warning(LogEvent("open_files_low", peers_max=connections, remedy="raise the hard limit to 1024 (ulimit -Hn)"))
+    return NetworkSettings(connections_max=connections)
 
 
 async def _start_servers(

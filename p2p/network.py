@@ -166,6 +166,7 @@ class NetworkSettings:
     heartbeat_seconds: float = 1.0
     """Interval of gossip mesh maintenance."""
     heartbeat_initial_seconds: float = 0.5
+    connections_max: int = CONNECTIONS_MAX
     mesh_degree: int = 3
     mesh_degree_low: int = 2
     mesh_degree_high: int = 5

@@ -4,14 +4,21 @@ from __future__ import annotations
 
 import hashlib
 
-import sha3
-
 from primitives.types import Root
+
+try:
+    from sha3 import keccak_256
+except ImportError:  # safe-pysha3 has wheels for Linux only
+    from Crypto.Hash import keccak
+
+    def keccak_256(data: bytes) -> keccak.Keccak_Hash:  # type: ignore[misc]
+        """Return a Keccak-256 hash object of pycryptodome."""
+        return keccak.new(data=data, digest_bits=256)
 
 
 def keccak256(data: bytes) -> Root:
     """Return the 32-byte Keccak-256 hash as Ethereum uses it, with the padding from before SHA-3."""
-    return Root(sha3.keccak_256(data).digest())
+    return Root(keccak_256(data).digest())
 
 
 def sha256(data: bytes) -> Root:

@@ -12,10 +12,11 @@ from typing import Any
 import pytest
 from hypothesis import settings
 
+from primitives.hash_backend import ETH_HASH_BACKEND
 from tests.scheduling import Scheduler
 
 # Chosen before anything imports eth_hash, which falls back to a slow implementation without it.
-os.environ["ETH_HASH_BACKEND"] = "pysha3"
+os.environ["ETH_HASH_BACKEND"] = ETH_HASH_BACKEND
 # A test gets its configuration from its own arguments.
 for _name in [name for name in os.environ if name.startswith("SHARDNET_")]:
     del os.environ[_name]

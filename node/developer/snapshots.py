@@ -17,6 +17,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from primitives.errors import ControlReason, InvalidControl
+from shard.database.fsync import fsync
 
 SNAPSHOTS_MAX = 256
 """Maximum number of snapshots that exist at once."""
@@ -170,6 +171,6 @@ def _write(path: Path, text: str) -> None:
 def _sync(path: Path) -> None:
     descriptor = os.open(path, os.O_RDONLY)
     try:
-        os.fsync(descriptor)
+        fsync(descriptor)
     finally:
         os.close(descriptor)

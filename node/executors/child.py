@@ -149,7 +149,9 @@ def _configure_process() -> None:
     # Terminals and service managers signal the whole process group. The node stops its executors itself.
     signal.signal(signal.SIGINT, signal.SIG_IGN)
     signal.signal(signal.SIGTERM, signal.SIG_IGN)
-    ctypes.CDLL(None).prctl(PR_SET_PDEATHSIG, signal.SIGKILL)
+    # Only Linux has prctl. Elsewhere the executor exits because its input closes when the node dies.
+    if prctl := getattr(ctypes.CDLL(None), "prctl", None):
+        prctl(PR_SET_PDEATHSIG, signal.SIGKILL)
     os.nice(NICE)
     sys.setswitchinterval(SWITCH_SECONDS)
     threading.stack_size(STACK_BYTES)

@@ -17,6 +17,7 @@ import node
 from node.executors import wire
 from node.executors.requests.base import Lane, Request, Result, result_decoder
 from primitives.errors import ExecutorLost, InvalidEncoding, ShardnetError
+from primitives.hash_backend import ETH_HASH_BACKEND
 from primitives.log_events import LogEvent
 from shard.results import HeadInfo
 
@@ -208,4 +209,4 @@ def environment() -> dict[str, str]:
     inherited = os.environ.get("PYTHONPATH")
     path = root if not inherited else root + os.pathsep + inherited
     # eth_hash picks a slow backend unless one is named.
-    return {**os.environ, "PYTHONPATH": path, "ETH_HASH_BACKEND": "pysha3"}
+    return {**os.environ, "PYTHONPATH": path, "ETH_HASH_BACKEND": ETH_HASH_BACKEND}

@@ -13,6 +13,7 @@ from primitives.errors import Interrupted
 from primitives.genesis import Genesis
 from shard.database import Database
 from shard.engine.engines import make_engine
+from shard.engine.precompiles.self_check import check_precompiles
 from shard.executor.executor import ShardExecutor
 from shard.executor.schema import StateReader
 from shard.results import HeadInfo
@@ -21,10 +22,11 @@ from shard.results import HeadInfo
 class Service:
     """Runs requests on a shard's database. Requests of the same lane must not run concurrently.
 
-    Construction raises StartupRefused if the database belongs to another network or shard.
+    Construction raises StartupRefused if the database belongs to another network or shard, or if a precompile is broken.
     """
 
     def __init__(self, genesis: Genesis, shard: int, database: Database, call_deadline_ms: int, engine_name: str) -> None:
+        check_precompiles()
         self._genesis, self._shard, self._database, self._engine_name = genesis, shard, database, engine_name
         self._gate, self._guard = Gate(call_deadline_ms, time.monotonic), DatabaseGuard()
         self._handlers = Handlers()

@@ -13,7 +13,6 @@ from typing import Annotated, Any, Protocol
 
 import msgspec
 import trio
-from trio_typing import TaskStatus
 
 from node.faults.bundle_faults import FAULTS_MAX, BundleFault
 from p2p.adapter.identity import check_peer_id
@@ -101,7 +100,7 @@ def _left(until: float, now: float) -> float:
 
 async def serve_commands(
     folder: Path, network: Refuser, loop: Delayer, gate: Gate, active: ActiveChaos, *,
-    task_status: TaskStatus[None] = trio.TASK_STATUS_IGNORED,
+    task_status: Any = trio.TASK_STATUS_IGNORED,
 ) -> None:  # fmt: skip
     """Apply and delete the command file in `folder` on each SIGUSR1, until cancelled."""
     with trio.open_signal_receiver(signal.SIGUSR1) as signals:

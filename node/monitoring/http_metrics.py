@@ -13,7 +13,6 @@ from typing import Any
 
 import h11
 import trio
-from trio_typing import TaskStatus
 
 from node.backend.interface import NetworkBackend
 from node.monitoring.explorer.site import REFUSED, HttpResponse, Site
@@ -59,7 +58,7 @@ class _Request:
 
 async def serve_metrics(
     backend: NetworkBackend, metrics: NodeMetrics, site: Site, host: str, port: int, more: Callable[[], dict[str, Any]],
-    *, task_status: TaskStatus[None] = trio.TASK_STATUS_IGNORED,
+    *, task_status: Any = trio.TASK_STATUS_IGNORED,
 ) -> None:  # fmt: skip
     """Serve the metrics port until cancelled. `more` returns extra fields for /health. Raise `StartupRefused` if the port cannot open."""
     try:

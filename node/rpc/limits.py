@@ -9,7 +9,7 @@ from __future__ import annotations
 from p2p.limits import Rate
 
 CONNECTIONS_MAX = 512
-"""Maximum open connections on all ports; more are closed at once. It stays below the usual 1,024 file descriptors per process."""
+"""Maximum open connections on all ports; more are closed at once. `node.open_files` lowers it if file descriptors are scarce."""
 LOCAL_CONNECTIONS = 32
 """Connections reserved for local clients, so that the operator can always reach the node."""
 CLIENT_CONNECTIONS_MAX = 128

@@ -4,7 +4,17 @@
 streams, and `guard` applies rate limits and bans to all of them. `compat` checks the private libp2p names in use at start-up.
 """
 
+import sys
+import types
 import warnings
+from importlib.util import find_spec
+
+# libp2p imports these for secio and UPnP, which the adapter never uses. They need a compiler, so installations may omit them.
+if find_spec("fastecdsa") is None:
+    _secio = sys.modules["libp2p.security.secio"] = types.ModuleType("secio")
+    sys.modules["libp2p.security.secio.transport"] = vars(_secio)["transport"] = types.ModuleType("transport")
+if find_spec("miniupnpc") is None:
+    sys.modules["miniupnpc"] = types.ModuleType("miniupnpc")
 
 with warnings.catch_warnings():
     # libp2p imports a deprecated module. Our users cannot act on that warning.

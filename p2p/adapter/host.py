@@ -36,7 +36,6 @@ from p2p.adapter.requests import Requests
 from p2p.adapter.transport import BoundedYamux, NoAutoConnector, SocketTcp, bind_exclusively, cut
 from p2p.limits import STREAM_LIMIT, MessageLimit, request_limit
 from p2p.network import (
-    CONNECTIONS_MAX,
     INBOUND_STREAMS_PER_PEER_MAX,
     KEPT_PEERS_MAX,
     LEARNED_PEERS_MAX,
@@ -296,8 +295,8 @@ class Network:
                 # Reserving slots for outbound dials is not enough: configured peers must also get in. See `_has_room`.
                 min_connections=0,
                 low_watermark=0,
-                high_watermark=CONNECTIONS_MAX,
-                max_connections=CONNECTIONS_MAX,
+                high_watermark=self._settings.connections_max,
+                max_connections=self._settings.connections_max,
                 inbound_upgrade_timeout=self._settings.handshake_timeout_seconds,
                 outbound_upgrade_timeout=self._settings.handshake_timeout_seconds,
             ),
@@ -401,7 +400,7 @@ class Network:
             return True
         connections = self._libp2p.get_network().get_connections()
         strangers = sum(self._guard.is_stranger(connection.muxed_conn.peer_id) for connection in connections)
-        if strangers <= max(STRANGERS_CONNECTIONS_MIN, CONNECTIONS_MAX - _CONNECTIONS_PER_KEPT_PEER * len(self._kept)):
+        if strangers <= max(STRANGERS_CONNECTIONS_MIN, self._settings.connections_max - _CONNECTIONS_PER_KEPT_PEER * len(self._kept)):
             return True
         self._observe("p2p_limit_hits", {"limit": "strangers"}, 1)
         return False

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import contextlib
+import fcntl
 import os
 from functools import lru_cache
 from pathlib import Path
@@ -34,6 +36,9 @@ def load_or_create_identity(path: Path) -> PeerId:
         file.write(create_new_key_pair().private_key.serialize())
         file.flush()
         os.fsync(file.fileno())
+        if full := getattr(fcntl, "F_FULLFSYNC", None):
+            with contextlib.suppress(OSError):  # macOS needs it to empty the drive's cache; network file systems refuse it
+                fcntl.fcntl(file, full)
     return peer_id_of(path)
 
 

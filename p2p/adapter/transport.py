@@ -58,6 +58,8 @@ def set_tcp_timeouts(stream: trio.SocketStream, settings: NetworkSettings) -> No
 
     By default the kernel retries for 15 minutes, with pauses that double until they outlast any partition.
     """
+    if not hasattr(socket, "TCP_USER_TIMEOUT"):
+        return  # both options are Linux only; elsewhere pings detect a lost peer
     stream.setsockopt(socket.IPPROTO_TCP, socket.TCP_USER_TIMEOUT, round(settings.unacknowledged_timeout_seconds * 1000))
     try:
         stream.setsockopt(socket.IPPROTO_TCP, _TCP_RTO_MAX_MS, round(settings.retransmit_seconds_max * 1000))

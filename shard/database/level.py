@@ -7,11 +7,15 @@ import os
 from collections.abc import Iterable, Iterator
 from pathlib import Path
 
-import plyvel
-
 from primitives.errors import StartupRefused, StorageFailed
+from shard.database.fsync import fsync
 from shard.database.interface import Item
 from shard.database.log import valid_length
+
+try:
+    import plyvel
+except ImportError:  # the fork for platforms on which plyvel has no wheel
+    import plyvel_next as plyvel
 
 BLOCK_CACHE_BYTES = 2 * 1024 * 1024
 WRITE_BUFFER_BYTES = 8 * 1024 * 1024
@@ -137,7 +141,7 @@ class LevelDatabase:
         before = log.st_size
         self._level.write_batch().write()
         if os.fstat(self._log).st_size == before:
-            os.fsync(self._log)
+            fsync(self._log)
             os.close(self._log)
             self._log = self._newest_log()
 

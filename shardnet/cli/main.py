@@ -11,8 +11,10 @@ if _is_interruptible:
 
 import os
 
+from primitives.hash_backend import ETH_HASH_BACKEND
+
 # eth_hash picks its backend on first import, and every process must get the fast one.
-os.environ.setdefault("ETH_HASH_BACKEND", "pysha3")
+os.environ.setdefault("ETH_HASH_BACKEND", ETH_HASH_BACKEND)
 
 import importlib
 import json
@@ -22,6 +24,7 @@ from typing import NoReturn
 
 import click
 
+from node.open_files import raise_open_files_limit
 from primitives.errors import UserError
 from shardnet.client.hints import NAME, own_command
 
@@ -90,6 +93,7 @@ def main(arguments: Sequence[str] | None = None) -> NoReturn:
 
 def run_and_exit(command: click.Command, name: str, arguments: Sequence[str]) -> NoReturn:
     """Run a click command and exit with 0 on success, 1 on failure, or 2 for invalid options or a refused start."""
+    raise_open_files_limit()
     try:
         code = _run(command, name, arguments)
         sys.stdout.flush()

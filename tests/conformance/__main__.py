@@ -7,8 +7,10 @@ import sys
 import time
 from collections import Counter
 
+from primitives.hash_backend import ETH_HASH_BACKEND
+
 # As in tests/conftest.py: before anything imports eth_hash.
-os.environ["ETH_HASH_BACKEND"] = "pysha3"
+os.environ["ETH_HASH_BACKEND"] = ETH_HASH_BACKEND
 
 from tests.conformance.cases import judge, load_exclusions
 from tests.conformance.suites import SUITES, cases_of

@@ -10,6 +10,7 @@ import pytest
 import yaml
 
 from tests.docker.dockerfile import ROOT, last, stages
+from tests.needs import need_program
 
 NODES = 4
 SHARDS = 2
@@ -18,7 +19,8 @@ SHARDS = 2
 @pytest.fixture(scope="module")
 def compose() -> dict[str, Any]:
     """The file as Debian's docker-compose understands it."""
-    done = subprocess.run(["docker-compose", "--file", "docker-compose.yml", "config"], cwd=ROOT, capture_output=True, text=True)
+    program = need_program(("docker-compose",), "docker-compose", "brew install docker-compose")
+    done = subprocess.run([program, "--file", "docker-compose.yml", "config"], cwd=ROOT, capture_output=True, text=True)
     assert done.returncode == 0, done.stderr
     config: dict[str, Any] = yaml.safe_load(done.stdout)
     return config

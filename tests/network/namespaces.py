@@ -12,6 +12,10 @@ import subprocess
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 
+import pytest
+
+from tests.needs import need_linux, need_program
+
 CLONE_NEWNET = 0x40000000
 PREFIX = "10.88.0"
 HEAR_SECONDS_MAX = 1.0
@@ -37,10 +41,12 @@ class Namespace:
     """An empty network with a loopback interface."""
 
     def __init__(self) -> None:
+        need_linux("a network namespace")
+        need_program(("ip",), "iproute2", "")
         before = os.open("/proc/thread-self/ns/net", os.O_RDONLY)
         try:
             if _LIBC.unshare(CLONE_NEWNET):
-                raise AssertionError(WITHOUT_PRIVILEGE.format(os.strerror(ctypes.get_errno())))
+                pytest.skip(WITHOUT_PRIVILEGE.format(os.strerror(ctypes.get_errno())))
             self.file = os.open("/proc/thread-self/ns/net", os.O_RDONLY)
             _enter(before)
         finally:
@@ -74,7 +80,7 @@ class Namespace:
 
 def _enter(file: int) -> None:
     if _LIBC.setns(file, CLONE_NEWNET):
-        raise AssertionError(WITHOUT_PRIVILEGE.format(os.strerror(ctypes.get_errno())))
+        pytest.skip(WITHOUT_PRIVILEGE.format(os.strerror(ctypes.get_errno())))
 
 
 class Bridged:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import select
+import socket
 from collections.abc import Collection
 from typing import Protocol
 
@@ -44,7 +45,20 @@ async def abort_disconnected(connections: Collection[Watched], observe: RpcObser
 def _disconnected(connections: Collection[Watched]) -> set[Watched]:
     working = {connection.socket.fileno(): connection for connection in connections if connection.is_working}
     working.pop(-1, None)
+    if not hasattr(select, "POLLRDHUP"):
+        return {connection for descriptor, connection in working.items() if _is_at_end(descriptor)}
     poll = select.poll()
     for descriptor in working:
         poll.register(descriptor, select.POLLRDHUP)
     return {working[descriptor] for descriptor, _ in poll.poll(0)}
+
+
+def _is_at_end(descriptor: int) -> bool:
+    """Return whether the client has hung up, without Linux's POLLRDHUP. A hang-up behind unread bytes is not detected."""
+    borrowed = socket.socket(socket.AF_INET, socket.SOCK_STREAM, 0, descriptor)
+    try:
+        return not borrowed.recv(1, socket.MSG_PEEK | socket.MSG_DONTWAIT)
+    except OSError as error:
+        return not isinstance(error, BlockingIOError)
+    finally:
+        borrowed.detach()

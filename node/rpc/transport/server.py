@@ -7,12 +7,13 @@ import logging
 import socket
 from collections.abc import Iterable, Sequence
 from functools import partial
+from typing import Any
 
 import trio
-from trio_typing import TaskStatus
 
 from node.admission.queue import SOURCE
 from node.backend.interface import NetworkBackend, RpcObserver
+from node.open_files import scale_connections
 from node.rpc.limits import ACCEPT_BACKLOG_MAX, CLIENT_CONNECTIONS_MAX, CONNECTIONS_MAX, LOCAL_CONNECTIONS, SHUTDOWN_TIMEOUT_SECONDS
 from node.rpc.rate_limits import ConnectionQuota, rpc_rates
 from node.rpc.transport.app import Application
@@ -36,10 +37,11 @@ class _Server:
         self._websockets = WebSockets(app, observe, self._stopping.wait)
         self._open: set[ClientConnection] = set()
         labels = ("connections_max", "client_connections_max", "client_refusals_rate")
-        limits = ConnectionLimits(CONNECTIONS_MAX, CLIENT_CONNECTIONS_MAX, LOCAL_CONNECTIONS, rpc_rates(), labels, charges_when_full=True)
+        total, per_client, reserved = map(scale_connections, (CONNECTIONS_MAX, CLIENT_CONNECTIONS_MAX, LOCAL_CONNECTIONS))
+        limits = ConnectionLimits(total, per_client, reserved, rpc_rates(), labels, charges_when_full=True)
         self._limiter = ConnectionLimiter(limits, observe.limit_hit)
 
-    async def run(self, listeners: Sequence[tuple[trio.SocketListener, str]], task_status: TaskStatus[list[int]]) -> None:
+    async def run(self, listeners: Sequence[tuple[trio.SocketListener, str]], task_status: Any) -> None:
         async with trio.open_nursery() as connections:
             try:
                 async with trio.open_nursery() as accepting:
@@ -112,7 +114,7 @@ async def serve(
     observe: RpcObserver,
     nonce_base: int = 0,
     port_option: str = "--rpc-port",
-    task_status: TaskStatus[list[int]] = trio.TASK_STATUS_IGNORED,
+    task_status: Any = trio.TASK_STATUS_IGNORED,
 ) -> None:
     """Create an `Application` for `backend` and serve its JSON-RPC until cancelled."""
     app = Application(backend, version=version, allowed_hosts=allowed_hosts, observe=observe, nonce_base=nonce_base)
@@ -125,7 +127,7 @@ async def serve_application(
     observe: RpcObserver,
     *,
     port_option: str = "--rpc-port",
-    task_status: TaskStatus[list[int]] = trio.TASK_STATUS_IGNORED,
+    task_status: Any = trio.TASK_STATUS_IGNORED,
 ) -> None:
     """Serve JSON-RPC on every listener until cancelled. In-flight requests then get `SHUTDOWN_TIMEOUT_SECONDS` to finish.
 

@@ -20,6 +20,7 @@ from wsproto.events import BytesMessage, CloseConnection, Ping, TextMessage
 from wsproto.utilities import generate_accept_token
 
 from node.backend.interface import RpcObserver
+from node.open_files import scale_connections
 from node.rpc.dispatch import Dispatcher
 from node.rpc.errors import RateLimitError
 from node.rpc.limits import (
@@ -105,9 +106,9 @@ class WebSockets:
         key = headers.get(b"sec-websocket-key", b"")
         if not _is_key(key):
             raise HttpError(400, "invalid WebSocket handshake: Sec-WebSocket-Key is not 16 bytes in base64")
-        if self._open >= WEBSOCKETS_MAX:
+        if self._open >= (limit := scale_connections(WEBSOCKETS_MAX)):
             self._observe.limit_hit("websockets_max")
-            raise HttpError(503, f"busy: {WEBSOCKETS_MAX} WebSocket connections are open, try again")
+            raise HttpError(503, f"busy: {limit} WebSocket connections are open, try again")
         lines = (
             b"HTTP/1.1 101 Switching Protocols",
             b"Upgrade: websocket",

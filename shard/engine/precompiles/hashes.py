@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import hashlib
 
+from Crypto.Hash import RIPEMD160 as ripemd160  # noqa: N811
+
 from primitives.secp256k1 import recover
 from shard.engine.interface import Meter
 from shard.engine.precompiles.contract import Precompile, by_words, fixed
@@ -21,5 +23,6 @@ def _recover(data: bytes, _meter: Meter) -> bytes:
 
 ECRECOVER = Precompile("ecrecover", fixed(3000), _recover)
 SHA256 = Precompile("SHA-256", by_words(60, 12), lambda data, _: hashlib.sha256(data).digest())
-RIPEMD160 = Precompile("RIPEMD-160", by_words(600, 120), lambda data, _: hashlib.new("ripemd160", data).digest().rjust(32, b"\0"))
+# hashlib's RIPEMD-160 comes from OpenSSL, and OpenSSL 3.0.0 to 3.0.6 do not load it by default.
+RIPEMD160 = Precompile("RIPEMD-160", by_words(600, 120), lambda data, _: ripemd160.new(data).digest().rjust(32, b"\0"))
 IDENTITY = Precompile("identity", by_words(15, 3), lambda data, _: data)

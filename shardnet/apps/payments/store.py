@@ -57,6 +57,7 @@ class Store:
             self._db = sqlite3.connect(path, timeout=BUSY_TIMEOUT_SECONDS, isolation_level=None, check_same_thread=False)
             self._db.execute("pragma journal_mode=wal")
             self._db.execute("pragma synchronous=full")
+            self._db.execute("pragma fullfsync=on")
             self._db.executescript(_TABLES)
 
     def close(self) -> None:

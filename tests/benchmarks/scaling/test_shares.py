@@ -10,6 +10,7 @@ import pytest
 
 from benchmarks.scaling.shares import PERIOD_US, ControlGroup, Shares, find_control_groups
 from primitives.errors import UserError
+from tests.needs import need_linux
 
 
 def test_version_1_is_found_by_its_controller() -> None:
@@ -42,6 +43,7 @@ def test_version_2_gets_its_quota_in_one_file(tmp_path: Path) -> None:
 
 
 def test_a_busy_process_gets_its_share_and_no_more_until_it_is_lifted() -> None:
+    need_linux("a control group")
     with subprocess.Popen([sys.executable, "-c", "while True: pass"]) as busy:
         try:
             with Shares.of(0.1) as shares:

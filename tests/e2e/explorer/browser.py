@@ -5,7 +5,6 @@ from __future__ import annotations
 import base64
 import itertools
 import json
-import shutil
 import subprocess
 import time
 from collections.abc import Iterator
@@ -15,6 +14,8 @@ from typing import Any
 
 from websockets.exceptions import ConnectionClosed
 from websockets.sync.client import ClientConnection, connect
+
+from tests.needs import need_program
 
 START_SECONDS_MAX = 60.0
 WAIT_SECONDS_MAX = 60.0
@@ -28,9 +29,8 @@ _FLAGS = (
 
 
 def chromium() -> str:
-    found = shutil.which("chromium")
-    assert found is not None, "chromium is missing: make setup-checks brings it"
-    return found
+    names = ("chromium", "chromium-browser", "google-chrome", "/Applications/Google Chrome.app/Contents/MacOS/Google Chrome")
+    return need_program(names, "chromium", "brew install --cask google-chrome")
 
 
 class Page:

@@ -13,6 +13,7 @@ from node.monitoring.metrics import NodeMetrics
 from node.rpc.transport import connection_limits
 from p2p.limits import Rate
 from primitives.errors import StartupRefused
+from tests.needs import need_loopback_address
 from tests.node.rpc.fake import GENESIS
 from tests.node.support import make_core
 
@@ -197,6 +198,7 @@ async def test_a_later_request_may_be_waited_for_but_not_its_rest(served, monkey
 
 
 async def test_one_address_leaves_room_for_others(served, monkeypatch):
+    need_loopback_address("127.0.0.2")
     monkeypatch.setattr(connection_limits, "_host_of", lambda stream: stream.socket.getpeername()[0].replace("127.0.0.2", "192.0.2.2"))
     _, port = served
     streams = [await trio.open_tcp_stream("127.0.0.1", port, local_address="127.0.0.2") for _ in range(CLIENT_CONNECTIONS_MAX)]
@@ -215,6 +217,7 @@ async def test_one_address_leaves_room_for_others(served, monkeypatch):
 
 
 async def test_an_address_asks_so_often_and_who_goes_on_is_disconnected(nursery, monkeypatch):
+    need_loopback_address("127.0.0.2")
     monkeypatch.setattr(connection_limits, "_host_of", lambda stream: stream.socket.getpeername()[0].replace("127.0.0.2", "192.0.2.2"))
     monkeypatch.setattr(http_metrics, "CALLS_RATE", Rate(1e-3, 4))
     monkeypatch.setattr(http_metrics, "REFUSALS_RATE", Rate(1e-3, 2))

@@ -11,6 +11,7 @@ from node.rpc.limits import CLIENT_EXECUTIONS_MAX
 from node.rpc.subscriptions import filters, session
 from node.rpc.transport import app, connection_limits, server, websocket
 from p2p.limits import Rate
+from tests.needs import need_loopback_address
 from tests.node.rpc.subscriptions.support import Running, Socket, accepted, handshake, masked, running
 from tests.node.rpc.transport.test_server import CALL, Peer, request, result
 
@@ -34,6 +35,7 @@ def rates(monkeypatch, **changed):
 
 
 async def peer(it: Running, address: str = ONE) -> Peer:
+    need_loopback_address(address)
     it.streams.append(await trio.open_tcp_stream("127.0.0.1", it.ports[0], local_address=address))
     return Peer(it.streams[-1])
 

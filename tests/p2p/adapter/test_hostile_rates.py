@@ -1,5 +1,6 @@
 """What a peer, or many keys of one address, may send: the rest is dropped unread and held against whoever sent it."""
 
+import dataclasses
 from contextlib import AsyncExitStack, suppress
 
 import pytest
@@ -303,9 +304,9 @@ async def test_strangers_of_one_address_are_few_and_configured_peers_are_none_of
 
 
 async def test_strangers_leave_places_to_the_peers_to_keep(tmp_path, monkeypatch):
-    monkeypatch.setattr(host, "CONNECTIONS_MAX", 4)
     monkeypatch.setattr(host, "STRANGERS_CONNECTIONS_MIN", 1)
     node, friend = Node(tmp_path / "node.key"), Node(tmp_path / "friend.key", port=free_port())
+    node.network._settings = dataclasses.replace(node.network._settings, connections_max=4)
     node.network.keep([friend.address])
     async with running(node), AsyncExitStack() as stack:
         for number in range(4):

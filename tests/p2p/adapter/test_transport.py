@@ -11,6 +11,7 @@ from multiaddr import Multiaddr
 from p2p.adapter import transport
 from p2p.adapter.transport import SocketTcp, bind_exclusively, set_tcp_timeouts
 from p2p.network import NetworkSettings
+from tests.needs import need_linux
 
 pytestmark = pytest.mark.network
 
@@ -31,6 +32,7 @@ async def test_a_dial_that_nobody_answers_ends_in_time(monkeypatch, autojump_clo
 
 
 async def test_a_connection_notices_silence():
+    need_linux("TCP_USER_TIMEOUT")
     listening = bind_exclusively("127.0.0.1", 0)
     tcp = SocketTcp(listening, lambda address: True, NetworkSettings(unacknowledged_timeout_seconds=3.0))
     dialled = await tcp.dial(Multiaddr(f"/ip4/127.0.0.1/tcp/{listening.getsockname()[1]}"))
@@ -40,6 +42,8 @@ async def test_a_connection_notices_silence():
 
 
 def test_a_system_that_limits_no_pause_is_good_enough():
+    need_linux("TCP_USER_TIMEOUT")
+
     class OldSystem:
         def __init__(self):
             self.options = {}

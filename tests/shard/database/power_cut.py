@@ -10,6 +10,8 @@ import subprocess
 import sys
 from pathlib import Path
 
+from tests.needs import need_linux, need_program
+
 SOURCE = r"""
 #define _GNU_SOURCE
 #include <dlfcn.h>
@@ -44,6 +46,8 @@ int rename(const char *from, const char *to) {
 
 def cut_power(script: str, folder: Path) -> str:
     """Runs Python code that works in `folder` and ends in `os._exit(0)`. Leaves there what was synced, and returns what was printed."""
+    need_linux("preloading a library into LevelDB")
+    need_program(("cc",), "gcc libc6-dev", "")
     work = folder.with_name(f"{folder.name}-power")
     work.mkdir()
     (work / "notes.c").write_text(SOURCE)

@@ -87,7 +87,7 @@ def test_the_command_starts_without_the_heavy_libraries() -> None:
 def test_the_fast_keccak_is_chosen_first() -> None:
     code = "import os; os.environ.pop('ETH_HASH_BACKEND', None); import shardnet.cli.main; print(os.environ['ETH_HASH_BACKEND'])"
     done = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=True)
-    assert done.stdout.strip() == "pysha3"
+    assert done.stdout.strip() == ("pysha3" if sys.platform == "linux" else "pycryptodome")
 
 
 @pytest.mark.parametrize(

@@ -3,6 +3,7 @@
 import pytest
 import trio
 
+from tests.needs import need_linux
 from tests.node.rpc.transport.test_server import CALL, request, result, running
 
 pytestmark = pytest.mark.network
@@ -39,6 +40,7 @@ def watch(shard) -> trio.Event:
 
 @pytest.mark.parametrize("sent", SENT.values(), ids=SENT.keys())
 async def test_work_for_a_client_that_has_gone_is_ended(sent):
+    need_linux("detecting a hang-up behind unread bytes")
     async with running() as it:
         ended = watch(it.node.shards[0])
         peer = await it.peer()
@@ -53,7 +55,10 @@ async def test_work_for_a_client_that_has_gone_is_ended(sent):
         assert result(await it.ask(request(CALL))) == hex(735_700)
 
 
-async def test_a_client_that_waits_is_not_ended(monkeypatch):
+@pytest.mark.parametrize("is_linux", [True, False])
+async def test_a_client_that_waits_is_not_ended(monkeypatch, is_linux):
+    if not is_linux:
+        monkeypatch.delattr("select.POLLRDHUP", raising=False)
     monkeypatch.setattr("node.rpc.transport.disconnects.DISCONNECT_CHECK_SECONDS", 0.01)
     async with running() as it:
         ended = watch(it.node.shards[0])

@@ -11,6 +11,7 @@ from node.executors.requests.reads import Code
 from node.rpc import limits
 from node.rpc.transport import connection, connection_limits, server
 from primitives.errors import StartupRefused
+from tests.needs import need_loopback_address
 from tests.node.rpc.fake import FakeNode, Observer
 
 pytestmark = pytest.mark.network
@@ -264,6 +265,7 @@ async def test_connections_are_bounded(monkeypatch):
 
 
 async def test_one_address_leaves_room_for_others(monkeypatch):
+    need_loopback_address("127.0.0.2")
     monkeypatch.setattr(server, "CLIENT_CONNECTIONS_MAX", 2)
     monkeypatch.setattr(connection_limits, "_host_of", lambda stream: stream.socket.getpeername()[0].replace("127.0.0.2", "192.0.2.2"))
     async with running() as it:

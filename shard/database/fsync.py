@@ -1,0 +1,16 @@
+"""Flushes a file to the drive on every platform."""
+
+from __future__ import annotations
+
+import contextlib
+import fcntl
+import os
+
+
+def fsync(descriptor: int) -> None:
+    """Flush a file so that it survives a power cut. On macOS, only F_FULLFSYNC also empties the drive's cache."""
+    os.fsync(descriptor)
+    if (full := getattr(fcntl, "F_FULLFSYNC", None)) is not None:
+        # Network file systems do not support it. Write errors are already reported by fsync.
+        with contextlib.suppress(OSError):
+            fcntl.fcntl(descriptor, full)

@@ -1,0 +1,55 @@
+"""Runs every precompile once on a known input, so that a broken native library stops the node's start and not a shard."""
+
+from __future__ import annotations
+
+import functools
+import hashlib
+
+from primitives.errors import StartupRefused
+from shard.engine.precompiles import PRECOMPILES
+
+
+def _words(*numbers: int) -> bytes:
+    return b"".join(number.to_bytes(32, "big") for number in numbers)
+
+
+def _run(address: int, data: bytes) -> bytes:
+    precompile = PRECOMPILES[address]
+    try:
+        output = precompile.run(data, lambda: None)
+    except Exception as error:
+        raise _broken(address, f"fails ({error})") from error
+    if hashlib.sha256(output).hexdigest()[:8] != _OUTPUT_HASHES[address - 1]:
+        raise _broken(address, "returns a wrong result")
+    return output
+
+
+def _broken(address: int, problem: str) -> StartupRefused:
+    name = PRECOMPILES[address].name
+    return StartupRefused(f"the precompiled contract {address:#04x} ({name}) {problem} on this machine: install shardnet again")
+
+
+_OUTPUT_HASHES = (
+    "4c797321 4f8b42c2 8ec875de ba7816bf 6eaa28f3 28b9678b af9b5dd8 ec4916dd 033dfd11 "
+    "41981f51 a505bbdd 52a380a6 423377d8 da3a16ad 66687aad 0647fec9 c13325ff"
+).split()
+"""The first eight hex digits of the SHA-256 of each expected output, in order of address."""
+
+
+@functools.cache
+def check_precompiles() -> None:
+    """Raise StartupRefused if a precompile fails or returns a wrong result. Only the first call in a process does the work."""
+    _run(0x01, _words(1, 27, 1, 1))
+    for address in (0x02, 0x03, 0x04):
+        _run(address, b"abc")
+    _run(0x05, _words(32, 32, 32, 3, 2**255, 2**256 - 1))
+    point = _run(0x06, _words(1, 2, 1, 2))
+    _run(0x07, point + _words(3))
+    # A real pairing takes tens of milliseconds. It uses the same integer library as the two precompiles before it.
+    _run(0x08, point + bytes(128))
+    _run(0x09, (12).to_bytes(4, "big") + bytes(range(208)) + b"\1")
+    infinity = b"\xc0" + bytes(47)
+    _run(0x0A, b"\1" + hashlib.sha256(infinity).digest()[1:] + _words(1, 0) + infinity * 2)
+    g1, g2 = _run(0x10, _words(0, 1)), _run(0x11, _words(0, 1, 0, 2))
+    for address, data in enumerate((g1 + g1, g1 + _words(3), g2 + g2, g2 + _words(3), g1 + g2), 0x0B):
+        _run(address, data)

@@ -1,0 +1,28 @@
+"""Skips a test if the machine lacks what it needs, and names the remedy. In CI such a skip fails the test (conftest.py)."""
+
+import shutil
+import socket
+import sys
+
+import pytest
+
+
+def need_program(names: tuple[str, ...], debian: str, macos: str) -> str:
+    """Return the path of the first of `names` that is installed."""
+    for name in names:
+        if found := shutil.which(name):
+            return found
+    pytest.skip(f"{names[0]} is missing: run {macos if sys.platform == 'darwin' else f'sudo apt-get install {debian}'}")
+
+
+def need_linux(what: str) -> None:
+    if sys.platform != "linux":
+        pytest.skip(f"{what} needs Linux: run this test in a Linux machine or container")
+
+
+def need_loopback_address(address: str) -> None:
+    with socket.socket() as probe:
+        try:
+            probe.bind((address, 0))
+        except OSError:
+            pytest.skip(f"{address} is not a local address: run sudo ifconfig lo0 alias {address}")

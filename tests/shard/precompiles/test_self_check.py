@@ -1,0 +1,34 @@
+"""The check at start runs every precompile, and names one that is broken."""
+
+import dataclasses
+
+import pytest
+
+from primitives.errors import StartupRefused
+from shard.engine.precompiles import PRECOMPILES, self_check
+from tests.shard.precompiles.support import theirs
+
+
+def check_with(monkeypatch, runs):
+    changed = {address: dataclasses.replace(PRECOMPILES[address], run=run) for address, run in runs.items()}
+    monkeypatch.setattr(self_check, "PRECOMPILES", PRECOMPILES | changed)
+    self_check.check_precompiles.__wrapped__()
+
+
+def test_the_expected_outputs_are_those_of_the_evm_library(monkeypatch):
+    # the library's BLS12-381 and KZG take seconds
+    check_with(monkeypatch, {address: lambda data, _, address=address: theirs(address, data)[0] for address in range(1, 10)})
+
+
+@pytest.mark.parametrize("address", PRECOMPILES)
+def test_a_wrong_result_refuses_the_start(monkeypatch, address):
+    with pytest.raises(StartupRefused, match=f"{address:#04x} .* returns a wrong result on this machine: install shardnet again"):
+        check_with(monkeypatch, {address: lambda data, meter: b"wrong"})
+
+
+def test_a_missing_algorithm_refuses_the_start(monkeypatch):
+    def unsupported(data, meter):
+        raise ValueError("unsupported hash type")
+
+    with pytest.raises(StartupRefused, match=r"0x03 \(RIPEMD-160\) fails \(unsupported hash type\)"):
+        check_with(monkeypatch, {3: unsupported})
