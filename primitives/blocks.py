@@ -50,9 +50,7 @@ class Crosslink(Container):
 
 @dataclass(frozen=True, slots=True)
 class Evidence(Container):
-    """Proof of misbehaviour: two conflicting votes by one validator in the same instance and view
-    (docs/reference/protocol/consensus.md#simplex).
-    """
+    """Proof of misbehaviour: two conflicting votes by one validator in the same instance and view."""
 
     first: Vote
     second: Vote

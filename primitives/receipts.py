@@ -1,4 +1,4 @@
-"""Cross-shard receipts, their channels, and the `Summary` that commits to them (docs/reference/protocol/receipts.md#cross-shard-receipts)."""
+"""Cross-shard receipts, their channels, and the `Summary` of both (docs/reference/protocol/receipts.md#cross-shard-receipts)."""
 
 from __future__ import annotations
 

@@ -13,11 +13,12 @@ from tools.citations import broken_citations
 from tools.source_tree import PRODUCT_PACKAGES, SourceTree
 
 RETIRED_CLASSES = frozenset(
-    "Allowance Artefact Assembly Desk Examiner Gathering Guest Held Journey Passages Past Returning Vigil Wanted".split()
+    """Allowance Asker Assembly Carrier Cover Crossings Desk Elsewhere Examiner Flights Gathering Guest Held Journey Passages Past Patience
+    Returning Spared Vigil Wanted Weather""".split()
 )
 RETIRED_MODULES = frozenset(
-    "allowance allowances assembly belonging carrying desk elsewhere gone grants instructing journey lives passages passing past returning "
-    "speech vigil".split()
+    """allowance allowances anywhere asking assembly belonging carrying cover desk elsewhere examining flights gone grants helping
+    instructing journey lives passages passing past questions returning spared speech vigil""".split()
 )
 _VAGUE_OPENING = re.compile(r"(What|Who|Of|Likewise)\b")
 

@@ -13,7 +13,7 @@ _PATH = re.compile(rf"(?<![\w/.<>-])((?:{_FOLDERS})/[\w./-]*\w)(?![\w<{{*-]|/[<{
 _PAGE = re.compile(r"(?<![\w/.-])[\w-]+\.md\b")
 _DOTTED = re.compile(rf"`((?:{'|'.join(PACKAGES)})(?:\.\w+)+)`")
 _WITHOUT_PATH = re.compile(r"\b(?:(?:PROTOCOL|STYLE),? \w+|ARCHITECTURE|AGREEMENT|LIBP2P|design page)\b")
-_FILE_SUFFIXES = (".toml", ".log", ".key", ".id", ".json", ".out")
+_FILE_SUFFIXES = frozenset(("toml", "log", "key", "id", "json", "out"))
 """Suffixes that make a name such as `node.toml` a file in a data folder and not a module."""
 
 
@@ -41,7 +41,7 @@ def _problems(tree: SourceTree, module: Module, text: str) -> Iterator[str]:
         if not (tree.root / page).exists() and not (tree.root / module.path.parent / page).exists():
             yield f"{page} does not exist: cite it by its path"
     for dotted in _DOTTED.findall(text):
-        if not dotted.endswith(_FILE_SUFFIXES) and not _exists(tree, dotted):
+        if _FILE_SUFFIXES.isdisjoint(dotted.split(".")[1:2]) and not _exists(tree, dotted):
             yield f"{dotted} does not exist"
     for name in _WITHOUT_PATH.findall(text):
         yield f"{name} is not a page of the manual: cite one by its path and heading"
