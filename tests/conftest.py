@@ -33,7 +33,7 @@ settings.register_profile("untimed", deadline=None)
 settings.load_profile("untimed")
 
 SKIPS = Path(__file__).parent / "skips.toml"
-LONG_FOLDERS = ("tests/network/", "tests/e2e/hostile/")
+LONG_FOLDERS = ("tests/network/", "tests/e2e/faults/", "tests/e2e/hostile/")
 """Folders in which every test is long."""
 
 

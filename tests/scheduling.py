@@ -16,15 +16,46 @@ CLOCKLESS = ("tests/simulation/", "tests/conformance/", "tests/consensus/", "tes
 """Tests that a busy machine can only slow down. They run while networks take most of the processors."""
 SHARED_NETWORKS = ("tests/e2e/serving", "tests/e2e/explorer", "tests/network/faults")
 """Folders whose tests share one network."""
-SLOWEST = ("tests/e2e/serving",)
+SLOWEST = (
+    "tests/e2e/serving",
+    "tests/e2e/test_scenarios.py",
+    "tests/e2e/explorer",
+    "tests/e2e/test_moving.py",
+    "tests/e2e/faults/test_bundle_faults.py",
+    "tests/e2e/test_economy.py",
+    "tests/e2e/test_rollup.py",
+    "tests/released/test_data.py",
+    "tests/network/faults",
+    "tests/e2e/faults/test_chaos.py",
+    "tests/e2e/joining/test_observer_joins.py",
+    "tests/e2e/test_rotation.py",
+    "tests/e2e/test_bridge.py",
+    "tests/e2e/test_new_validator.py",
+    "tests/e2e/test_payments.py",
+    "tests/e2e/test_shutdown.py",
+    "tests/e2e/joining/test_partial_hosting.py",
+    "tests/simulation/test_sampled.py",
+    "tests/simulation/test_mutations.py",
+    "tests/simulation/test_bad_committees.py",
+    "tests/simulation/test_forks.py",
+    "tests/docker/test_build.py",
+    "tests/node/rpc/fuzzing/test_methods.py",
+    "tests/shardnet/apps/scenarios/test_playing.py",
+    "tests/simulation/test_seeds.py",
+    "tests/simulation/test_instances.py",
+    "tests/simulation/test_instances_hostile.py",
+    "tests/simulation/test_observers.py",
+    "tests/simulation/test_receipt_machine.py",
+    "tests/simulation/test_simulator.py",
+    "tests/simulation/test_personas.py",
+    "tests/node/executors/test_executors.py",
+)
 """Groups to start first, in this order. `make test ARGS=--durations=30` shows candidates."""
 
 
 def group_of(test: str) -> str:
     """Return the name of the group of tests that one worker runs in a row, because they may share fixtures."""
     file = test.split("::")[0]
-    if file.startswith("tests/simulation/"):
-        return test
     folder = Path(file).parent.as_posix()
     return folder if folder in SHARED_NETWORKS else file
 
@@ -36,8 +67,7 @@ def next_group(groups: list[str], worker: str) -> str | None:
     preferred = NETWORKS if worker in NETWORK_WORKERS else CLOCKLESS
 
     def rank(group: str) -> tuple[bool, int]:
-        file = group.split("::")[0]
-        return not group.startswith(preferred), SLOWEST.index(file) if file in SLOWEST else len(SLOWEST)
+        return not group.startswith(preferred), SLOWEST.index(group) if group in SLOWEST else len(SLOWEST)
 
     return min(groups, key=rank, default=None)
 

@@ -32,7 +32,7 @@ def test_a_beacon_block_is_as_large_as_its_encoding(validators: int, shards: int
     assert len(block.encode()) == beacon_block_bytes(validators, shards, channels)
 
 
-@pytest.mark.parametrize("shards", [2, 4])
+@pytest.mark.parametrize("shards", [2, pytest.param(4, marks=pytest.mark.long)])
 def test_simulated_validators_send_as_many_messages(shards: int, monkeypatch: pytest.MonkeyPatch) -> None:
     parameters = Parameters(rules_version=NEWEST, rules_draft=DRAFT, committees=Committees.SAMPLED, shard_count=shards, epoch_length=1000)
     world = World(1, 4 * shards, shards, "none", "fast", "stand-in", parameters=parameters)

@@ -79,6 +79,7 @@ def test_context_holds_what_is_copied() -> None:
     assert all((ROOT / source).exists() for source in copied)
 
 
+@pytest.mark.long
 @pytest.mark.timeout(480)
 def test_image_steps_in_clean_folders(tmp_path: Path) -> None:
     prefix = tmp_path / "prefix"

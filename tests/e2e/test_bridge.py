@@ -84,6 +84,7 @@ def test_coins_go_to_anvil_and_back_and_a_forged_message_does_not(tmp_path):
         cluster.audit()
 
 
+@pytest.mark.long
 @pytest.mark.timeout(600)
 def test_coins_go_to_another_network_and_back(tmp_path):
     first = make_options(nodes=1, shards=1, block_time_ms=300, idle_block_time_ms=300)
@@ -113,6 +114,7 @@ def _deploy_greedy(cluster):
     return created_address(SALT, creation)
 
 
+@pytest.mark.long
 @pytest.mark.timeout(600)
 def test_a_message_whose_call_takes_too_long_holds_up_no_coins(tmp_path):
     options = make_options(nodes=1, block_time_ms=300, idle_block_time_ms=300)

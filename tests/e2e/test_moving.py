@@ -166,6 +166,7 @@ def deploy(cluster: Cluster, account: object, shard: int, code: str) -> str:
     return str(wait_for("a contract", lambda: client.call("eth_getTransactionReceipt", name))["contractAddress"])
 
 
+@pytest.mark.long
 @pytest.mark.timeout(600)
 def test_a_stranger_moves_nobodys_contract_and_plants_no_code(cluster: Cluster) -> None:
     creator, stranger = known_account(4), known_account(5)

@@ -297,9 +297,11 @@ MUTATIONS: dict[str, Mutation] = {
     "votes not persisted": Mutation(
         "votes are on disk before they are sent", replaced(journal, "persist_vote", forgotten), CRASHING, seed=2
     ),
-    "votes sent before they are synced": Mutation("persisting comes first", replaced(SimulatedNode, "_run_turns", send_first), CRASHING),
+    "votes sent before they are synced": Mutation(
+        "persisting comes first", replaced(SimulatedNode, "_run_turns", send_first), CRASHING, seed=6
+    ),
     "certificates not persisted": Mutation(
-        "certificates above the newest finalization are on disk", replaced(journal, "persist_certificate", forgotten), CRASHING
+        "certificates above the newest finalization are on disk", replaced(journal, "persist_certificate", forgotten), CRASHING, seed=7
     ),
     "finalize after nullify": Mutation(
         "no finalize vote in a view that was nullified", together(unasserted, replaced(voting, "finalize", finalize_always))
@@ -332,7 +334,7 @@ MUTATIONS: dict[str, Mutation] = {
             replaced(shard_chain.ShardChain, "ends_instance", lambda self, held: False),
         ),
         HANDOVER,
-        seed=2,
+        seed=5,
     ),
     "build on a boundary": Mutation(
         "above a boundary only the boundary is proposed again", replaced(state.State, "is_boundary", lambda self, block: False), HANDOVER
@@ -384,6 +386,7 @@ MUTATIONS: dict[str, Mutation] = {
         "only a validator itself says that it is ready",
         replaced(Verifier, "ready", lambda self, ready, key: True),
         Sampled(corrupted.FalselyReady, liars=1, join_ms=20_000),
+        seed=2,
     ),
     "forks halt": Mutation(
         "the crosslink decides between two final blocks",

@@ -24,6 +24,7 @@ def grown(before, shards, blocks=3):
     return lambda state: all(state.shards[shard].height >= before.shards[shard].height + blocks for shard in shards)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("has_spare", [True, False], ids=["with a spare copy", "without"])
 def test_a_whole_committee_disappears(has_spare):
     """Another node with the state is enough for the shard to go on. Without one it stands still, and nothing else does.
@@ -46,6 +47,7 @@ def test_a_whole_committee_disappears(has_spare):
         assert state.shards[0].height == state.shards[0].base_height
 
 
+@pytest.mark.long
 def test_a_committee_that_stalls_is_replaced_and_harms_no_other_shard(monkeypatch):
     world = make_world(1, 12, 3, liars=2, epoch_length=8)
     corrupt(world, Forgers)
@@ -58,6 +60,7 @@ def test_a_committee_that_stalls_is_replaced_and_harms_no_other_shard(monkeypatc
     run_until(world, grown(replaced, range(3)))
 
 
+@pytest.mark.long
 def test_boundary_blocks_that_are_withheld_are_void_and_the_next_committee_goes_on():
     world = make_world(2, 12, 3, liars=3, epoch_length=8)
     corrupt(world, Withholders)

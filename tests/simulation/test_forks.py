@@ -13,6 +13,7 @@ def run_to(world, height, limit_ms=600_000):
     assert world.checks.violations == []
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("seed", [2, 3])
 def test_nodes_on_two_branches_follow_the_one_that_is_crosslinked(seed, monkeypatch):
     left, leave = [], ForkHandler._leave
@@ -32,6 +33,7 @@ def test_nodes_on_two_branches_follow_the_one_that_is_crosslinked(seed, monkeypa
     assert all(validator in world.personas for validator, known in enumerate(state_of(hosts[0]).validators) if known.slashed_at)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("changes", [{"state_root": b"\1" * 32}, {"parent_hash": b"\2" * 32}], ids=["invalid", "does not descend"])
 def test_a_crosslinked_block_that_cannot_be_reached_loses_the_shard_and_no_other(changes, monkeypatch):
     lost, release = [], ForkHandler._leave

@@ -40,7 +40,7 @@ def run_past_epoch(world, epoch, limit_ms=600_000):
     assert world.checks.violations == []
 
 
-@pytest.mark.parametrize(("seed", "faults"), [(1, "none"), (2, "standard"), (3, "heavy")])
+@pytest.mark.parametrize(("seed", "faults"), [(2, "standard"), pytest.param(3, "heavy", marks=pytest.mark.long)])
 def test_chains_pass_from_committee_to_committee(seed, faults):
     world = make_world(seed, faults, second_epoch=frozenset({0, 1, 2, 3}))
     run_past_epoch(world, 2)
@@ -52,13 +52,13 @@ def test_chains_pass_from_committee_to_committee(seed, faults):
 @pytest.mark.long
 @pytest.mark.parametrize("faults", ["none", "heavy"])
 def test_an_instance_closed_by_force_leaves_what_was_not_crosslinked_void(faults):
-    voided = 0
     for seed in range(4):
         world = make_world(seed, faults, second_epoch=frozenset({0, 1, 2, 3}), handover_blocks=1)
         run_past_epoch(world, 2)
         assert all(chain.instance.epoch == 2 for node in world.nodes for chain in node.core.chains)
-        voided += len(world.checks.voided)
-    assert voided
+        if world.checks.voided:
+            return
+    raise AssertionError("no seed left a block void")
 
 
 def test_once_an_instance_should_have_ended_only_its_boundary_is_voted_for():

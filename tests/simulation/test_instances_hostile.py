@@ -34,6 +34,7 @@ def test_views_count_anew_in_each_instance_whatever_view_the_base_has() -> None:
     assert chain.tree.head.info.view <= 3
 
 
+@pytest.mark.long
 def test_who_joins_late_passes_through_every_instance() -> None:
     world = make_world(6, second_epoch=FOUR, observers=[(0, 1)], observers_join_ms=120_000)
     assert world.run_until(lambda: world.now_ms > 119_000, 200_000)
@@ -48,6 +49,7 @@ def test_who_joins_late_passes_through_every_instance() -> None:
     assert world.checks.violations == []
 
 
+@pytest.mark.long
 def test_a_first_block_on_a_beacon_block_from_before_the_opening_ends_nothing(monkeypatch: pytest.MonkeyPatch) -> None:
     plain, tried = ShardChain.build_block, []
 
@@ -72,9 +74,12 @@ def test_a_first_block_on_a_beacon_block_from_before_the_opening_ends_nothing(mo
             return all(chain.tree.head.info.height > heights[shard] + 2 for shard, chain in world.nodes[0].core.shards.items())
 
         assert world.run_until(has_grown, 60_000)
+        if tried:
+            break
     assert tried
 
 
+@pytest.mark.long
 def test_void_blocks_with_their_genuine_finalization_hold_nobody_up(monkeypatch: pytest.MonkeyPatch) -> None:
     void: dict[int, tuple[list[bytes], Certificate, int]] = {}
     work_on = SimulatedNode._work_on

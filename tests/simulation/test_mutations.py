@@ -14,6 +14,7 @@ def test_a_broken_rule_is_noticed(name: str) -> None:
     assert catch(MUTATIONS[name], first=MUTATIONS[name].seed) is not None
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(("scenario", "seed"), NETWORKS.values())
 def test_with_the_rules_whole_nothing_is(scenario: Scenario, seed: int) -> None:
     assert scenario.run(seed) == []

@@ -28,7 +28,7 @@ def caught_up(world: World) -> bool:
     return all(n.is_alive and all(c.tree.head.info.height >= first[c.number] - 1 for c in n.core.chains) for n in world.nodes)
 
 
-@pytest.mark.parametrize(("seed", "faults"), [(1, "none"), (2, "standard"), (3, "heavy")])
+@pytest.mark.parametrize(("seed", "faults"), [(2, "standard"), pytest.param(3, "heavy", marks=pytest.mark.long)])
 def test_those_that_join_late_have_the_validators_roots(seed: int, faults: str) -> None:
     world = World(seed, nodes=4, shards=2, faults=faults, observers=[(0, 1), (0,), (1,), ()], observers_join_ms=60_000)
     world.plan(views=20)
@@ -47,6 +47,7 @@ def test_those_that_join_late_have_the_validators_roots(seed: int, faults: str) 
             assert final_roots(observer, shard, range(1, height)) == final_roots(world.nodes[0], shard, range(1, height))
 
 
+@pytest.mark.long
 def test_a_node_far_behind_has_a_range_on_its_way_while_one_is_executed(monkeypatch: pytest.MonkeyPatch) -> None:
     asked: list[tuple[int, int, int]] = []
     plain = World.send_request

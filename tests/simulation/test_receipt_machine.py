@@ -16,6 +16,7 @@ def test_random_programs_lose_no_receipt_and_no_wei() -> None:
         assert counts[kind], f"nothing of {kind}: {counts}"
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("name", BROKEN)
 def test_a_broken_rule_is_noticed(name: str) -> None:
     assert caught(name) is not None

@@ -14,6 +14,7 @@ def make_world(seed, faults="standard", shards=2, **options):
     return World(seed, 4 * shards, shards, faults, "fast", "stand-in", parameters=parameters)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("seed", [1, 2])
 def test_committees_change_under_faults_and_nothing_is_lost(seed):
     world = make_world(seed, epoch_length=8)
@@ -38,6 +39,7 @@ def test_nodes_run_the_shards_they_have_seats_on_and_take_up_others_in_time(seed
     assert sum(len(node.executors) for node in world.nodes) < 2 * len(world.nodes)
 
 
+@pytest.mark.long
 def test_the_command_simulates_sampled_committees_and_says_how_to_do_it_again():
     report = run(3, 8, 2, 30, "light", executors="stand-in", committees="sampled")
     assert report.violations == []

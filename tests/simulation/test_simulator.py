@@ -62,6 +62,7 @@ def test_all_nodes_crashing_together_again_and_again_lose_nothing_final() -> Non
     assert world.checks.violations == []
 
 
+@pytest.mark.long
 def test_one_seed_replays_one_run_whatever_python_hashes_by() -> None:
     first, second = replay("1"), replay("2")
     assert first == second

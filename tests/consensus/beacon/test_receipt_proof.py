@@ -210,6 +210,7 @@ def test_another_genesis_refuses_what_this_one_proves():
             verify_receipt_proof(PROOF.encode(), other.model_validate(other.model_dump()), NETWORK.scheme)
 
 
+@pytest.mark.long
 def test_every_other_bit_is_refused():
     """All of them, one at a time: with the stand-in signatures of `network`, which leave the same places to a forger."""
     encoded = PROOF.encode()
@@ -221,6 +222,7 @@ def test_every_other_bit_is_refused():
             refused(bytes(changed))
 
 
+@pytest.mark.long
 def test_every_other_bit_of_a_handover_is_refused(handed_over):
     proof = handed_over.prove(2, 21, 21)
     start, encoded = len(replace(proof, handovers=()).encode()), proof.encode()

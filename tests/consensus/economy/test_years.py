@@ -8,6 +8,7 @@ from primitives.economy import COIN, EconomyRules, Policy
 FIXED = {"burn_bp": 9000, "treasury_bp": 1000, "issuance_max_bp": 500, "issuance_min_bp": 500}
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(("policy", "fees", "staked", "changes"), [
     ({}, 5000, 30.0, (4.0, 15.6, 23.5)),
     ({}, 10_000, 30.0, (3.0, 8.7, 10.5)),

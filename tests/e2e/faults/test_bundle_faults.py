@@ -63,7 +63,6 @@ def met(cluster: Cluster, node: int, kind: str) -> dict[str, int]:
     return next((one["pages"] for one in health["faults"] if (one["kind"], one["channel"]) == (kind, "0:1")), {})
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("kind", KINDS)
 def test_whatever_is_done_to_a_channel_every_message_comes_once_and_the_supply_adds_up(cluster: Cluster, begin: Begin, kind: str) -> None:
     client, receiver = cluster.client(0, 0), new_account().address

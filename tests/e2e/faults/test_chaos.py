@@ -36,7 +36,6 @@ def heights(cluster: Cluster, node: int) -> list[int]:
     return [chain.finalized.number for chain in cluster.chains(node)]
 
 
-@pytest.mark.long
 def test_a_partition_stops_every_chain_until_it_ends(cluster: Cluster) -> None:
     command = [sys.executable, "-P", "-m", "shardnet", "chaos", "partition", "0,1/2,3", "--for", "60s", "--json"]
     command += ["--data-dir", str(cluster.layout.folder)]
@@ -63,12 +62,10 @@ def test_a_killed_node_is_started_again_and_the_folder_s_own_commands_know_it(cl
     assert {node: after[node] for node in range(3)} == {node: before[node] for node in range(3)}
 
 
-@pytest.mark.long
 def test_a_paused_node_goes_on(cluster: Cluster) -> None:
     chaos(cluster, "pause", "1")
 
 
-@pytest.mark.long
 def test_a_slow_node_stops_nobody(cluster: Cluster) -> None:
     events = chaos(cluster, "slow", "0", "--delay", "400ms")
     assert events[0]["fault"] == "the gossip of node 0 is delayed by 400 ms"

@@ -15,7 +15,6 @@ from tests.e2e.harness import ROOT, command_line, lines_of, make_options, run_co
 pytestmark = pytest.mark.timeout(300)
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("nodes", [1, 4])
 def test_a_node_that_was_killed_comes_back_and_the_network_stays(nodes: int, tmp_path: Path) -> None:
     options, layout = make_options(nodes, shards=1), Layout(tmp_path / "network")

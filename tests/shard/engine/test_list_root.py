@@ -24,6 +24,7 @@ def test_every_length_gives_the_root_of_the_trie(largest) -> None:
         assert list_root(values) == root_item_by_item(values), count
 
 
+@pytest.mark.long
 def test_keys_of_three_bytes() -> None:
     values = [b"\7" * 33] * 65_540
     assert list_root(values) == root_item_by_item(values)

@@ -225,6 +225,7 @@ def add_delegators(shard, count, order, validator):
     shard.finish(block)
 
 
+@pytest.mark.long
 def test_a_settlement_costs_the_same_for_100_000_delegators(used):
     gas = []
     for more in (0, 99_999):

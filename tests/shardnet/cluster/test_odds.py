@@ -2,26 +2,24 @@
 
 import pytest
 
-from consensus.beacon.seats import draw_seats
+from consensus.beacon.seats import Seats, draw_seats
 from primitives.hashing import sha256
 from shardnet.cluster.odds import chances_of_bad_committee, describe_odds
 
 
-def drawn(validators: int, shards: int, byzantine: int, draws: int) -> float:
-    """Share of real draws after which some committee has a third or more byzantine members."""
-    bad = 0
-    for number in range(draws):
-        seats = draw_seats(range(validators), shards, sha256(number.to_bytes(4, "big")))
-        bad += any(3 * sum(index < byzantine for index in committee) >= len(committee) for committee in seats)
-    return bad / draws
+def bad_share(draws: list[Seats], byzantine: int) -> float:
+    """Share of the draws in which some committee has a third or more byzantine members."""
+    bad = sum(any(3 * sum(index < byzantine for index in committee) >= len(committee) for committee in seats) for seats in draws)
+    return bad / len(draws)
 
 
 @pytest.mark.parametrize(("validators", "shards"), [(8, 2), (13, 3), (7, 2), (6, 4)])
 def test_the_odds_are_those_of_real_draws(validators: int, shards: int) -> None:
     chances = chances_of_bad_committee(validators, shards)
     assert len(chances) == (validators - 1) // 3
+    draws = [draw_seats(range(validators), shards, sha256(number.to_bytes(4, "big"))) for number in range(400)]
     for byzantine, chance in enumerate(chances, 1):
-        assert drawn(validators, shards, byzantine, 400) == pytest.approx(chance, abs=0.1)
+        assert bad_share(draws, byzantine) == pytest.approx(chance, abs=0.1)
 
 
 def test_two_of_eight_meet_in_one_committee_of_four_three_times_in_seven() -> None:

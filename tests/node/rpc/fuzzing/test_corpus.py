@@ -81,6 +81,7 @@ async def test_requests_that_break_off_end_their_own_connection_only() -> None:
         assert json.loads((await other.answer())[1])["result"] == hex(735_700)
 
 
+@pytest.mark.long
 async def test_nothing_piles_up() -> None:
     async with running() as it:
         peer = await it.peer()

@@ -28,6 +28,7 @@ def is_near(name, a, b):
     return abs(a - b) <= INTEREST_MAX.get(name, 0)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("name", OF_CONTRACTS)
 def test_earnings_are_the_same_on_any_number_of_shards(name):
     earned = []

@@ -1,0 +1,24 @@
+"""Which worker gets which tests."""
+
+from pathlib import Path
+
+from tests.scheduling import CLOCKLESS, NETWORKS, SHARED_NETWORKS, SLOWEST, group_of, next_group
+
+ROOT = Path(__file__).parents[1]
+
+
+def test_every_listed_path_exists() -> None:
+    assert [path for path in (*CLOCKLESS, *NETWORKS, *SHARED_NETWORKS, *SLOWEST) if not (ROOT / path).exists()] == []
+
+
+def test_tests_that_share_a_network_stay_together() -> None:
+    for conftest in (*ROOT.glob("tests/e2e/*/conftest.py"), *ROOT.glob("tests/network/*/conftest.py")):
+        folder = conftest.parent.relative_to(ROOT).as_posix()
+        assert (group_of(f"{folder}/test_a.py::test_b") == folder) == ('scope="package"' in conftest.read_text()), folder
+
+
+def test_only_two_workers_start_networks_and_they_begin_with_the_slowest() -> None:
+    groups = ["tests/p2p/test_a.py", "tests/shard/test_a.py", "tests/e2e/test_a.py", "tests/e2e/serving"]
+    assert [next_group(groups, worker) for worker in ("gw0", "gw1", "gw2")] == [groups[3], groups[3], groups[1]]
+    assert next_group(groups[2:], "gw2") is None
+    assert next_group(groups[:1], "gw0") == groups[0]
