@@ -3,7 +3,10 @@ SHELL := /bin/bash
 .DEFAULT_GOAL := help
 
 ARGS ?=
-PYTHON := .venv/bin/python
+# PYTHON=python3.12 selects the interpreter that .venv is created from. In the recipes, PYTHON is always that of .venv.
+SETUP := PYTHON="$(PYTHON)" tools/setup.sh
+override PYTHON := .venv/bin/python
+unexport PYTHON
 PACKAGES := primitives consensus shard p2p node shardnet benchmarks
 HAVE := $(wildcard $(PACKAGES))
 # Two workers run networks of real nodes, which mostly wait. The others compute meanwhile (tests/scheduling.py).
@@ -16,16 +19,19 @@ WITH_PROCESSES := tests/e2e tests/docker tests/network
 ON_COMPILED := PYTHONSAFEPATH=1 PYTHONPATH="$(CURDIR)/build/compiled"
 COMPILED ?=
 
-.PHONY: help setup setup-checks up test test-long test-unit test-simulation test-e2e test-network test-docker clients soak-network test-rotation floods conformance differential fuzz check lint types imports source contracts example bench bench-compiled compiled seeds mutations receipts receipts-broken economy rpc-page terminal-pictures screenshots lock clean
+.PHONY: help setup setup-checks setup-uv test-install up test test-long test-unit test-simulation test-e2e test-network test-docker clients soak-network test-rotation floods conformance differential fuzz check lint types imports source contracts example bench bench-compiled compiled seeds mutations receipts receipts-broken economy rpc-page terminal-pictures screenshots lock clean
 
 help: ## List the targets
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  %-18s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
 setup: ## Create .venv with all dependencies (instant when nothing changed)
-	@tools/setup.sh
+	@$(SETUP)
 
-setup-checks: ## Run setup, and also install the contract compiler, docker-compose and Chromium
-	@tools/setup.sh checks
+setup-checks: ## Run setup, and also install the contract compiler; as root in CI also docker-compose, iproute2 and Chromium
+	@$(SETUP) checks
+
+setup-uv: ## Install the pinned uv into .venv-uv, which makes setup faster
+	@$(SETUP) uv
 
 up: setup ## Start a local network in the foreground; options through ARGS="--nodes 1 --data-dir .shardnet-solo"
 	@.venv/bin/shardnet up $(ARGS)
@@ -50,8 +56,11 @@ test-network: setup-checks ## Run the tests with partitions, packet loss and kil
 	$(PYTHON) -m pytest tests/network --capture no $(ARGS)
 
 test-docker: ## Run the compose file on a private Docker engine, building all images; as root
-	@tools/setup.sh docker
+	@$(SETUP) docker
 	$(PYTHON) -m pytest tests/docker/engine $(ARGS)
+
+test-install: setup-uv setup ## Run a fresh clone on Python 3.13 without a compiler, and check the wheels of all platforms
+	@tools/check_install.sh $(ARGS)
 
 clients: ## Install the clients that docs/guide/wallets.md names, for their tests
 	@tools/clients.sh
@@ -130,7 +139,7 @@ screenshots: setup-checks ## Regenerate the explorer screenshots in docs/images
 	$(PYTHON) -m tests.e2e.explorer.pictures
 
 lock: ## Rewrite the lock files from requirements*.in
-	@tools/lock.sh
+	@tools/lock.sh $(ARGS)
 
 clean: ## Remove environments, caches and builds
-	rm -rf .venv .venv-vyper .venv-lock .venv-setup.* build *.egg-info .mypy_cache .ruff_cache .pytest_cache .hypothesis .import_linter_cache
+	rm -rf .venv .venv-vyper .venv-uv .venv-setup.* build *.egg-info .mypy_cache .ruff_cache .pytest_cache .hypothesis .import_linter_cache

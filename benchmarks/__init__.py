@@ -1,6 +1,6 @@
 """Benchmarks of the node, the engines and the applications. Results are in docs/reference/performance.md.
 
-Run them with `shardnet bench NAME`, `python -m benchmarks NAME` or `make bench`. They are not part of the installed package.
+Run them with `shardnet bench NAME`, `python -m benchmarks NAME` or `make bench`. setup.py copies them into the wheel.
 
 Each benchmark is a `measure_*` function that returns a list of `benchmarks.statistics.Figure`, some with a target. Those in
 `benchmarks.measures` share one local network. The others start their own or need none. `benchmarks.load` and `benchmarks.scaling` are

@@ -5,10 +5,14 @@ from __future__ import annotations
 import tempfile
 import threading
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 from benchmarks.statistics import Figure
-from tests.network.harness import OPTIONS, NetworkCluster, ready
-from tests.network.namespaces import Bridged
+from primitives.errors import UserError
+
+if TYPE_CHECKING:
+    from tests.network.harness import NetworkCluster
+    from tests.network.namespaces import Bridged
 
 NODES = 4
 PARTITION_SECONDS = 30.0
@@ -19,6 +23,11 @@ HEAL_SECONDS_MAX = 5.0
 
 def measure_partition() -> list[Figure]:
     """Measure each chain's worst time, over several partitions, until every node has a new final block."""
+    try:
+        from tests.network.harness import OPTIONS, NetworkCluster, ready
+        from tests.network.namespaces import Bridged
+    except ModuleNotFoundError as error:
+        raise UserError("this benchmark uses the tests' harness: run `make bench ARGS=partition` in a clone") from error
     fabric = Bridged(NODES)
     longest: list[float] = []
     with tempfile.TemporaryDirectory(prefix="shardnet-bench-") as folder:

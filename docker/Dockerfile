@@ -2,7 +2,7 @@
 
 FROM python:3.11-slim-bookworm AS build
 WORKDIR /src
-COPY pyproject.toml requirements.in requirements.lock requirements-build.lock ./
+COPY pyproject.toml setup.py requirements.in requirements.lock requirements-build.lock ./
 COPY docker/build.sh docker/build.sh
 COPY primitives primitives
 COPY consensus consensus
@@ -10,13 +10,15 @@ COPY shard shard
 COPY p2p p2p
 COPY node node
 COPY shardnet shardnet
+COPY benchmarks benchmarks
+COPY docs/examples docs/examples
 RUN docker/build.sh /opt/shardnet build
 
 FROM python:3.11-slim-bookworm
 COPY --from=build /opt/shardnet /opt/shardnet
 COPY docker/build.sh docker/build.sh
 RUN docker/build.sh /opt/shardnet runtime
-ENV PATH=/opt/shardnet/bin:$PATH ETH_HASH_BACKEND=pysha3 PYTHONUNBUFFERED=1
+ENV PATH=/opt/shardnet/bin:$PATH PYTHONUNBUFFERED=1
 WORKDIR /opt/shardnet/data
 USER 10001:10001
 EXPOSE 8545 9000 9100

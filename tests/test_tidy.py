@@ -8,6 +8,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
+from packaging.requirements import Requirement
 
 ROOT = Path(__file__).parent.parent
 PACKAGES = ("primitives", "consensus", "shard", "p2p", "node", "shardnet")
@@ -85,9 +86,10 @@ def test_text_is_free_of(what: str) -> None:
 def test_lock_files_hold_pins_and_hashes_only() -> None:
     locks = [path for path in TRACKED if path.suffix == ".lock"]
     assert locks
+    pin_or_hash = r"[a-z0-9.-]+==\S+(?: ; [\w .*'()<>=!]+)? \\|    --hash=sha256:[0-9a-f]{64}(?: \\)?"
     for path in locks:
         lines = [line for line in path.read_text().splitlines() if line and not line.lstrip().startswith("#")]
-        assert all(re.fullmatch(r"[a-z0-9.-]+==\S+ \\|    --hash=sha256:[0-9a-f]{64}(?: \\)?", line) for line in lines), name(path)
+        assert all(re.fullmatch(pin_or_hash, line) for line in lines), name(path)
         assert not re.search(r"\w+:/|(?<![\w-])/[a-z]", path.read_text()), f"{name(path)} names an address or a path"
 
 
@@ -98,6 +100,32 @@ def test_direct_requirements_are_pinned() -> None:
         missing = [n for n in wanted if not re.search(rf"^{re.escape(n.lower().replace('_', '-'))}==", lock, re.MULTILINE)]
         assert wanted
         assert not missing, source.name
+
+
+def test_consensus_code_is_pinned_in_the_metadata() -> None:
+    pins = dict(re.findall(r"^([\w.-]+)==([\w.]+)", (ROOT / "requirements.in").read_text(), re.MULTILINE))
+    execution = {"py-evm", "rlp", "trie", "eth-abi", "eth-bloom", "eth-hash", "eth-keys", "eth-utils", "ssz"}
+    cryptography = {"blake2b-py", "ckzg", "coincurve", "gmpy2", "py-arkworks-bls12381", "py-ecc", "pyblst", "pycryptodome", "safe-pysha3"}
+    assert pins.keys() >= execution | cryptography
+    lock = (ROOT / "requirements.lock").read_text()
+    assert not [package for package, version in pins.items() if f"\n{package}=={version} " not in f"\n{lock}"]
+
+
+@pytest.mark.parametrize("file", ["requirements.in", "requirements.lock"])
+def test_each_platform_gets_one_plyvel(file: str) -> None:
+    builds = [Requirement(line.rstrip(" \\")) for line in (ROOT / file).read_text().splitlines() if line.startswith("plyvel")]
+    forks = ["plyvel-ci", "plyvel-next", "plyvel-next"]
+    expected = {("linux", "x86_64"): ["plyvel", "plyvel", "plyvel-next"], ("linux", "aarch64"): forks, ("darwin", "arm64"): forks}
+    for (system, machine), names in expected.items():
+        for python, package in zip(("3.11", "3.12", "3.13"), names, strict=True):
+            values = {"sys_platform": system, "platform_machine": machine, "python_version": python, "python_full_version": f"{python}.1"}
+            assert [build.name for build in builds if build.marker.evaluate(values)] == [package]
+
+
+def test_overridden_packages_are_not_locked() -> None:
+    overridden = re.findall(r"^([\w-]+);", (ROOT / "overrides.txt").read_text(), re.MULTILINE)
+    assert overridden == ["fastecdsa", "grpcio", "miniupnpc"]
+    assert not [package for package in overridden if f"\n{package}==" in (ROOT / "requirements.lock").read_text()]
 
 
 def test_top_level_packages() -> None:

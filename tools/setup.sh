@@ -2,35 +2,29 @@
 # Creates .venv, from which everything else runs. A second run with unchanged lock files returns at once.
 #
 #   tools/setup.sh          the Python packages for the daemon, the tests and the checks
-#   tools/setup.sh checks   also the contract compiler (.venv-vyper), docker-compose and Chromium, for make check and make test
-#   tools/setup.sh docker   also a Docker engine and tools to build images without a registry, for make test-docker as root
+#   tools/setup.sh checks   also the contract compiler (.venv-vyper); in CI also docker-compose, iproute2 and Chromium
+#   tools/setup.sh docker   in CI also a Docker engine and tools to build images without a registry
+#   tools/setup.sh uv       only the pinned uv (.venv-uv), which later runs use
+#
+# PYTHON names the interpreter. UV names the uv to install with; an empty UV selects pip.
+# System packages are installed only by root with CI=true. This script must run under macOS's bash 3.2 and without GNU tools.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
 # Reset the timer, because make may pass in its own SECONDS variable.
 SECONDS=0
 mode=${1:-base}
-python=${PYTHON:-python3.11}
 log=.venv-setup.log
+get_uv='curl -LsSf https://astral.sh/uv/install.sh | sh'
 
 say() { printf 'setup: %s\n' "$*"; }
 
-# Only one setup at a time: make targets may run in parallel.
-exec 9>.venv-setup.lock
-flock 9
-
-# Print the part of pyproject.toml that the installed package depends on.
-packaging() { sed -n '1,/^# ---/p' pyproject.toml; }
-
-key_of() { { cat "$@"; packaging; "$python" -VV; pwd -P; } | sha256sum | cut -d' ' -f1; }
-
-is_fresh() { [ -f "$1" ] && [ "$(cat "$1")" = "$2" ]; }
+fail() { say "$@" >&2; exit 1; }
 
 # Show the latest line of a command's output every five seconds.
 show_progress() {
     local line newest="" next=$((SECONDS + 5))
-    # A status above 128 means that the read timed out.
-    while read -r -t 1 line || [ $? -gt 128 ]; do
+    while read -r line; do
         newest=${line:-$newest}
         [ "$SECONDS" -ge "$next" ] || continue
         say "$SECONDS s${newest:+: ${newest:0:80}}"
@@ -38,85 +32,151 @@ show_progress() {
     done
 }
 
+# Run a command with its output in the log, and show the end of the log if it fails.
 run() {
-    if ! "$@" 2>&1 | tee "$log" | show_progress; then
-        tail -n 50 "$log" >&2
-        say "failed: $*"
-        exit 1
+    local status=0
+    # The empty lines wake show_progress while the command is silent. In bash 3.2, `read -t` cannot tell a timeout from the end of input.
+    {
+        while sleep 1 >/dev/null; do echo; done 2>/dev/null 9>&- &
+        "$@" 2>&1 | tee "$log" || status=$?
+        kill $! 2>/dev/null || true
+        exit "$status"
+    } | show_progress || status=$?
+    [ "$status" != 0 ] || return 0
+    tail -n 50 "$log" >&2
+    fail "failed: $* (fix the cause above, then run the same command again)"
+}
+
+require_platform() {
+    local platform
+    platform="$(uname -s) $(uname -m)"
+    case $platform in
+        Linux*) getconf GNU_LIBC_VERSION >/dev/null 2>&1 || platform="$platform without glibc" ;;
+    esac
+    case $platform in
+        "Linux x86_64" | "Linux aarch64" | "Darwin arm64") ;;
+        *) fail "$platform is not supported: run \`docker compose up\` on x86-64 or ARM64, or use Linux with glibc or macOS on Apple silicon" ;;
+    esac
+}
+
+# Print the real path of the interpreter behind $1. Fail unless all dependencies have wheels for it.
+supported_python() {
+    "$1" -c '
+import os, platform, sys, sysconfig
+assert (3, 11) <= sys.version_info[:2] <= (3, 13) and platform.python_implementation() == "CPython"
+assert not sysconfig.get_config_var("Py_GIL_DISABLED") and (sys.platform != "darwin" or platform.machine() == "arm64")
+print(os.path.realpath(sys._base_executable))' 2>/dev/null
+}
+
+# Succeed if packages can be installed for the interpreter $1. Debian and Ubuntu ship Python without pip and ensurepip.
+has_installer() { [ -n "$uv" ] || "$1" -c 'import ensurepip' 2>/dev/null || "$1" -m pip --version >/dev/null 2>&1; }
+
+# Set `python`: from PYTHON, else from an existing .venv, else from the PATH, else from uv.
+choose_python() {
+    local candidate problem="Python 3.11 to 3.13 was not found: install uv, which provides it,"
+    if [ -n "${PYTHON:-}" ]; then
+        python=$(supported_python "$PYTHON") ||
+            fail "PYTHON=$PYTHON is not a native CPython 3.11 to 3.13: name one, or leave PYTHON unset to have one found"
+        has_installer "$python" || fail "$PYTHON has no pip: install uv with \`$get_uv\`, then run the same command again"
+        return
+    fi
+    for candidate in .venv/bin/python python3.11 python3.12 python3.13 python3; do
+        python=$(supported_python "$candidate") || continue
+        if has_installer "$python"; then return; fi
+        problem="$candidate has no pip: install uv"
+    done
+    [ -n "$uv" ] || fail "$problem with \`$get_uv\`, then run the same command again"
+    say "Python 3.13 from uv"
+    candidate=$("$uv" run --no-project --python 3.13 python -c 'import sys; print(sys._base_executable)') &&
+        python=$(supported_python "$candidate") ||
+        fail "uv did not provide Python 3.13: run \`uv python install 3.13\`, or name an interpreter with PYTHON="
+}
+
+# Print a digest of the files "$@", this script, and the part of pyproject.toml that the installed package depends on.
+digest() { { cat "$@" tools/setup.sh; sed -n '1,/^# ---/p' pyproject.toml; } | cksum; }
+
+# install_into ENVIRONMENT ARGUMENT...: install exactly the named packages. libp2p's metadata asks for more (see overrides.txt).
+install_into() {
+    local target=$1/bin/python
+    shift
+    set -- --no-deps --no-build-isolation "$@"
+    if [ -n "$uv" ]; then
+        run "$uv" pip install --python "$target" --compile-bytecode "$@"
+        return
+    fi
+    set -- --disable-pip-version-check install --progress-bar off --no-input "$@"
+    if "$target" -c 'import pip' 2>/dev/null || "$target" -m ensurepip --default-pip >/dev/null 2>&1; then
+        run "$target" -m pip "$@"
+    else
+        run "$python" -m pip --python "$target" "$@"
     fi
 }
 
-# Print the missing Debian packages that "$mode" needs, one per line.
-missing_packages() {
-    command -v "$python" >/dev/null || { printf '%s\n' python3.11 python3.11-venv python3.11-dev gcc libc6-dev libgmp-dev; return; }
-    command -v gcc >/dev/null || echo gcc
-    echo '#include <stdio.h>' | gcc -E - >/dev/null 2>&1 || echo libc6-dev
-    "$python" -c 'import ensurepip, venv' 2>/dev/null || echo python3.11-venv
-    local include
-    include=$("$python" -c 'import sysconfig; print(sysconfig.get_path("include"))')
-    [ -f "$include/Python.h" ] || echo python3.11-dev
-    # fastecdsa, which libp2p needs, exists as source only and is built against GMP.
-    echo '#include <gmp.h>' | gcc -E - >/dev/null 2>&1 || echo libgmp-dev
-    [ "$mode" = base ] || command -v docker-compose >/dev/null || echo docker-compose
-    # The network tests create namespaces with it.
-    [ "$mode" = base ] || command -v ip >/dev/null || echo iproute2
-    if [ "$mode" = docker ] && [ "$(id -u)" = 0 ]; then
-        command -v dockerd >/dev/null || echo docker.io
-        command -v mmdebstrap >/dev/null || echo mmdebstrap
-        command -v iptables >/dev/null || echo iptables
-    fi
-    # The explorer tests run in it.
-    [ "$mode" = base ] || [ "$mode" = docker ] || command -v chromium >/dev/null || echo chromium
+# install_locked ENVIRONMENT -r FILE...: install from wheels. The two exceptions are pure Python and have none.
+install_locked() { install_into "$@" --require-hashes --only-binary :all: --no-binary varint --no-binary python-baseconv; }
+
+install_project() {
+    install_locked .venv -r requirements-build.lock
+    install_locked .venv -r requirements.lock -r requirements-dev.lock
+    install_into .venv -e .
 }
 
-install_packages() {
-    local -a packages
-    mapfile -t packages < <(missing_packages)
-    [ "${#packages[@]}" -gt 0 ] || return 0
-    local -a as_root=()
-    if [ "$(id -u)" != 0 ]; then
-        if command -v sudo >/dev/null && sudo -n true 2>/dev/null; then
-            as_root=(sudo -n)
-        else
-            say "Debian packages are missing. Run this once, then start again:"
-            echo "    sudo apt-get update && sudo apt-get install --yes --no-install-recommends ${packages[*]}"
-            exit 1
-        fi
+# prepare ENVIRONMENT DIGEST COMMAND...: run the installing COMMAND unless the environment is up to date.
+prepare() {
+    local environment=$1 key=$2 stamp=$1/.stamp origin
+    shift 2
+    origin="$python $("$python" -VV) $(pwd -P)"
+    [ "$(cat "$stamp" 2>/dev/null)" != "$origin"$'\n'"$key" ] || return 0
+    say "installing $environment with ${uv:-pip} for $("$python" -V)"
+    # Start over after an interrupted installation, a change of interpreter, or a move of the folder.
+    if [ "$(head -n 1 "$stamp" 2>/dev/null)" != "$origin" ]; then
+        rm -rf "$environment"
+        run "$python" -m venv --without-pip "$environment"
     fi
-    say "Debian packages: ${packages[*]}"
-    run "${as_root[@]}" env DEBIAN_FRONTEND=noninteractive apt-get update -q
-    run "${as_root[@]}" env DEBIAN_FRONTEND=noninteractive apt-get install -q --yes --no-install-recommends "${packages[@]}"
-}
-
-make_environment() {
-    local stamp=.venv/.stamp key
-    key=$(key_of requirements-build.lock requirements.lock requirements-dev.lock tools/setup.sh)
-    is_fresh "$stamp" "$key" && return 0
-    install_packages
-    [ -x .venv/bin/python ] && .venv/bin/python -c '' 2>/dev/null || { say "making .venv"; rm -rf .venv; run "$python" -m venv .venv; }
     rm -f "$stamp"
-    local -a pip=(.venv/bin/python -m pip --disable-pip-version-check install --progress-bar off --no-input)
-    say "Python packages (a few minutes the first time)"
-    run "${pip[@]}" --require-hashes -r requirements-build.lock
-    run "${pip[@]}" --no-build-isolation --require-hashes -r requirements.lock -r requirements-dev.lock
-    run "${pip[@]}" --no-build-isolation --no-deps -e .
-    printf '%s' "$key" >"$stamp"
-    say ".venv is ready"
+    "$@"
+    printf '%s\n' "$origin" "$key" >"$stamp"
+    say "$environment is ready"
 }
 
-make_compiler() {
-    local stamp=.venv-vyper/.stamp key
-    key=$(key_of requirements-build.lock requirements-vyper.lock tools/setup.sh)
-    is_fresh "$stamp" "$key" && return 0
-    say "contract compiler (.venv-vyper)"
-    rm -rf .venv-vyper
-    run "$python" -m venv .venv-vyper
-    run .venv-vyper/bin/python -m pip --disable-pip-version-check install --progress-bar off --no-input \
-        --require-hashes -r requirements-vyper.lock
-    printf '%s' "$key" >"$stamp"
+# install_in_ci COMMAND:PACKAGE...: install the Debian package of each missing command. Elsewhere the tests that need it skip.
+install_in_ci() {
+    [ "${CI:-}" = true ] && [ "$(id -u)" = 0 ] || return 0
+    local pair packages=""
+    for pair in "$@"; do
+        command -v "${pair%:*}" >/dev/null || packages="$packages ${pair#*:}"
+    done
+    [ -n "$packages" ] || return 0
+    say "Debian packages:$packages"
+    run env DEBIAN_FRONTEND=noninteractive apt-get update -q
+    # shellcheck disable=SC2086
+    run env DEBIAN_FRONTEND=noninteractive apt-get install -q --yes --no-install-recommends $packages
 }
 
-command -v "$python" >/dev/null || install_packages
-make_environment
-[ "$mode" = base ] || install_packages
-[ "$mode" != checks ] || make_compiler
+case $mode in
+    base | checks | docker | uv) ;;
+    *) fail "unknown mode $mode: use checks, docker, uv or none" ;;
+esac
+require_platform
+# uv's installer writes to ~/.local/bin, which is on the PATH of new shells only.
+uv=${UV-$(PATH="$PWD/.venv-uv/bin:$PATH:${HOME:-}/.local/bin" command -v uv || true)}
+[ -z "$uv" ] || command -v "$uv" >/dev/null || fail "UV=$uv was not found: name a uv, or set UV= to install with pip"
+# The pinned uv cannot install its own replacement.
+[ "$mode" != uv ] || [ "$uv" != "$PWD/.venv-uv/bin/uv" ] || uv=$(PATH="$PATH:${HOME:-}/.local/bin" command -v uv || true)
+choose_python
+
+# Only one setup at a time, because make targets may run in parallel. The lock lasts as long as this shell has the file open.
+exec 9>.venv-setup.lock
+"$python" -c 'import fcntl; fcntl.flock(9, fcntl.LOCK_EX)'
+
+if [ "$mode" = uv ]; then
+    prepare .venv-uv "$(digest requirements-uv.lock)" install_locked .venv-uv -r requirements-uv.lock
+    exit
+fi
+prepare .venv "$(digest requirements-build.lock requirements.lock requirements-dev.lock)" install_project
+if [ "$mode" = checks ]; then
+    prepare .venv-vyper "$(digest requirements-vyper.lock)" install_locked .venv-vyper -r requirements-vyper.lock
+    install_in_ci docker-compose:docker-compose ip:iproute2 chromium:chromium
+elif [ "$mode" = docker ]; then
+    install_in_ci docker-compose:docker-compose ip:iproute2 dockerd:docker.io mmdebstrap:mmdebstrap iptables:iptables
+fi

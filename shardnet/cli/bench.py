@@ -1,4 +1,4 @@
-"""`shardnet bench`: runs the `benchmarks` package of the source tree."""
+"""`shardnet bench`: runs the `benchmarks` package, from the source tree or from its copy in the installed package."""
 
 from __future__ import annotations
 
@@ -9,7 +9,6 @@ from typing import NoReturn
 
 import click
 
-from primitives.errors import UserError
 from shardnet.cli.options import as_json
 
 
@@ -22,14 +21,10 @@ from shardnet.cli.options import as_json
 @click.argument("arguments", nargs=-1, type=click.UNPROCESSED)
 @as_json
 def bench(name: str | None, arguments: tuple[str, ...], as_json: bool) -> NoReturn:
-    """Run the benchmark NAME with the options that follow it, or list the benchmarks.
-
-    Benchmarks are part of the source tree, not of an installed package.
-    """
-    tree = Path(__file__).parent.parent.parent
-    if not (tree / "benchmarks" / "__main__.py").exists():
-        raise UserError("benchmarks are not part of the installed package: run shardnet bench in a source tree")
+    """Run the benchmark NAME with the options that follow it, or list the benchmarks."""
+    package = Path(__file__).parents[1]
+    tree = package / "bundled" if (package / "bundled").is_dir() else package.parent
     words = [*([name] if name is not None else ["--help"]), *arguments, *(["--json"] if as_json else [])]
     path = os.pathsep.join(filter(None, [str(tree), os.environ.get("PYTHONPATH")]))
     # Replace this process, so that signals reach the process that has to stop the network.
-    os.execve(sys.executable, [sys.executable, "-m", "benchmarks", *words], {**os.environ, "PYTHONPATH": path})
+    os.execve(sys.executable, [sys.executable, "-P", "-m", "benchmarks", *words], {**os.environ, "PYTHONPATH": path})

@@ -52,7 +52,7 @@ _COMMANDS = {
     "chaos": ("shardnet.cli.chaos", "Inject temporary failures into a local network."),
     "fault": ("shardnet.cli.fault", "Temporarily disrupt the messages between two shards."),
     "simulate": ("shardnet.cli.simulate", "Run a simulated network. The same seed repeats the run."),
-    "bench": ("shardnet.cli.bench", "Run a benchmark of the source tree."),
+    "bench": ("shardnet.cli.bench", "Run a benchmark."),
 }
 CONTEXT_SETTINGS: dict[str, object] = {"help_option_names": ["-h", "--help"], "max_content_width": 120}
 """Click settings shared by all commands, including the benchmarks."""

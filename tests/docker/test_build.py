@@ -16,7 +16,7 @@ INSTALLED = "/opt/shardnet"
 
 def _run(command: list[str], folder: Path) -> str:
     environment = {name: value for name, value in os.environ.items() if not name.startswith(("VIRTUAL_ENV", "PYTHON"))}
-    environment["PYTHON"] = f"{sys.base_prefix}/bin/python3.11"
+    environment |= {"PYTHON": sys._base_executable, "CC": "/bin/false"}
     done = subprocess.run(command, cwd=folder, env=environment, text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
     assert done.returncode == 0, done.stdout[-4000:]
     return done.stdout
@@ -94,6 +94,11 @@ def test_image_steps_in_clean_folders(tmp_path: Path) -> None:
     place = _run([str(prefix / "bin" / "python"), "-I", "-c", "import shard; print(shard.__file__)"], elsewhere)
     assert Path(place.strip()).is_relative_to(prefix)
     assert list(Path(place.strip()).parent.rglob("*.json"))
+    # The benchmarks and their contracts are inside the package shardnet.
+    assert "--profile" in _run([str(prefix / "bin" / "shardnet"), "bench", "load", "--help"], elsewhere)
+    packages = Path(place.strip()).parents[1]
+    assert (packages / "shardnet/bundled/docs/examples/swap/pool.json").is_file()
+    assert not [name for name in ("benchmarks", "docs", "fastecdsa", "grpc") if (packages / name).exists()]
     compilers = [name for name in ("gcc", "cc", "vyper", "pip", "ruff", "pytest") if (prefix / "bin" / name).exists()]
     assert not compilers
     assert (prefix / "data").is_dir()

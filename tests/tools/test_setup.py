@@ -1,43 +1,146 @@
-"""tools/setup.sh with a Python whose pip only pretends to install."""
+"""tools/setup.sh on a PATH without GNU-only tools, with a Python and a uv that only pretend to install."""
 
 import os
 import shutil
 import subprocess
 import sys
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
+import pytest
+
 ROOT = Path(__file__).parents[2]
-PYTHON = f"""#!/bin/sh
+TOOLS = ("bash", "cat", "cksum", "cp", "dirname", "env", "head", "mkdir", "rm", "sed", "sleep", "tail", "tee")
+PYTHON = f"""
 case "$*" in
-    "-m venv .venv") mkdir -p .venv/bin && cp "$0" .venv/bin/python ;;
-    *"-m pip"*"-r requirements.lock"*) echo "Collecting libp2p"; eval "$PIP" ;;
+    "-m venv"*) mkdir -p "$4/bin" && cp "$0" "$4/bin/python" ;;
+    *_base_executable*) echo HERE ;;
+    "-c import pip" | "-c import ensurepip" | "-m pip --version" | "-m ensurepip"*) [ -z "$WITHOUT_PIP" ] ;;
+    *"-m pip"*"-r requirements.lock"*) echo "pip $*" >>calls; echo "Collecting libp2p"; eval "$PIP" ;;
     *"-m pip"*) ;;
     *) exec {sys.executable} "$@" ;;
 esac
 """
 
 
-def set_up(folder: Path, pip: str) -> subprocess.CompletedProcess[str]:
-    (folder / "tools").mkdir()
-    for name in ("tools/setup.sh", "pyproject.toml", "requirements.lock", "requirements-dev.lock", "requirements-build.lock"):
-        shutil.copy(ROOT / name, folder / name)
-    python = folder / "python"
-    python.write_text(PYTHON)
-    python.chmod(0o755)
-    environment = {**os.environ, "PYTHON": str(python), "PIP": pip}
-    return subprocess.run([folder / "tools" / "setup.sh"], env=environment, capture_output=True, text=True, check=False)
+class Machine:
+    """A checkout, and the commands on its PATH."""
+
+    def __init__(self, folder: Path) -> None:
+        self.folder = folder
+        (folder / "tools").mkdir()
+        (folder / "bin").mkdir()
+        for path in (ROOT / "tools/setup.sh", ROOT / "pyproject.toml", ROOT / "Makefile", *ROOT.glob("requirements*.lock")):
+            shutil.copy(path, folder / path.relative_to(ROOT))
+        for tool in TOOLS:
+            (folder / "bin" / tool).symlink_to(shutil.which(tool))
+        self.add("uname", 'if [ "$1" = -s ]; then echo "${SYSTEM:-Darwin}"; else echo "${PROCESSOR:-arm64}"; fi')
+        self.add("id", 'echo "${USER_ID:-0}"')
+        self.add("apt-get", 'echo "apt-get $*" >>calls')
+        self.add("python3", PYTHON)
+
+    def add(self, name: str, script: str) -> Path:
+        path = self.folder / "bin" / name
+        path.write_text(f"#!/bin/sh\n{script.replace('HERE', str(path))}\n")
+        path.chmod(0o755)
+        return path
+
+    def run(self, *command: str, **variables: str) -> subprocess.CompletedProcess[str]:
+        environment = {"PATH": str(self.folder / "bin"), "HOME": str(self.folder), **variables}
+        return subprocess.run(command or ["tools/setup.sh"], cwd=self.folder, env=environment, capture_output=True, text=True, check=False)
+
+    def calls(self, command: str) -> list[str]:
+        path = self.folder / "calls"
+        return [line for line in path.read_text().splitlines() if line.startswith(command)] if path.exists() else []
+
+    def interpreter(self) -> str:
+        return os.path.basename((self.folder / ".venv/.stamp").read_text().split(" Python ")[0])
 
 
-def test_a_long_installation_shows_where_it_is(tmp_path: Path) -> None:
-    done = set_up(tmp_path, "sleep 7")
-    assert done.returncode == 0, done.stderr
+@pytest.fixture
+def machine(tmp_path: Path) -> Machine:
+    return Machine(tmp_path)
+
+
+def test_a_long_installation_shows_its_progress(machine: Machine) -> None:
+    done = machine.run(PIP="sleep 7")
+    assert (done.returncode, done.stderr) == (0, "")
     assert " s: Collecting libp2p\n" in done.stdout
     assert done.stdout.endswith(".venv is ready\n")
 
 
-def test_an_installation_that_fails_says_why_and_is_tried_again(tmp_path: Path) -> None:
-    done = set_up(tmp_path, "echo no room on the disk >&2; exit 3")
+def test_a_failed_installation_shows_the_cause_and_can_be_repeated(machine: Machine) -> None:
+    done = machine.run(PIP="echo no room on the disk >&2; exit 3")
     assert done.returncode == 1
-    assert done.stderr.endswith("no room on the disk\n")
-    assert "setup: failed: .venv/bin/python -m pip" in done.stdout
-    assert not (tmp_path / ".venv" / ".stamp").exists()
+    assert "no room on the disk\nsetup: failed: .venv/bin/python -m pip" in done.stderr
+    assert machine.run().stdout.endswith(".venv is ready\n")
+
+
+def test_concurrent_runs_install_once(machine: Machine) -> None:
+    with ThreadPoolExecutor() as pool:
+        assert [done.returncode for done in pool.map(lambda _: machine.run(PIP="sleep 1"), range(3))] == [0, 0, 0]
+    assert len(machine.calls("pip")) == 1
+
+
+def test_a_changed_lock_file_is_installed(machine: Machine) -> None:
+    machine.run()
+    (machine.folder / "requirements.lock").write_text("another")
+    machine.run()
+    assert len(machine.calls("pip")) == 2
+
+
+def test_uv_is_preferred_unless_disabled(machine: Machine) -> None:
+    machine.add("uv", 'echo "uv $*" >>calls')
+    assert machine.run(WITHOUT_PIP="1").returncode == 0
+    assert machine.calls("uv pip install")
+    assert not machine.calls("pip")
+    shutil.rmtree(machine.folder / ".venv")
+    assert machine.run(UV="").returncode == 0
+    assert machine.calls("pip")
+
+
+def test_uv_provides_a_missing_python(machine: Machine) -> None:
+    machine.add("python3", "exit 1")
+    machine.add("uv", f'[ "$1" != run ] || echo {machine.add("downloaded", PYTHON)}')
+    assert machine.run().returncode == 0
+    assert machine.interpreter() == "downloaded"
+
+
+def test_make_passes_on_the_named_python_and_later_runs_keep_it(machine: Machine) -> None:
+    make = shutil.which("make")
+    for name in ("first", "second"):
+        machine.add(name, PYTHON)
+    assert machine.run(make, "setup", PYTHON="first").returncode == 0
+    assert machine.interpreter() == "first"
+    assert machine.run(make, "setup", "PYTHON=second").returncode == 0
+    assert machine.run(make, "setup").stdout == ""
+    assert machine.interpreter() == "second"
+    assert ".venv/bin/python -m ruff" in machine.run(make, "--dry-run", "lint", "PYTHON=second").stdout
+
+
+@pytest.mark.parametrize(
+    ("python", "variables", "remedy"),
+    [
+        ("exit 1", {}, "uv/install.sh"),
+        (PYTHON, {"WITHOUT_PIP": "1"}, "uv/install.sh"),
+        (PYTHON, {"PYTHON": "python2"}, "leave PYTHON unset"),
+        (PYTHON, {"UV": "missing"}, "set UV="),
+        (PYTHON, {"PROCESSOR": "x86_64"}, "docker compose up"),
+        (PYTHON, {"SYSTEM": "Linux", "PROCESSOR": "x86_64"}, "without glibc"),
+    ],
+    ids=["no Python", "no pip", "wrong PYTHON", "wrong UV", "Intel Mac", "musl"],
+)
+def test_an_unsupported_machine_gets_one_line(machine: Machine, python: str, variables: dict[str, str], remedy: str) -> None:
+    machine.add("python3", python)
+    done = machine.run(**variables)
+    assert (done.returncode, done.stdout, done.stderr.count("\n")) == (1, "", 1)
+    assert remedy in done.stderr
+
+
+@pytest.mark.parametrize(("mode", "package"), [("checks", "chromium"), ("docker", "docker.io")])
+def test_only_root_in_ci_installs_system_packages(machine: Machine, mode: str, package: str) -> None:
+    assert machine.run("tools/setup.sh", mode).returncode == 0
+    assert machine.run("tools/setup.sh", mode, CI="true", USER_ID="1000").returncode == 0
+    assert not machine.calls("apt-get")
+    assert machine.run("tools/setup.sh", mode, CI="true").returncode == 0
+    assert {package, "docker-compose", "iproute2"} <= set(machine.calls("apt-get install")[0].split())

@@ -1,0 +1,25 @@
+"""Build step that adds the benchmarks to the wheel. The package's metadata is in pyproject.toml."""
+
+from pathlib import Path
+
+from setuptools import setup
+from setuptools.command.build_py import build_py
+
+BUNDLED = ("benchmarks/**/*.py", "docs/examples/*/*.json")
+"""The benchmarks and the contracts that they deploy. MANIFEST.in lists the same files."""
+
+
+class BuildWithBenchmarks(build_py):
+    """Copies the benchmarks to shardnet/bundled, where `shardnet bench` finds them without a top-level name in site-packages."""
+
+    def run(self) -> None:
+        super().run()
+        if self.editable_mode:
+            return
+        for source in (path for pattern in BUNDLED for path in Path().glob(pattern)):
+            target = Path(self.build_lib, "shardnet", "bundled", source)
+            self.mkpath(str(target.parent))
+            self.copy_file(str(source), str(target))
+
+
+setup(cmdclass={"build_py": BuildWithBenchmarks})

@@ -1,0 +1,93 @@
+#!/usr/bin/env bash
+# Checks the installation without a compiler. `make test-install` runs it; it changes nothing in this tree, so it can run beside other tests.
+#
+#   wheels   the lock files resolve to wheels on every supported platform and Python
+#   clone    in a fresh clone of HEAD on Python 3.13: `make up`, a message between shards, the conformance suites, and LevelDB's forks
+#
+# Arguments select among these. INSTALL_PORT is the first of 700 ports (default 32000, above those of the tests).
+set -euo pipefail
+cd "$(dirname "$0")/.."
+
+root=$PWD
+uv=$root/.venv-uv/bin/uv
+port=${INSTALL_PORT:-32000}
+work=$(mktemp -d)
+clone=$work/shardnet
+# Variables of the calling make must not reach the clone's.
+unset MAKEFLAGS MFLAGS MAKELEVEL
+SECONDS=0
+
+clean_up() {
+    [ ! -d "$clone/.shardnet" ] || "$clone/.venv/bin/shardnet" down --data-dir "$clone/.shardnet" >/dev/null || true
+    rm -rf "$work"
+}
+trap clean_up EXIT
+
+say() { printf 'install: %s (%s s)\n' "$*" "$SECONDS"; }
+
+check_wheels() {
+    local platform version
+    for platform in x86_64-manylinux_2_28 aarch64-manylinux_2_28 aarch64-apple-darwin; do
+        for version in 3.11 3.12 3.13; do
+            local -a resolve=("$uv" pip install --quiet --dry-run --python .venv/bin/python --target "$work/none" --no-deps --require-hashes
+                --python-platform "$platform" --python-version "$version" --only-binary :all: --no-binary varint --no-binary python-baseconv)
+            "${resolve[@]}" -r requirements-build.lock -r requirements.lock -r requirements-dev.lock -r requirements-uv.lock
+            "${resolve[@]}" -r requirements-vyper.lock
+        done
+        say "$platform has wheels for Python 3.11, 3.12 and 3.13"
+    done
+}
+
+# Print the path of a Python 3.13: an installed one, else from conda-forge, else from uv.
+find_python() {
+    local show='import sys; print(sys._base_executable)'
+    PYENV_VERSION=3.13 python3.13 -c "$show" 2>/dev/null && return
+    if command -v micromamba >/dev/null; then
+        micromamba create --quiet --yes --prefix "$work/python" --channel conda-forge python=3.13 >&2
+        echo "$work/python/bin/python3.13"
+    else
+        "$uv" run --no-project --python 3.13 python -c "$show"
+    fi
+}
+
+# Pass one database between this tree's plyvel and both forks. Each reads all that the others wrote.
+check_forks() {
+    local -a exchange=(-m tests.shard.database.exchange "$work/database")
+    local python=$root/.venv/bin/python
+    "$python" "${exchange[@]}"
+    "$clone/.venv/bin/python" "${exchange[@]}"
+    if "$python" -c 'import sys; sys.exit(sys.version_info >= (3, 13))'; then
+        awk '/^[a-z]/ { wanted = /^plyvel-ci==/; sub(/ ;.*/, " \\") } wanted' requirements.lock >"$work/fork.txt"
+        "$uv" pip install --quiet --python "$python" --target "$work/fork" --no-deps --require-hashes --only-binary :all: -r "$work/fork.txt"
+        PYTHONPATH=$work/fork "$python" "${exchange[@]}"
+        "$clone/.venv/bin/python" "${exchange[@]}"
+    fi
+    "$python" "${exchange[@]}"
+}
+
+check_clone() {
+    local python
+    python=$(find_python)
+    git -c advice.detachedHead=false clone --quiet "$root" "$clone"
+    CC=/bin/false CXX=/bin/false UV=$uv make --no-print-directory -C "$clone" up PYTHON="$python" \
+        ARGS="--detach --rpc-port $port --p2p-port $((port + 500)) --metrics-port $((port + 600))"
+    (
+        cd "$clone"
+        .venv/bin/shardnet send --from 0 --to 0x70997970C51812dc3A010C7d01b50e0d17dc79C8 --value 1 --shard 0 --to-shard 1 --wait finalized
+        .venv/bin/shardnet audit
+        .venv/bin/shardnet down
+        say "four nodes on $(.venv/bin/python -V) delivered a message between shards"
+        .venv/bin/python -m tests.conformance
+    )
+    say "the conformance suites pass on Python 3.13"
+    check_forks
+    say "plyvel and its forks read each other's data"
+}
+
+[ $# -gt 0 ] || set -- wheels clone
+for part in "$@"; do
+    case $part in
+        wheels | clone) "check_$part" ;;
+        *) echo "unknown part $part: use wheels or clone" >&2; exit 2 ;;
+    esac
+done
