@@ -79,6 +79,17 @@ class Artefact:
         """Decode the non-indexed values of event `name` from a log's data."""
         return tuple(decode([abi_type(each) for each in self._events[name].json["inputs"] if not each["indexed"]], data))
 
+    # Users' scenario packs reach this class through `Contract.artefact`, and may use its released method names.
+    arguments, answer, event = decode_arguments, decode_result, decode_event
+
+    def has(self, name: str) -> bool:
+        """Return whether the ABI has a function of this name."""
+        return name in self.methods
+
+    def topic(self, name: str) -> bytes:
+        """Return the first log topic of event `name`."""
+        return self.topics[name]
+
 
 def _parse(entry: dict[str, Any]) -> _Entry:
     # The selector functions of eth_utils load a second keccak library, which would add about 45 ms to the start of a command.

@@ -31,7 +31,7 @@ from node.rpc.transport.app import Application, DisconnectedError, Header, Reque
 from node.rpc.transport.websocket import WebSockets
 from primitives.log_events import LogEvent
 
-_LOG = logging.getLogger(__name__)
+_LOG = logging.getLogger("node.rpc.connection")  # JSON logs show this name, so it stays as released
 _HEAD_END = b"\r\n\r\n"
 _HANDSHAKE = re.compile(rb"\r\nupgrade:[ \t]*websocket[ \t]*\r\n", re.IGNORECASE)
 _VERSIONS = (b"1.0", b"1.1")

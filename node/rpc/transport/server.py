@@ -24,7 +24,7 @@ from node.rpc.transport.websocket import WebSockets
 from primitives.errors import StartupRefused
 from primitives.log_events import LogEvent
 
-_LOG = logging.getLogger(__name__)
+_LOG = logging.getLogger("node.rpc.server")  # JSON logs show this name, so it stays as released
 
 Listener = tuple[str, int, str]
 """A listener's host, its port (0 for any free port), and the endpoint path that `/` stands for on it."""
