@@ -37,9 +37,9 @@ class Method:
     many: ManyHandler | None = None
     """Optional handler for consecutive calls of this method in a batch, where that is faster than one call at a time."""
     joins: Callable[[Context], bool] = lambda context: True
-    """Returns True if `many` is currently faster. Otherwise calls run one by one, each under the batch timeout and with its own error."""
+    """Returns whether the `many` handler is faster right now. If not, each call runs alone, with its own timeout check and error."""
     is_control: bool = False
-    """True for a developer control. It queues behind earlier controls and bypasses the call gate, which it may close itself."""
+    """True for a developer control such as dev_revert. Controls run in turn and skip the gate with which they pause ordinary calls."""
 
 
 @dataclass(slots=True)
@@ -61,22 +61,20 @@ class Context:
     backend: NetworkBackend
     observe: RpcObserver
     version: str
-    """The version string that web3_clientVersion returns."""
     chain: int
     """Number of the chain that this endpoint serves."""
     cache: ShardCache
     faucet: Faucet
-    """The node's faucet, shared by all endpoints."""
     hub: SubscriptionHub
     """The node's subscriptions and filters, shared by all endpoints."""
     call_gate: CallGate
-    """The gate that holds calls back while a developer control runs, shared by all endpoints."""
+    """Pauses ordinary calls on all endpoints while a developer control, such as dev_revert, changes the chains."""
     remote: RemoteShards | None = None
     """Access to peers that host other shards. None if calls must not be forwarded."""
     notifier: Notifier | None = None
     """Creates subscriptions on the caller's WebSocket connection. None over HTTP."""
     nonce_base: int = 0
-    """Offset added to the nonce shown for a delivered message. It is 0 on shards."""
+    """Offset added to the nonce of a delivered message when it is shown as a transaction. It is 0 on shards; only rollups set it."""
 
     @property
     def chain_id(self) -> int:

@@ -33,7 +33,7 @@ class Home:
     code: bytes
     """The contract's code on this shard. Empty if the contract has left for good."""
     since: int | None
-    """Number of the block that created the contract or opened it after a move. None if that predates the local history."""
+    """Number of the block that created the contract, or activated it after a move from another shard. None if that block is pruned."""
     until: int | None = None
     """Number of the block in which the contract left for another shard. None if it is still here."""
 
@@ -65,7 +65,10 @@ async def find_home(context: Context, shard: int, address: bytes) -> Home | None
 
 
 async def _moved(context: Context, shard: int, address: bytes, announced: str, happened: str) -> int | None:
-    """Return the block number of the latest `happened` event among the moves whose `announced` event names `address`."""
+    """Return the latest block in which a move of contract `address` between shards logged the event named `happened`, or None.
+
+    Moves are matched to the contract by the event named `announced`, whose data lists the contracts that move.
+    """
     first, last = (MOVER_CONTRACT.topics[name] for name in (announced, happened))
     try:
         logs = await read(context, shard, Logs(LogFilter("earliest", "latest", addresses=(MOVER,), topics=((first, last),))))

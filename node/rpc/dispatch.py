@@ -62,12 +62,12 @@ _NAME_CHARACTERS_MAX = 100
 CONTROL_LIMITS = frozenset(
     {ControlReason.TOO_MANY_BLOCKS, ControlReason.TOO_MANY_SNAPSHOTS, ControlReason.SNAPSHOTS_TOO_LARGE, ControlReason.TOO_MANY_ACCOUNTS}
 )
-"""Reasons for rejecting a developer control that are counted as limit hits."""
+"""Rejection reasons of developer controls (such as dev_snapshot) that mean a limit was exceeded, and so count in the limit-hit metric."""
 _NOT_FOUND = object()
 """Placeholder for a result that has not been computed yet."""
 Result = TypeVar("Result")
 Charge = Callable[[int], None]
-"""Charges a request's cost beyond its first call. If it raises `RateLimitError`, no part of the request runs."""
+"""Callback that charges the client's rate limit for a request's calls after the first. If it raises `RateLimitError`, no call runs."""
 
 
 class _Call(msgspec.Struct, gc=False):
@@ -109,7 +109,7 @@ def _parse_error(error: Exception) -> RpcError:
 
 
 def _outcome(error: RpcError) -> str:
-    """Return the metric label for an error. Unknown codes share one label, so that peers cannot create labels."""
+    """Return an error's code as a metric label. Unknown codes relayed from peers share one label, to keep the number of labels bounded."""
     return str(error.code) if error.code in CODES else "peer_error"
 
 
@@ -253,9 +253,9 @@ class Dispatcher:
         return b"[" + b",".join(responses) + b"]" if responses else b""
 
     async def _many(self, calls: Sequence[_Call | RpcError], first: int) -> list[object]:
-        """Run consecutive calls of one method together, from index `first`.
+        """Run `calls[first]` and the directly following calls of the same method together, through the method's batch handler.
 
-        Return the outcomes reversed, or [] if they cannot be joined.
+        Return their results or errors in reverse order, or [] if the calls have to run one by one.
         """
         call = calls[first]
         name = call.method if isinstance(call, _Call) else None

@@ -40,7 +40,7 @@ SIMULATION_CODES = {
     TransactionReason.INIT_CODE_SIZE: -38025,
     TransactionReason.NONCE_MAX: INTERNAL,
 }
-"""Error codes of eth_simulateV1 for a call that is not a valid transaction. Other reasons get -32602."""
+"""eth_simulateV1 error codes, by the reason why a simulated call is not a valid transaction. Unlisted reasons get -32602."""
 CODES = frozenset(
     {PARSE_ERROR, INVALID_REQUEST, METHOD_NOT_FOUND, INVALID_PARAMS, INTERNAL, SERVER, TIMEOUT, RESPONSE_TOO_LARGE, BUSY, REVERTED}
     | {PRUNED}
@@ -60,7 +60,6 @@ class RpcError(Exception):
         self.data = data
 
     def body(self) -> dict[str, object]:
-        """Return the `error` member of the response."""
         body: dict[str, object] = {"code": self.code, "message": self.message}
         if self.data is not None:
             body["data"] = self.data
@@ -133,7 +132,7 @@ _WORDS: dict[TransactionReason, tuple[str, ...]] = {
     _REASON.REPLAY_TAKEN: ("this block judges",),
     _REASON.MALFORMED: ("rlp", "typed transaction", "invalid transaction"),
 }
-"""Prefixes of geth's error messages, by reason. A message that has none of them gets the first one prepended."""
+"""geth's error message prefixes for each reason to reject a transaction. If our message starts with none, the first listed is prepended."""
 _SENTENCES: dict[TransactionReason, tuple[int, str]] = {
     _REASON.ALREADY_KNOWN: (SERVER, "already known"),
     _REASON.REPLACEMENT_UNDERPRICED: (SERVER, "replacement transaction underpriced"),

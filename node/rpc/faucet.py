@@ -25,7 +25,7 @@ TIP_WEI = 10**9
 _BASE_FEE_MULTIPLE = 2
 _TRANSFER_GAS = 21_000
 _CONTRACT_GAS = 100_000
-"""Gas limit of a transfer to an account with code, which runs on receipt."""
+"""Gas limit of a faucet transfer to a contract, whose code runs when it receives the coins."""
 _ADDRESS = bytes.fromhex(FAUCET_ACCOUNT.address[2:])
 _NONCE_TAKEN = (TransactionReason.NONCE_TOO_LOW, TransactionReason.REPLACEMENT_UNDERPRICED, TransactionReason.ALREADY_KNOWN)
 
@@ -44,7 +44,7 @@ class Faucet:
 
     observe: RpcObserver
     _given: deque[tuple[float, bytes]] = field(default_factory=deque)
-    """Time and recipient of each grant in the current window, oldest first. Holds at most `FAUCET_GRANTS_MAX` entries."""
+    """Time and recipient of each faucet transfer in the rate limit's window, oldest first. At most `FAUCET_GRANTS_MAX` entries."""
     _locks: dict[int, trio.Lock] = field(default_factory=dict)
     """One lock per chain id, so that two grants never take the same nonce."""
 

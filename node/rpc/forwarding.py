@@ -19,9 +19,9 @@ from node.rpc.remote_shards import RemoteShards
 from primitives.errors import ExecutorLost, InvalidQuery
 
 _SHARD_SPECIFIC = frozenset({"shard_getAccountsPage"})
-"""Methods that every endpoint lists, but that read the endpoint's own shard."""
+"""Methods that every endpoint offers, but whose result depends on the endpoint's shard, so they may need forwarding to a peer."""
 _FOR_PEERS = frozenset({"beacon_getDelegations", "shard_getCrossShardTransaction", "shard_getReceiptProof"})
-"""Network-wide methods that peers may also call. They are served from local data only."""
+"""Methods that query all shards and that peers may call too. A peer's call reads only the shards hosted here, and is not forwarded."""
 LOCAL_ONLY = frozenset({"eth_chainId", *filters.METHODS, *subscriptions.SHARD, *controls.METHODS}) | (
     frozenset(EVERYWHERE) - _SHARD_SPECIFIC
 )
@@ -93,7 +93,7 @@ def _is_remote(context: Context) -> bool:
 
 
 def _many(method: Method, one: Handler) -> ManyHandler | None:
-    """Wrap a method's batch handler so that calls whose data is missing locally are retried singly with `one`."""
+    """Wrap a method's batch handler: each call that fails for lack of local data is retried with `one`, which can forward it to a peer."""
     at_once = method.many
     if at_once is None:
         return None

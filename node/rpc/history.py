@@ -1,7 +1,7 @@
 """Fetches data from peers when it is older than a shard's local history.
 
-A peer that also lacks the data responds with `PRUNED`, and the next peer is tried. If its lookup simply found nothing, the error's data is
-`NOTHING` and its message is that of the original error, or empty for a null result.
+A peer that also lacks the data responds with a `PRUNED` error, and the next peer is tried. A peer reports "not found" as `PRUNED` too, with
+`NOTHING` as the error's data. The original error's message is kept (empty for a null result), so it can be restored for the client.
 """
 
 from __future__ import annotations
@@ -50,7 +50,7 @@ def _is_nothing(outcome: object) -> bool:
 
 
 async def _may_be_older(shard: ShardBackend, arguments: list[object]) -> bool:
-    """Return True if a failed lookup by hash could succeed at a peer with a longer history. False for a pooled transaction."""
+    """Return True if a hash that was not found locally may be in pruned history. A transaction that is still in the pool cannot be."""
     hashes = list(_hashes(arguments))
     for wanted in hashes:
         if await shard.pooled_transaction(wanted) is not None:

@@ -25,25 +25,25 @@ CLIENT_CALLS_RATE = Rate(800, 8_000)
 The rate is above a network's throughput (533 transactions per second), so that one machine can load it fully.
 """
 CONNECTION_REFUSALS_RATE = Rate(20, 200)
-"""Allowed rate of rate-limited requests per connection. Beyond it the connection is closed, a WebSocket with code 1008."""
+"""Rate at which one connection may send requests that the rate limiter rejects. Beyond it the connection is closed (WebSocket: 1008)."""
 CLIENT_REFUSALS_RATE = Rate(80, 800)
-"""Allowed rate of rate-limited requests per client. Beyond it the client's new connections are closed at once."""
+"""Rate at which one client may send requests that the rate limiter rejects. Beyond it the client's new connections are closed at once."""
 HEAVY_CALL_COST = 5
-"""Cost, in calls, of a method that executes, searches or traces. A whole request costs at most one burst."""
+"""Rate-limit cost, in ordinary calls, of a method that executes, searches or traces. A request's total is capped at the burst size."""
 BYTES_PER_CALL = 64 * 1024
-"""Bytes that cost one call when received after a request's first read, whether they are used or discarded."""
+"""Request bytes that count as one call against the rate limit. The first socket read is free; discarded bytes count too."""
 PART_COST = 0.1
-"""Cost, in calls, of each read of a request after the first, and of each WebSocket frame that does not end a message."""
+"""Rate-limit cost, in calls, of each socket read of a request after the first, and of each non-final frame of a WebSocket message."""
 SHORT_PART_BYTES = 1024
-"""A body chunk shorter than this costs one call, unless it is the first or last. Only abusive clients send many of them."""
+"""Each body chunk shorter than this, except the first and last, counts as a call against the rate limit. Only abusive clients send many."""
 COMMAS_FREE_MAX = 20_000
 """Commas that a request may contain at no extra cost. A batch of a thousand calls has a few thousand."""
 COMMAS_PER_CALL = 100
-"""Commas that cost one call in a request above `COMMAS_FREE_MAX`. Charged before parsing, whose work grows with their number."""
+"""Commas that count as one call against the rate limit in a body with over `COMMAS_FREE_MAX`. Commas predict the work of parsing it."""
 REFUSAL_BYTES = 4096
-"""Bytes of the error response to a rejected batch that count as one more rejected request."""
+"""When a batch is rejected, every this many bytes of its error response count as one more request against the limit on rejections."""
 OVERDRAFT_BURSTS_MAX = 2
-"""Bursts by which a call rate may be overdrawn. Beyond that the connection is closed, as are the client's new connections."""
+"""Maximum debt of a rate limit's token bucket, in multiples of its burst size. At this debt the connection is closed, as are new ones."""
 CLIENTS_REMEMBERED_MAX = 4096
 """Maximum disconnected clients whose token buckets are still tracked. The client closest to a full bucket is evicted first."""
 CONNECTION_REQUESTS_MAX = 100_000
@@ -57,14 +57,17 @@ CLIENT_REQUESTS_IN_FLIGHT_MAX = 64
 EXECUTIONS_QUEUED_MAX = 64
 """Maximum running or queued executions, such as eth_call and eth_estimateGas, per shard; more get -32005."""
 CLIENT_EXECUTIONS_MAX = 6
-"""Maximum concurrent executions and traces per client on all shards; more get -32005. Browsers open 6 connections; executors take 9."""
+"""Maximum concurrent simulated calls and traces per client, over all shards; more get -32005.
+
+It equals the number of connections that a browser opens, and is less than the 9 calls that a shard's executor accepts.
+"""
 
 BODY_BYTES_MAX = 5 * 1024 * 1024
 """Maximum size of a request body; larger ones get HTTP 413."""
 BODY_DRAINED_BYTES_MAX = 32 * 1024 * 1024
 """Maximum bytes of an oversized body that are read and discarded, so that the sender can receive the 413."""
 DISCARD_TIMEOUT_SECONDS = 5.0
-"""Time for which input is still discarded after responding to a body above `BODY_DRAINED_BYTES_MAX` (`unread_seconds_max`)."""
+"""Time for which the rest of a body above `BODY_DRAINED_BYTES_MAX` is read and dropped after the response (metric `unread_seconds_max`)."""
 BODIES_BYTES_MAX = 64 * 1024 * 1024
 """Maximum total size of the request bodies being received; beyond it requests get -32005."""
 CLIENT_BODIES_BYTES_MAX = 16 * 1024 * 1024
@@ -84,7 +87,7 @@ HEAD_TIMEOUT_SECONDS = 10.0
 IDLE_TIMEOUT_SECONDS = 75.0
 """Time for which a connection may stay idle between two requests."""
 DISCONNECT_CHECK_SECONDS = 0.5
-"""Interval between checks for disconnected clients. Two positive checks in a row cancel the request (`gone_seconds_max`)."""
+"""Interval between checks for disconnected clients. A request is cancelled if two in a row find its client gone (`gone_seconds_max`)."""
 WRITE_TIMEOUT_SECONDS = 10.0
 """Time a client has to read each `WRITE_CHUNK_BYTES` of a response (`write_seconds_max`)."""
 WRITE_CHUNK_BYTES = 256 * 1024
@@ -101,7 +104,7 @@ BATCH_CALLS_MAX = 1000
 BATCH_TIMEOUT_SECONDS = 10.0
 """Time after which no further call of a batch is started; the remaining calls get -32002 (`batch_seconds_max`)."""
 PEER_BATCH_TIMEOUT_SECONDS = 4.0
-"""Timeout for a batch forwarded by a peer. The last call may take five more seconds, and must end while the peer still waits."""
+"""Time after which no more calls of a peer's batch start. It is short so that a last call of 5 s still ends before the peer gives up."""
 BATCH_CALLS_PER_TURN = 16
 """Calls of a batch that run before yielding to the event loop, since some handlers never yield."""
 BATCH_CALLS_AT_ONCE_MAX = 256
@@ -178,7 +181,7 @@ WEBSOCKET_FRAMES_PER_TURN = 64
 SUBSCRIPTIONS_MAX = 128
 """Maximum subscriptions per connection; more get -32005."""
 NOTIFICATIONS_QUEUED_MAX = 16_384
-"""Maximum queued notifications per connection, including those held back for a subscription id; more close it with code 1008."""
+"""Maximum queued notifications per connection, including those buffered until their subscription's id is sent; more close it (1008)."""
 NOTIFICATIONS_QUEUED_BYTES_MAX = 8 * 1024 * 1024
 """Maximum size of a connection's queued notifications; more close it with code 1008."""
 NOTIFICATIONS_ALL_BYTES_MAX = 128 * 1024 * 1024
@@ -194,7 +197,7 @@ SUBSCRIBERS_PER_TURN = 256
 NOTIFIED_BYTES_PER_TURN = 256 * 1024
 """Bytes of notifications that are queued before yielding to the event loop."""
 DRAIN_TIMEOUT_SECONDS = 0.25
-"""Time to wait for connections with half-full queues to drain before more of a block is notified (`behind_seconds_max`)."""
+"""Longest total pause in one block's notifications to let subscribers with over half-full queues catch up (metric `behind_seconds_max`)."""
 HEADS_BEHIND_MAX = 64
 """Maximum backlog of blocks to notify. With a larger backlog, as during sync, only the newest block is notified."""
 POOLED_QUEUED_MAX = 8192
@@ -204,7 +207,7 @@ POOLED_QUEUED_BYTES_MAX = 32 * 1024 * 1024
 POOLED_PAUSE_SECONDS = 0.5
 """Interval between polls of peers for the pool transactions of a shard that is not hosted here."""
 POOLED_OVERLAP_SECONDS = 2.0
-"""Overlap between consecutive polls of peers' pools, because the next peer may have received a transaction earlier."""
+"""Time by which each poll of a peer's transaction pool overlaps the previous poll, because peers get a transaction at different times."""
 POOLED_ANSWER_BYTES_MAX = 4 * 1024 * 1024
 """Maximum total size of the pool transactions in one response to a peer. The newest are preferred."""
 BLOCK_HASHES_REMEMBERED_MAX = 1024
@@ -215,7 +218,7 @@ LIVE_READ_PAUSE_SECONDS = 0.25
 REMOTE_FILTER_HASHES_MAX = 256
 """Maximum hashes per poll of a block filter on a shard that is not hosted here, where each may need a request to a peer."""
 RECEIPTS_REMEMBERED_MAX = 4096
-"""Maximum cross-shard receipts tracked per source until crosslinked, or per destination until received. The oldest are evicted."""
+"""Maximum cross-shard receipts per shard whose next step (crosslink or arrival) subscribers still await. The oldest are evicted."""
 POOLED_PER_TURN = 16
 """Pool transactions that are notified before yielding to the event loop."""
 

@@ -34,14 +34,14 @@ class Record:
 
     stage: Stage
     shard: int
-    """The other shard of the move: the target in the source's record, and the source in the target's."""
+    """The other shard involved in the contract move: the target if this is the source shard's record, and vice versa."""
     due: int
     sender: bytes
     """The account that requested the move. The zero address in the target shard's record."""
     group: tuple[bytes, ...]
     assets: tuple[bytes, ...]
     balances: tuple[tuple[bytes, bytes, int], ...]
-    """The (contract, token, amount) balances that must arrive before the moved contracts can open."""
+    """The (contract, token, amount) balances that must reach the new shard before the moved contracts can be activated there."""
 
     @property
     def is_source(self) -> bool:
@@ -85,7 +85,7 @@ async def read_events(context: Context, shard: int, move_id: bytes) -> tuple[Log
 
 
 async def find_derivation(context: Context, shards: Sequence[int], contract: bytes) -> tuple[bytes, bytes] | None:
-    """Search `shards` for the account behind a chain of CREATEs that led to `contract`. Return it and the encoded steps, or None."""
+    """Trace `contract` back through its creators on `shards` to a key-controlled account. Return it and the encoded CREATEs, or None."""
     steps = b""
     for _ in range(DERIVATION_STEPS_MAX):
         found = await _find_creation(context, shards, contract)

@@ -25,7 +25,7 @@ _CHILDREN_PER_ENTRY = {0xDC: 1, 0xDD: 1, 0xDE: 2, 0xDF: 2}
 
 
 async def is_deeper(body: bytes, levels_max: int) -> bool:
-    """Return True if JSON arrays and objects nest deeper than `levels_max`. In invalid JSON, this holds up to the first error."""
+    """Return True if JSON arrays and objects nest deeper than `levels_max`. Invalid JSON is measured correctly up to its first error."""
     if body.count(b"[") + body.count(b"{") <= levels_max:
         return False
     for deepest in slice_depths(body):

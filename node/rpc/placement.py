@@ -23,11 +23,11 @@ from shard.placement.warnings import OWNER, has_owner, warnings_of
 from shard.views import CallRequest
 
 PEER_TIMEOUT_SECONDS = 2.0
-"""Time to wait for a peer to report a shard's load. After that the peer's figure is left out."""
+"""Time to wait for a peer to report a shard's load. After that the local measurement is used, if there is one."""
 YOUNG_BLOCKS = 256
-"""If a shard's history is pruned and its local load covers fewer blocks than this, the load is fetched from a peer."""
+"""Minimum blocks that the local measurement of a pruned shard's load must cover. With fewer, the load is fetched from a peer."""
 BEHIND_BLOCKS = 16
-"""If a shard's local load lags its latest crosslink by more blocks than this, the load is fetched from a peer."""
+"""Maximum blocks by which the local measurement of a shard's load may lag its latest crosslink. Beyond that a peer's is fetched."""
 SHARED_MAX = 128
 """Number of the busiest contracts that are checked for having the same code on all shards."""
 OWNER_TIMEOUT_SECONDS = 0.05
@@ -36,9 +36,9 @@ OWNER_GAS = 100_000
 
 
 async def read_loads(context: Context) -> dict[int, ShardLoad]:
-    """Return the load of each shard for which it is known. Peers of earlier releases do not measure load, so their shards are missing.
+    """Return each shard's measured load by shard number, omitting unknown ones. Peers that run earlier releases do not measure load.
 
-    A peer's figure is also used for a hosted shard that is catching up, or whose local history is short.
+    A peer is asked if the shard is not hosted here, is still catching up, or has only a short local history.
     """
     found: dict[int, ShardLoad] = {}
     recorded = context.backend.beacon_head().crosslinks
@@ -67,7 +67,7 @@ async def read_loads(context: Context) -> dict[int, ShardLoad]:
 
 
 async def shared_contracts(context: Context, loads: Mapping[int, ShardLoad]) -> set[bytes]:
-    """Return the busy contracts that have the same code on all hosted shards, such as the project's tokens."""
+    """Return those of the busiest contracts that have the same code on all hosted shards, such as tokens deployed on every shard."""
     called: dict[bytes, int] = {}
     for load in loads.values():
         for edge in load.edges:

@@ -41,7 +41,7 @@ class TokenBucket:
         return self._left
 
     def spend(self, cost: float, now_seconds: float) -> None:
-        """Remove `cost` tokens, overdrawing the bucket if necessary, but by no more than `OVERDRAFT_BURSTS_MAX` bursts."""
+        """Remove `cost` tokens. The balance may go negative, down to `OVERDRAFT_BURSTS_MAX` times the burst size."""
         self._left = max(self._floor, self.left(now_seconds) - cost)
 
     def seconds_until(self, wanted: float, now_seconds: float) -> float:
@@ -131,7 +131,7 @@ class ConnectionQuota:
         """Name of the limit that requires closing this connection for flooding, or None."""
 
     def take(self, cost: float, now_seconds: float) -> Overrun | None:
-        """Charge `cost` calls, capped at the connection's burst size. If less than one token is left, charge nothing and return why."""
+        """Charge `cost` calls, at most the connection's burst size. If a bucket is empty, charge nothing and return the exceeded limit."""
         for limit, scope, bucket in self._calls:
             if bucket.left(now_seconds) < 1:
                 return Overrun(limit, scope, bucket.rate, bucket.seconds_until(1, now_seconds))
@@ -141,7 +141,7 @@ class ConnectionQuota:
         return None
 
     def spend(self, cost: float, now_seconds: float) -> bool:
-        """Charge for data that has already arrived. Return False if the overdraft is used up and the connection must be closed."""
+        """Charge `cost` calls for data already received. Return False if a token bucket is at its maximum debt: the caller must close."""
         is_far = False
         for _, _, bucket in self._calls:
             bucket.spend(cost, now_seconds)
@@ -167,7 +167,7 @@ class Clients:
         self._connected: dict[str, Client] = {}
         self._disconnected: dict[str, tuple[float, Client]] = {}
         self._by_fullness: list[tuple[float, str]] = []
-        """Disconnected clients, sorted by the time at which their buckets are full. That time is fixed while they stay away."""
+        """Disconnected clients, sorted by when their token buckets will be full again. They spend no tokens, so the order is stable."""
 
     def __len__(self) -> int:
         return len(self._connected) + len(self._disconnected)
@@ -183,9 +183,9 @@ class Clients:
         return ConnectionQuota(client, now_seconds)
 
     def leave(self, name: str, now_seconds: float) -> bool:
-        """Unregister a connection, also one that `enter` rejected.
+        """Unregister a connection. This must be called even if `enter` rejected the connection.
 
-        Return False if a client had to be evicted before its buckets refilled.
+        Return False if too many disconnected clients are tracked, so that one was evicted before its token buckets had refilled.
         """
         client = self._connected[name]
         client.connections -= 1

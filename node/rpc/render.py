@@ -23,9 +23,9 @@ _RECEIPT_ABI = ("uint256", "uint32", "uint64", "uint8", "address", "address", "u
 _CREDIT_GAS = 21_000
 _RELEASED_TYPE = VERSIONS[1].receipt_type
 _NO_SIGNATURE = (1, 1)
-"""Placeholder r and s for a delivery shown as a legacy transaction. Clients reject 0, and these are never a valid signature."""
+"""Placeholder r and s for a cross-shard message shown as a legacy transaction. Clients reject 0, and (1, 1) is never a valid signature."""
 DEPOSIT_NONCE_BASE = 2**52
-"""Offset added to a rollup deposit's index to form its `nonce`. No account gets that far, and JavaScript still reads it exactly.
+"""Offset added to a rollup deposit's index to form its `nonce`. It is above any real nonce, yet exact as a JavaScript number.
 
 Without it, a client could mistake a deposit for a replacement of its own transaction with the same `from` and `nonce`.
 """
@@ -38,7 +38,10 @@ def transaction_type(raw: bytes) -> int:
 
 
 def shown_type(raw: bytes) -> int:
-    """Return the transaction type to report. From rules version 2 on, deliveries show as 0, because many clients fail on unknown types."""
+    """Return the transaction type to show to clients.
+
+    From protocol rules version 2 on, a delivered cross-shard message shows as type 0, because many clients fail on unknown types.
+    """
     kind = transaction_type(raw)
     return 0 if kind in RECEIPT_TYPES and kind != _RELEASED_TYPE else kind
 

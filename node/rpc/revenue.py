@@ -31,7 +31,7 @@ class Income:
 
 
 Key = tuple[bytes, bytes, bytes]
-"""Identifies an income: contract address, stream id and token address."""
+"""The key by which income is summed: the contract's address, the revenue stream's id and the token's address."""
 
 
 def epoch_times(context: Context, epoch: int) -> tuple[int, int | None] | None:

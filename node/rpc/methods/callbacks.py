@@ -11,7 +11,10 @@ Json = dict[str, object]
 
 
 def callback_of(receipt: OutgoingReceipt, delivery: Json | None, returned: Json | None) -> object:
-    """Return the callback status of a call with a callback, or of its result. Return None for other messages and undecodable results."""
+    """Return the `callback` field for a cross-shard call that requests a callback, or for the message that carries its result back.
+
+    Return None for any other message, and for a result that cannot be decoded.
+    """
     if receipt.kind == ReceiptKind.CALL_WITH_CALLBACK:
         awaited = {"gas": hex(callback_gas_in(receipt.data)), "callSucceeded": None, "returnData": None}
         return returned["callback"] if returned is not None else awaited | _ran(None)

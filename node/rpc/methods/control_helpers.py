@@ -40,5 +40,5 @@ def parse_optional(value: object, where: str, default: int) -> int:
 
 
 def control_method(handler: Handler, required: int = 0, optional: int = 0) -> Method:
-    """Declare a method as a developer control, which bypasses the call gate."""
+    """Declare a developer control such as dev_revert. Unlike ordinary methods, it skips the gate that pauses calls during a control."""
     return Method(handler, required, optional, is_control=True)

@@ -1,4 +1,4 @@
-"""The beacon_* methods for staking, epoch accounts and proposals. Every endpoint serves them."""
+"""The beacon_* methods for staking, per-epoch accounting of the coin supply, and governance proposals. Every endpoint serves them."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ Json = dict[str, object]
 EPOCHS_MAX = 1000
 """Maximum epochs, or unbonding entries, in one response."""
 TICKETS_MAX = 32
-"""Maximum tickets read per account and validator, newest first."""
+"""Maximum tickets (unsettled requests to delegate or undelegate) read per account and validator, newest first."""
 _TERMS = ("shards", "inFlight", "stakes", "delegated", "queued", "unbonding", "unclaimed", "feePool", "treasury")
 _MASK96, _MASK128 = 2**96 - 1, 2**128 - 1
 
@@ -59,7 +59,7 @@ def _accounts(accounts: Accounts) -> Json:
 
 
 async def get_economy(context: Context, arguments: list[object]) -> object:
-    """beacon_getEconomy: Accounts of an epoch: the balance of each supply term, and the flows between them."""
+    """beacon_getEconomy: Coin supply in an epoch: the balance of each part, such as stakes or treasury, and the flows between them."""
     state = _state(context)
     epoch = state.economy.accounts.epoch if arguments[0] is None else parse_quantity(arguments[0], "argument 0", 64)
     found = context.backend.beacon.accounts(epoch)
@@ -67,13 +67,13 @@ async def get_economy(context: Context, arguments: list[object]) -> object:
 
 
 async def get_history(context: Context, arguments: list[object]) -> object:
-    """beacon_getEconomyHistory: Accounts of past epochs."""
+    """beacon_getEconomyHistory: Balances and flows of the coin supply in past epochs."""
     current = _state(context).economy.accounts.epoch
     return [_accounts(accounts) for accounts in _past(context, current, arguments[0], arguments[1], 0)]
 
 
 def _past(context: Context, current: int, start: object, number: object, place: int) -> list[Accounts]:
-    """Return the accounts of `number` past epochs from `start`. `place` is the index of the `start` argument, for error messages."""
+    """Return the coin supply records of `number` past epochs from `start`. Error messages call `start` argument number `place`."""
     count = 10 if number is None else parse_quantity(number, f"argument {place + 1}", 32)
     if not 1 <= count <= EPOCHS_MAX:
         raise invalid_params(f"invalid argument {place + 1}: a number of epochs, 1 to {EPOCHS_MAX}")
@@ -133,7 +133,7 @@ async def get_stakes(context: Context, arguments: list[object]) -> object:
 
 
 async def get_delegations(context: Context, arguments: list[object]) -> object:
-    """beacon_getDelegations: Shares of an account on all shards, their value, and its tickets."""
+    """beacon_getDelegations: An account's delegated shares on all shards, their value, and its unsettled requests (tickets)."""
     account, state = parse_address(arguments[0], "argument 0"), _state(context)
     found: list[Json] = []
     for number, shard in context.hosted():
@@ -159,10 +159,7 @@ async def _delegations(number: int, shard: ShardBackend, state: StakedState, acc
 
 
 def _of_shard(number: int, response: object) -> list[Json]:
-    """Return one shard's delegations from a peer's response, which may cover other shards.
-
-    Raise `RpcError` if it is an error or invalid.
-    """
+    """Return the delegations on shard `number` from a peer's response. Raise `RpcError` if the response is an error or malformed."""
     if isinstance(response, RpcError):
         raise response
     try:
@@ -172,7 +169,7 @@ def _of_shard(number: int, response: object) -> list[Json]:
 
 
 async def _tickets(shard: ShardBackend, order: int, validator: int, account: bytes) -> list[Json]:
-    """Return an account's unsettled tickets with a validator, newest first (shard/contracts/staking.vy)."""
+    """Return an account's unsettled requests to delegate to or undelegate from a validator, newest first (shard/contracts/staking.vy)."""
     found: list[Json] = []
     for _ in range(TICKETS_MAX):
         if not order:
@@ -199,7 +196,7 @@ async def _word(shard: ShardBackend, variable: str, *keys: int | bytes) -> int:
 
 
 async def get_operation(context: Context, arguments: list[object]) -> object:
-    """beacon_getStakingOperation: Outcome of an owner's call or a validator's instruction."""
+    """beacon_getStakingOperation: Outcome of a staking call by a validator's owner, or of a request that a validator signed."""
     _state(context)
     answer = context.backend.beacon.answer(parse_hash(arguments[0], "argument 0"))
     if answer is None:
@@ -228,7 +225,7 @@ async def get_proposals(context: Context, arguments: list[object]) -> object:
 
 
 async def send_operation(context: Context, arguments: list[object]) -> object:
-    """beacon_sendOperation: Submits a validator's signed instruction and returns its id."""
+    """beacon_sendOperation: Submits a staking or governance request that a validator signed, and returns its id."""
     _state(context)
     try:
         instruction = decode_operation(parse_data(arguments[0], "argument 0"))

@@ -24,7 +24,7 @@ from shard.views import OutgoingReceipt, ReceiptView
 
 Json = dict[str, object]
 RETURNS_MAX = 3
-"""Maximum depth of nested return messages in one status. Without a limit, peers could report an endless chain."""
+"""Maximum depth to which a message's status follows messages sent back in reply. Without a limit, peers could report an endless chain."""
 
 
 class _Block(msgspec.Struct):
@@ -158,7 +158,10 @@ def _delivery(context: Context, delivered: ReceiptView, shard: int) -> Json:
 
 
 async def _returned(context: Context, receipt: OutgoingReceipt, delivered: ReceiptView, returns_max: int) -> Json | None:
-    """Return the status of the message that a delivery sent back to the source, if any. The network sends it, as the delivery's last."""
+    """Return the status of the reply that delivering `receipt` sent back to its source shard, or None if there is no reply.
+
+    The protocol sends the reply after any messages of the called contract, so the delivery's logs are searched backwards.
+    """
     for log in reversed(delivered.logs):
         try:
             sent = receipt_of_log(Log(log.address, log.topics, log.data), receipt.destination)

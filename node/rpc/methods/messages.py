@@ -25,7 +25,7 @@ from shard.views import big
 
 Json = dict[str, object]
 FEE_FACTOR = 2
-"""Multiple of the destination's last known base fee that Outbox charges (docs/reference/protocol/receipts.md#cross-shard-receipts)."""
+"""The Outbox contract's price per gas of a cross-shard message, as a multiple of the destination shard's last known base fee."""
 FEE_MARGIN_PERCENT = 25
 """Margin added to a fee quote, because the base fee may rise before the call is included. The unused part is refunded."""
 _DATA_BYTE_GAS = FLOOR_TOKEN_GAS * NONZERO_BYTE_TOKENS
@@ -131,9 +131,9 @@ async def get_pending_receipts(context: Context, arguments: list[object]) -> obj
 
 
 async def _base_fee(context: Context, source: int, destination: int, *, returns: bool = False) -> int:
-    """Return the destination's base fee in wei per gas, from the source's Outbox, or from the beacon chain if the source is not hosted.
+    """Return the destination shard's base fee in wei per gas, from the source's Outbox or, if that is not hosted, the beacon chain.
 
-    Raise `RpcError` if the channel is closed or, with `returns`, if the channel for the call's result is closed.
+    Raise `RpcError` if a backlog has closed the channel to the destination or, if `returns` is set, the channel back to the source.
     """
     shard = context.backend.shard(source)
     if shard is None:

@@ -15,7 +15,10 @@ from shard.operations import GAS_LIMIT_MIN, BlockField, Operation, OperationKind
 
 INTERVAL_SECONDS_MAX = 300
 MILLISECONDS_FROM = 1000
-"""Smallest evm_setIntervalMining value read as milliseconds (hardhat), not seconds (anvil). viem sends hardhat whole seconds."""
+"""evm_setIntervalMining reads values from this one up as milliseconds, as hardhat does, and smaller ones as seconds, as anvil does.
+
+The guess is safe for viem, which sends hardhat only multiples of 1000 ms.
+"""
 
 
 async def mine(context: Context, arguments: list[object]) -> object:
@@ -37,14 +40,14 @@ async def evm_mine(context: Context, arguments: list[object]) -> object:
 
 
 async def set_automine(context: Context, arguments: list[object]) -> object:
-    """dev_setAutomine: Mines as soon as there is work, on all chains; `false` restores the network's pace."""
+    """dev_setAutomine: Mines on all chains as soon as anything is pending; `false` restores the normal block time."""
     enabled = parse_bool(arguments[0], "argument 0")
     await controls_of(context).set_mining(Mining.AT_ONCE if enabled else Mining.PACED)
     return True
 
 
 async def hold_or_automine(context: Context, arguments: list[object]) -> object:
-    """evm_setAutomine: Mines as soon as there is work; `false` holds transactions until `evm_mine`."""
+    """evm_setAutomine: Mines as soon as anything is pending; `false` leaves transactions in the pool until `evm_mine`."""
     enabled, controls = parse_bool(arguments[0], "argument 0"), controls_of(context)
     if enabled or controls.interval_s is None:
         await controls.set_mining(Mining.AT_ONCE if enabled else Mining.HELD)

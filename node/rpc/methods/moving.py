@@ -21,9 +21,9 @@ from shard.views import LogView
 
 Json = dict[str, object]
 DEPOSIT_WEI = 10**18
-"""Deposit that a move request requires. It is refunded when the moved contracts open."""
+"""Deposit required with a request to move contracts to another shard. It is refunded when the moved contracts become active again."""
 FEE_MULTIPLE = 2
-"""Multiple of the current quote that is paid to send a token after its contract. The excess is refunded."""
+"""Fee for sending a moved contract's tokens to its new shard, as a multiple of the token's quoted fee. The excess is refunded."""
 STAGES = {
     Stage.REQUESTED: "requested", Stage.LEFT: "left", Stage.ACCEPTED: "arrived", Stage.ARRIVED: "arrived", Stage.RETURNED: "returned",
     Stage.OPENED: "opened", Stage.CANCELLED: "cancelled",
@@ -33,7 +33,7 @@ ERRORS = {
     keccak256(f"{entry['name']}({','.join(one['type'] for one in entry['inputs'])})".encode())[:4]: str(entry["name"])
     for entry in MOVER_CONTRACT.abi if entry["type"] == "error"
 }  # fmt: skip
-"""Names of Mover's errors by selector."""
+"""Error names of the Mover contract, which moves contracts between shards, by four-byte selector."""
 _BALANCE_OF, _QUOTE_TO = (keccak256(signature)[:4] for signature in (b"balanceOf(address)", b"quoteTo(uint32)"))
 
 
@@ -70,7 +70,7 @@ async def _home_of(context: Context, contract: bytes) -> int:
 
 
 async def build_move(context: Context, arguments: list[object]) -> object:
-    """shard_buildMove: Unsigned transactions that move contracts to another shard: the request, and an invitation for each contract."""
+    """shard_buildMove: Unsigned transactions that move contracts to another shard: the request, and each creator's consent (invitation)."""
     group = _addresses(arguments[0], "argument 0", 1, GROUP_MAX)
     assets = _addresses(arguments[1], "argument 1", 0, ASSETS_MAX)
     target, shards = parse_quantity(arguments[2], "argument 2", 32), context.backend.genesis.parameters.shard_count
@@ -150,7 +150,7 @@ def _reason(logged: bytes) -> str | None:
 
 
 async def _next(context: Context, move_id: bytes, source: int, records: dict[int, Record]) -> list[Json]:
-    """Return the transactions that can advance a move now. Missing tokens must follow before the contracts can open."""
+    """Return the transactions that can advance a contract move between shards now. Its tokens must arrive before the `open` step."""
     origin = records[source]
     there = records.get(origin.shard)
     if origin.stage == Stage.REQUESTED:

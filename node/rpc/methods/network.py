@@ -95,7 +95,7 @@ async def get_balances(context: Context, arguments: list[object]) -> object:
 
 
 async def get_supply(context: Context, arguments: list[object]) -> object:
-    """shard_getSupply: Every term of the supply invariant, in wei."""
+    """shard_getSupply: Where all coins are (shards, messages, stakes, treasury) and how many were issued and burned, in wei."""
     terms = context.backend.supply()
     return {
         "beacon": ref(terms.block),

@@ -40,7 +40,7 @@ def _entry(load: ShardLoad, limits: Limits, seconds: list[float]) -> Json:
 
 
 async def get_load(context: Context, arguments: list[object]) -> object:
-    """shard_getLoad: Gas, fullest limit and cross-shard transactions of every shard, for one epoch."""
+    """shard_getLoad: Gas used, most heavily used block limit and cross-shard transactions of every shard, for one epoch."""
     loads = await read_loads(context)
     limits, delays = Limits.of(context.backend.genesis.parameters), latencies(loads)
     entries: list[Json] = []
@@ -55,7 +55,7 @@ def _end(name: bytes) -> Json:
 
 
 async def get_affinity(context: Context, arguments: list[object]) -> object:
-    """shard_getAffinity: Pairs of contracts that interact, most expensive first; optionally for one contract."""
+    """shard_getAffinity: Pairs of contracts that interact, by the gas cost of that, highest first; optionally for one contract."""
     wanted = None if arguments[0] is None else parse_address(arguments[0], "argument 0")
     loads = await read_loads(context)
     limits, delays = Limits.of(context.backend.genesis.parameters), latencies(loads)
@@ -83,7 +83,7 @@ def _state(state: State) -> Json:
 
 
 async def advise_placement(context: Context, arguments: list[object]) -> object:
-    """shard_advisePlacement: Contracts that would do better on another shard, with cost, saving and warnings. Nothing moves."""
+    """shard_advisePlacement: Suggested moves of contracts to other shards, with cost, saving and warnings. It changes nothing."""
     parameters = context.backend.genesis.parameters
     loads = await read_loads(context)
     shared = await shared_contracts(context, loads)
@@ -157,7 +157,7 @@ async def choose_shard(context: Context, arguments: list[object]) -> object:
 
 
 async def get_recorded_load(context: Context, arguments: list[object]) -> object:
-    """shard_getRecordedLoad: Page of the recorded load of this shard's final blocks, for simulations."""
+    """shard_getRecordedLoad: Load measurements of this shard's final blocks, a page at a time, as input for simulations."""
     first = parse_quantity(arguments[0], "argument 0", 64)
     count = RECORDS_MAX if arguments[1] is None else parse_quantity(arguments[1], "argument 1", 64)
     page = await context.shard().request(RecordedLoad(first, min(count, RECORDS_MAX)))

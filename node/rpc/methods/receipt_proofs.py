@@ -14,7 +14,7 @@ Json = dict[str, object]
 
 
 async def get_receipt_proof(context: Context, arguments: list[object]) -> object:
-    """shard_getReceiptProof: Offline proof of a message, by id or by the transaction that sent only it; null until it is final."""
+    """shard_getReceiptProof: Offline proof of a cross-shard message, by its id or its transaction's hash; null until it is final."""
     wanted = parse_hash(arguments[0], "argument 0")
     for number, shard in context.hosted():
         if shard is not None:

@@ -34,7 +34,7 @@ def _name(stream: bytes) -> str | None:
 
 
 async def get_revenue(context: Context, arguments: list[object]) -> object:
-    """shard_getRevenue: Contract income by stream, from `Paid` events in an epoch's final blocks."""
+    """shard_getRevenue: Income of contracts by revenue stream, summed from the `Paid` events in an epoch's final blocks."""
     stream = None if arguments[0] is None else _stream(arguments[0])
     head = context.backend.beacon_head()
     epoch = head.epoch if arguments[1] is None else parse_quantity(arguments[1], "argument 1", 32)

@@ -24,7 +24,7 @@ async def block_number(context: Context, arguments: list[object]) -> object:
 
 
 async def syncing(context: Context, arguments: list[object]) -> object:
-    """eth_syncing: `false`, or the heights while the node catches up."""
+    """eth_syncing: Starting, current and highest block while the node catches up, otherwise `false`."""
     current = context.shard().heads().latest.number
     if context.cache.starting_block is None:
         context.cache.starting_block = current

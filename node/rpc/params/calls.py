@@ -126,7 +126,7 @@ def is_built_in(address: bytes) -> bool:
 
 
 def parse_overrides(value: object, where: str, budget: OverrideBudget | None = None) -> tuple[AccountOverride, ...]:
-    """Parse geth-style state overrides. eth_simulateV1 passes a `budget` for all its blocks, which also allows replacing precompiles."""
+    """Parse geth-style state overrides. Only eth_simulateV1 passes `budget`, its shared size limit, and only it may replace precompiles."""
     if not isinstance(value, dict):
         raise invalid_params(f"invalid {where}: state overrides are an object of accounts by address, this is {kind_of(value)}")
     is_simulation, budget = budget is not None, budget or OverrideBudget(where)

@@ -31,7 +31,7 @@ NUMBER_MAX = 2**64 - 1
 
 @dataclass(frozen=True, slots=True)
 class SimulationRequest:
-    """An eth_simulateV1 request whose blocks are not parsed yet, because that needs the base block."""
+    """An eth_simulateV1 request whose blocks are still raw JSON, because parsing them needs the chain block that they build on."""
 
     blocks: tuple[dict[str, object], ...]
     validation: bool
@@ -40,7 +40,7 @@ class SimulationRequest:
 
 
 def parse_simulation(value: object, where: str) -> SimulationRequest:
-    """Parse the top level of an eth_simulateV1 request. `place` parses its blocks later."""
+    """Parse the top level of an eth_simulateV1 request. Its blocks are parsed later, by the function `place`."""
     if not isinstance(value, dict):
         raise invalid_params(f"invalid {where}: want an object, this is {kind_of(value)}")
     blocks = value.get("blockStateCalls")

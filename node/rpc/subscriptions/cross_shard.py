@@ -24,7 +24,7 @@ from shard.views import BlockView, OutgoingReceipt, big
 _encode = msgspec.json.Encoder().encode
 Json = dict[str, object]
 _ITEM_COUNT = SUBSCRIBERS_PER_TURN // ITEMS_PER_TURN
-"""Pacing cost of decoding or matching one receipt, expressed as a number of notified subscribers."""
+"""Decoding or matching one receipt counts as notifying this many subscribers when deciding whether to yield to the event loop."""
 
 
 class ReceiptFilter(NamedTuple):

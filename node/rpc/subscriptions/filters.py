@@ -95,7 +95,7 @@ class Filters:
                 existing.next = min(existing.next, first)
 
     async def hashes(self, filter_: Filter) -> list[bytes]:
-        """Return the block or pool transaction hashes that are new since the last poll, for blocks at most `FILTER_HASHES_MAX`."""
+        """Return the hashes of blocks or pool transactions since the last poll. A block filter returns at most `FILTER_HASHES_MAX`."""
         if filter_.is_pool:
             await self._stream.remote_pool.refresh()
             found = self._stream.pooled.since(filter_.next)
@@ -109,7 +109,7 @@ class Filters:
             return hashes
 
     async def logs(self, filter_: Filter) -> tuple[LogView, ...]:
-        """Return the logs that are new since the last poll. If there are too many, return those of the earliest blocks, at least one."""
+        """Return the logs since the last poll. If there are too many, return only those of the earliest blocks, at least one block."""
         async with filter_.lock:
             return await self._logs(filter_)
 

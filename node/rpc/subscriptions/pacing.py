@@ -23,7 +23,7 @@ class NotificationPacer:
         self._wait_left_seconds = DRAIN_TIMEOUT_SECONDS
 
     async def spend(self, size: int = 0, count: int = 1) -> None:
-        """Account for `count` subscribers and `size` bytes. When a turn's budget is used up, yield and wait for slow subscribers."""
+        """Record `count` notifications of `size` bytes in all. After enough work, yield to the event loop and wait for slow subscribers."""
         self._count += count
         self._bytes += size
         if self._count < SUBSCRIBERS_PER_TURN and self._bytes < NOTIFIED_BYTES_PER_TURN:

@@ -75,15 +75,15 @@ class RemotePool:
     """Polls peers for new pool transactions, on demand and at a limited rate."""
 
     def __init__(self, source: ShardSource, notify: Callable[[TransactionPooled], None]) -> None:
-        """`notify` is called for each fetched transaction, possibly more than once."""
+        """Create a poller that calls `notify` for each fetched transaction. Polls overlap, so a transaction may be reported twice."""
         self._source, self._notify = source, notify
         self._refreshed_at = -FILTER_TIMEOUT_SECONDS
         self._lock = trio.Lock()
 
     async def refresh(self) -> None:
-        """Fetch and report the transactions since the last poll, skipping any older than a filter's lifetime.
+        """Fetch the transactions that entered a peer's pool since the last poll, and pass each to the `notify` callback.
 
-        Raise `RpcError` on failure.
+        If the last poll is older than a filter's lifetime, fetch only the last few seconds. Raise `RpcError` on failure.
         """
         if self._source.is_here:
             return

@@ -40,7 +40,7 @@ def new_id() -> str:
 Notification = tuple[bytes, bytes]
 """A queued notification: its subscription's JSON prefix and the encoded result. Both are shared with other notifications.
 
-It is a plain tuple of bytes because many may be queued, and the garbage collector, which blocks the event loop, skips such tuples.
+It is a plain tuple of bytes because the garbage collector skips those. Scanning many queued objects would stall the event loop.
 """
 
 
@@ -73,7 +73,7 @@ def _size_of(outgoing: Outgoing) -> int:
 
 
 class Subscription(Generic[Criteria]):
-    """One subscription. Its notifications are buffered until the response with its id has been queued."""
+    """A client's subscription. Its notifications are buffered at first, so that none precedes the response that tells the client its id."""
 
     def __init__(self, session: Session, topic: Topic[Criteria], method: str, criteria: Criteria, choices: int) -> None:
         self.id = new_id()
@@ -150,7 +150,7 @@ class Session:
     """One WebSocket connection's subscriptions and send queue. Calls and notifications fill the queue, and the writer task drains it."""
 
     def __init__(self, observe: RpcObserver, totals: Totals, usage: ClientUsage | None = None) -> None:
-        """`usage` covers all connections of the client. It is None for a local client."""
+        """Create a session. `usage` counts the resources of all the client's connections, and is None for a local client."""
         self._observe, self._totals, self._usage = observe, totals, usage
         self._outbox: deque[Outgoing] = deque()
         self._notifications = self._notification_bytes = 0
@@ -231,7 +231,7 @@ class Session:
             await self._sent.wait()
 
     def report_drain_timeout(self) -> None:
-        """Count a limit hit if the queue is still more than half full after the wait for it timed out."""
+        """Report to the limit-hit metric that waiting for this subscriber timed out, if its queue is still more than half full."""
         if self.is_behind:
             self._observe.limit_hit("behind_seconds_max")
 

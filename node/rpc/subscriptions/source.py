@@ -1,6 +1,6 @@
-"""Reads a shard for subscriptions and filters: locally if this node serves it, otherwise from the peer that serves its calls.
+"""Reads a shard for subscriptions and filters: locally if this node serves it, otherwise from the peer that its calls are forwarded to.
 
-So a client that is notified of a block can also fetch it, and notices nothing when the node starts or stops hosting the shard.
+Notifications and calls thus have one source: a client can fetch any block it is notified of, whether or not the shard is hosted here.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ class ShardSource:
     def __init__(self, backend: NetworkBackend, number: int, peers: RemoteShards | None) -> None:
         self._backend, self.number, self._peers = backend, number, peers
         self.is_permanent = backend.always_hosts(number)
-        """True if the node hosts this shard permanently, except while it syncs the shard from a snapshot."""
+        """True if the node hosts this shard regardless of committee seats. It still cannot serve it while syncing from a snapshot."""
 
     @property
     def _local(self) -> ShardBackend | None:

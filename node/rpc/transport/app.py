@@ -160,7 +160,7 @@ class Application:
 
     @contextmanager
     def _in_flight(self, quota: ConnectionQuota | None) -> Iterator[bool]:
-        """Count a request as in flight and yield True. If the client is at its limit, yield False without using a shared slot."""
+        """Count a request as in flight and yield True. If its client already has too many in flight, count nothing and yield False."""
         if quota is not None and quota.usage.requests >= CLIENT_REQUESTS_IN_FLIGHT_MAX:
             yield False
             return
@@ -204,9 +204,9 @@ class Application:
             return 200, [_JSON, *_CORS], error_response(error)
 
     def admit(self, quota: ConnectionQuota | None) -> Charge | None:
-        """Charge one call, and return a function that charges further costs, or None for a local client.
+        """Charge one call against the client's rate limit. Return a function that charges more calls, or None for a local client.
 
-        Both may raise `RateLimitError`.
+        This method and the returned function raise `RateLimitError` if the limit is exceeded.
         """
         if quota is None:
             return None
@@ -328,7 +328,10 @@ class Application:
         return (503 if problems else 200), [_JSON, *_CORS], msgspec.json.encode(status)
 
     async def _read(self, body: _Body, quota: ConnectionQuota | None) -> bytes:
-        """Return the whole body. Raise `HttpError` if it is too large, `RpcError` if the server is busy, `DisconnectedError` on a flood."""
+        """Return the whole request body.
+
+        Raise `HttpError` if it is too large, `RpcError` if the server is busy, `DisconnectedError` if the client far exceeds its rate.
+        """
         if body.declared > BODY_BYTES_MAX:
             raise self._too_large()
         chunks: list[bytes] = []
@@ -362,7 +365,7 @@ class _Body:
         self.complete = False
 
     async def chunk(self) -> bytes:
-        """Return the next chunk, and set `complete` at the end. Raise `DisconnectedError` if the client has used up its overdraft."""
+        """Return the body's next chunk, and set `complete` at its end. Raise `DisconnectedError` if the client far exceeds its rate."""
         chunk = await self._connection.receive_body()
         self.complete = not chunk
         self._parts += 1
@@ -373,7 +376,7 @@ class _Body:
         return chunk
 
     async def drain(self) -> None:
-        """Read and drop the rest of the body, or closing the connection could lose the response. Give up on a far too large body."""
+        """Discard the rest of the body, up to a size limit. Closing a socket with unread data could make the client lose the response."""
         left = BODY_DRAINED_BYTES_MAX - self.declared
         while not self.complete and left >= 0:
             left -= len(await self.chunk())
@@ -391,7 +394,7 @@ class _Body:
 
 
 def charge_quota(quota: ConnectionQuota | None, observe: RpcObserver, cost: float = 1) -> None:
-    """Charge a client even if it has no tokens left. Raise `DisconnectedError` if it has used up its overdraft."""
+    """Charge `cost` calls against a client's rate limit, going into debt if needed. Raise `DisconnectedError` at the maximum debt."""
     if quota is not None and not quota.spend(cost, trio.current_time()):
         observe.limit_hit("overdraft_bursts_max")
         raise DisconnectedError

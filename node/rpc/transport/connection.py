@@ -1,6 +1,6 @@
 """An HTTP connection: reads requests, passes them to the application one at a time, and enforces timeouts.
 
-Each request gets a new h11 parser. Responses are written without h11, which would take as long for them as for parsing.
+Each request gets a new h11 parser. Responses are formatted by hand, because h11 takes as long to write one as to parse a request.
 """
 
 from __future__ import annotations
@@ -60,7 +60,7 @@ class ClientConnection:
         """True if the connection closes after the current request."""
         self._scope = trio.CancelScope(shield=True)  # shielded, because a stopping server finishes in-flight requests
         self._limit = ""
-        """Label of the limit to count if the connection's deadline expires."""
+        """Name of the current timeout. It is reported to `RpcObserver.limit_hit` if the connection's deadline expires."""
 
     @property
     def socket(self) -> trio.socket.SocketType:
@@ -87,7 +87,7 @@ class ClientConnection:
         self._scope.cancel()
 
     def _end_at(self, deadline: float, limit: str = "") -> None:
-        """Replace the connection's deadline, and set the limit to count if it expires."""
+        """Replace the connection's deadline. If it expires, `limit` is reported to `RpcObserver.limit_hit` as the timeout's name."""
         self._scope.deadline, self._limit = deadline, limit
 
     async def _serve(self, websockets: WebSockets) -> None:

@@ -49,7 +49,7 @@ class ConnectionLimits:
     """Number of connections, out of `total`, that only local clients may open."""
     rates: Rates
     labels: tuple[str, str, str]
-    """Metric labels for a connection that is rejected by `total`, by `per_client` and by `rates`."""
+    """Metric labels for the three reasons to reject a connection: the server is full, the client has too many, or it exceeds its rate."""
     charges_when_full: bool
     """True if a connection that finds the server full still counts against its client's rate."""
 

@@ -54,7 +54,7 @@ def _disconnected(connections: Collection[Watched]) -> set[Watched]:
 
 
 def _is_at_end(descriptor: int) -> bool:
-    """Return whether the client has hung up, without Linux's POLLRDHUP. A hang-up behind unread bytes is not detected."""
+    """Return whether the client has hung up, by peeking for EOF. This fallback for Linux's POLLRDHUP sees no EOF behind unread bytes."""
     borrowed = socket.socket(socket.AF_INET, socket.SOCK_STREAM, 0, descriptor)
     try:
         return not borrowed.recv(1, socket.MSG_PEEK | socket.MSG_DONTWAIT)

@@ -11,7 +11,10 @@ _NEIGHBOUR = re.compile(rb"[a-z0-9_-]+(?::[0-9]+)?", re.IGNORECASE)
 
 
 class HostGuard:
-    """Accepts only an IP address, localhost or a configured name as `Host`. A page that rebinds its domain still sends that domain."""
+    """Accepts only an IP address, localhost or a configured name as the `Host` header.
+
+    This defeats DNS rebinding: if a web page points its own domain at this node, the browser still sends that domain as `Host`.
+    """
 
     def __init__(self, names: Iterable[str]) -> None:
         self._names = {name.lower().rstrip(".") for name in names} | {"localhost"}
@@ -28,7 +31,7 @@ class HostGuard:
         return known
 
     def accepts_neighbour(self, header: bytes) -> bool:
-        """Return True for an allowed host or a name without a dot. Containers use such names for each other, and web pages do not."""
+        """Return True if `Host` is allowed or has no dot. Containers reach each other by dotless names, which no public web page has."""
         return self.accepts(header) or _NEIGHBOUR.fullmatch(header) is not None
 
     def _is_ours(self, header: bytes) -> bool:

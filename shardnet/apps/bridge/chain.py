@@ -19,7 +19,10 @@ from shardnet.client.tracker import NotCompleted, TransactionRequest, Transactio
 TRANSACTION_TIMEOUT_SECONDS = 120.0
 """Time to wait for a transaction to be included in a block."""
 SHORT_TIMEOUT_SECONDS = 30.0
-"""Time to wait for inclusion if another shard can make the call instead. Only block producers learn that a transaction is too slow."""
+"""Time to wait for a transaction's inclusion before making the call from another shard instead.
+
+A transaction that executes too slowly for a block may stay pending without an error, because only block producers notice that.
+"""
 GAS_PERCENT = 120
 """Gas limit as a percentage of the estimate, because the state may change before the transaction is included."""
 SALT = bytes(32)
@@ -28,7 +31,7 @@ TIMEOUT_CODE = -32002
 TOO_SLOW = "execution too slow"
 """Error text with which a shard's node rejects a transaction that ran for too long."""
 PERMISSIONLESS = frozenset({"update", "change", "prove", "receive", "retry"})
-"""Contract functions that ignore their caller. Only these work from another shard, where the sender appears as an alias."""
+"""Bridge functions that anybody may call. Only these can be called from another shard, which replaces the caller's address by an alias."""
 
 
 class Reverted(UserError):
@@ -88,7 +91,6 @@ class Chain:
         return address
 
     def has_code(self, address: str) -> bool:
-        """Return whether a contract is deployed at `address`."""
         return bool(self.rpc.call("eth_getCode", address, "latest") != "0x")
 
     def logs(self, address: str, topics: Sequence[bytes], first: int, last: int | None = None) -> list[dict[str, Any]]:
@@ -101,7 +103,7 @@ class Chain:
         return found
 
     def send(self, key: str, to: str, data: bytes, value: int, action: str) -> dict[str, Any]:
-        """Send a transaction and return its receipt. If it runs too long for a shard, try the call from another shard.
+        """Send a transaction and return its receipt. If it exceeds the shard's execution time limit, try a cross-shard call instead.
 
         Raise NotCompleted if it reverts or times out, and UserError if the account has too few coins.
         """
@@ -145,7 +147,7 @@ class Chain:
         return 1 if self.parameters is None else int(self.parameters["shardCount"], 16)
 
     def _resend(self, name: str, raw: str) -> dict[str, Any] | None:
-        """Resend a transaction that left the pool, to learn why. Return an empty receipt if it is too slow for a block, else None."""
+        """Resend a transaction if the pool dropped it. Return {} if the node then rejects it as too slow to execute, else None."""
         if self.rpc.call("eth_getTransactionByHash", name) is None:
             try:
                 self._sender.send(raw)
@@ -154,7 +156,7 @@ class Chain:
         return None
 
     def _send_from_another_shard(self, key: str, to: str, data: bytes, gas: int, action: str) -> dict[str, Any]:
-        """Make a call from another shard, which must be delivered however long it runs. `gas` is the estimate, or 0 if unknown."""
+        """Make a call as a cross-shard message, which unlike a transaction has no time limit. `gas` is the estimate, or 0 if unknown."""
         gas_max = 0 if self.parameters is None else int(self.parameters["receiptGasMax"], 16)
         if self._shards == 1 or gas > gas_max or action not in PERMISSIONLESS:
             raise NotCompleted(f"{action} takes too long for a transaction on {self.name}, and no other shard can call it")

@@ -14,7 +14,7 @@ from primitives.votes import VOTE_DOMAIN
 MEMBERS_MAX = 128
 """Largest committee whose signatures the light client contract can verify."""
 MEMBERS_ON_SHARDS_MAX = 60
-"""Largest committee that a light client can verify when it runs on a shard, where a transaction has 125 ms."""
+"""Largest beacon committee that a light client contract on a shard can verify within a transaction's 125 ms of execution time."""
 
 
 def _padded(coordinates: bytes) -> list[bytes]:

@@ -29,11 +29,11 @@ class Witness(Protocol):
         ...
 
     def refresh(self, key: str) -> Iterator[str]:
-        """Do the upkeep that is due even without messages. Yield a line of text for each action taken."""
+        """Keep the witness contract up to date, even when there are no messages to relay. Yield a line of text for each action taken."""
         ...
 
     def vouch(self, key: str, first: int, count_max: int) -> int:
-        """Get up to `count_max` messages from number `first` vouched for. Return the last such number, or `first - 1` if none yet."""
+        """Have the witness confirm up to `count_max` messages from number `first`. Return the last confirmed number, or `first - 1`."""
         ...
 
     def trust(self) -> str:
@@ -46,9 +46,9 @@ class Witness(Protocol):
 
 
 def create_witness(key: str, source: Chain, there: Chain, holders: Sequence[str], needed: int) -> str:
-    """Deploy on `there` the contract that vouches for `source`, and return its address.
+    """Deploy on chain `there` the witness contract that confirms messages from chain `source`, and return its address.
 
-    Raise NotCompleted if a new network finalizes no block in time, and UserError if its committee is too large.
+    Raise NotCompleted if the source network finalizes no beacon block in time, and UserError if its committee is too large to verify.
     """
     if source.parameters is None:
         return there.create(key, HOLDERS, (list(holders), needed))
@@ -122,7 +122,7 @@ class LightClientWitness:
         return int(head["epoch"], 16) - known
 
     def creation(self) -> bytes:
-        """Return the light client's deployment code and arguments, using the committee of its first epoch."""
+        """Return the light client's deployment code and arguments, rebuilt with the committee of the epoch in which it was deployed."""
         first = self._read("FIRST_EPOCH")
         return artefact(LIGHT).creation(creation_arguments(self._parameters, first, self._finality(first).committee))
 
@@ -132,7 +132,7 @@ class LightClientWitness:
             raise UserError(f"{why}: make another bridge with {own_command('bridge up --name NAME')}")
 
     def refresh(self, key: str) -> Iterator[str]:
-        """Update the light client long before the members of its committee can withdraw their stake."""
+        """Update the light client every few epochs. Its committee can only be trusted until the members can withdraw their stake."""
         if self._unbonding is not None and self._age() >= self._refresh_epochs:
             height = self._follow(key).height
             yield f"the light client on {self._there.name} knows beacon block {height} and the committee of epoch {self._read('epoch')}"

@@ -53,7 +53,6 @@ class Home:
         self.address = bytes.fromhex(created_address(SALT, self._creation)[2:])
 
     def deploy(self, key: str) -> Iterator[Step]:
-        """Deploy the contract if the shard does not have it yet."""
         if self._rpc.call("eth_getCode", self._to, "latest") == "0x":
             through = SourceTransaction(bytes.fromhex(DEPLOYER[2:]), 0, SALT + self._creation)
             for step in self._send(key, DEPLOYER, through):
@@ -85,14 +84,14 @@ class Home:
         yield from self._call(key, "close", terms.as_arguments(), party, split(sign(signer, close_digest(terms))))
 
     def claim(self, key: str, terms: Terms, signed: Signed, taken: bytes) -> Iterator[Step]:
-        """Record a voucher on chain for its payee. `taken` is the payee's signature."""
+        """Submit a payment voucher to the contract on behalf of its payee. The argument `taken` is the payee's signature of it."""
         voucher = signed.voucher
         locks = [(lock.amount, lock.hash, lock.expiry) for lock in voucher.locks]
         numbers = (voucher.payer, voucher.version, voucher.total, locks)
         yield from self._call(key, "claim", terms.as_arguments(), *numbers, split(signed.signature), split(taken))
 
     def reveal(self, key: str, secret: bytes) -> Iterator[Step]:
-        """Publish a secret on chain, so that the locks on its hash are paid."""
+        """Publish a secret on chain, so that the contract pays the hash-locked amounts that depend on it."""
         yield from self._call(key, "reveal", secret)
 
     def finish(self, key: str, terms: Terms, amounts: tuple[int, int], signatures: tuple[bytes, bytes]) -> Iterator[Step]:

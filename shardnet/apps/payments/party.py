@@ -1,4 +1,4 @@
-"""A full party to payment channels: a payer that also serves requests from other parties."""
+"""A participant in payment channels that can both pay and receive: a `Payer` that also serves other parties' requests."""
 
 from __future__ import annotations
 
@@ -17,11 +17,11 @@ from shardnet.apps.payments.wire import VOUCHERS_MAX, Ack, Agreed, Bill, Finish,
 from shardnet.client.format import show_coins
 
 LAST_LOCK_SECONDS = FIRST_LOCK_SECONDS - 60
-"""Longest lifetime of the lock that a hub offers to the payee when it forwards a payment."""
+"""Longest lifetime of the hash lock that an intermediary (hub) offers to the final payee when it forwards a payment."""
 HUB_SECONDS = 60
-"""Minimum time by which a hub's incoming lock outlasts its outgoing lock. The hub needs it to claim what it has paid."""
+"""Minimum time by which the hash lock paying an intermediary (hub) outlasts the one it pays onward, so that it has time to collect."""
 RECHECK_SECONDS = 5
-"""A voucher is accepted only if the contract was read this recently. The value is well below the shortest dispute period."""
+"""Maximum age of the channel's on-chain state when a voucher is accepted. It is far below any dispute period, to notice a close in time."""
 
 
 class Party(Payer):
@@ -31,7 +31,10 @@ class Party(Payer):
         self, key: coincurve.PrivateKey, shard: int, store: Store, homes: Callable[[int], Home], *, forwards: bool = False, tower: str = "",
         rechecks: bool = True,
     ) -> None:  # fmt: skip
-        """Create a party that is paid out on `shard`. `tower` is a watchtower's URL. Turn `rechecks` off when there is no chain."""
+        """Create a party that is paid out on `shard`, with an optional watchtower at the URL `tower`.
+
+        With `rechecks`, it re-reads the contract before it accepts vouchers. Turn that off when there is no chain.
+        """
         super().__init__(key, shard, store, homes)
         self._forwards = forwards
         self._tower = Peer(tower) if tower else None
@@ -86,7 +89,7 @@ class Party(Payer):
         return Promise(self.store.add_secret(secrets.token_bytes(32), bill.amount))
 
     def open_lock(self, message: Locked) -> Secret:
-        """Accept a locked payment and return the lock's secret. A hub obtains the secret by paying the next party."""
+        """Accept a hash-locked payment and return its secret. An intermediary (hub) obtains the secret by paying the next party."""
         lock = next((lock for lock in message.signed.voucher.locks if lock.hash == message.hash), None)
         if lock is None:
             raise Refused("the voucher has no lock with this hash")
@@ -131,7 +134,10 @@ class Party(Payer):
         return Agreed(sign(self.key, finish_digest(channel.terms, *message.amounts)))
 
     def claim_of(self, channel: Channel) -> Claim | None:
-        """Return this party's signed claim on a channel, or None. It includes a secret only if its lock pays the promised amount."""
+        """Return the newest received voucher, countersigned for claiming on chain, or None if it pays nothing.
+
+        Claiming publishes secrets, so a hash lock's secret is included only if the lock pays the amount that was agreed for it.
+        """
         if channel.taken is None or not channel.taken.voucher.total + channel.taken.voucher.locked:
             return None
         known = [(lock, self.store.secret(lock.hash)) for lock in channel.taken.voucher.locks]

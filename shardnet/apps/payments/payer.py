@@ -40,7 +40,7 @@ from shardnet.apps.payments.wire import Ack, Agreed, Bill, Finish, Hello, Locked
 from shardnet.client.format import show_coins
 
 FIRST_LOCK_SECONDS = 90
-"""Lifetime of the lock that a payer offers to a hub."""
+"""Lifetime of the hash lock that a payer offers to the intermediary (hub) that forwards its payment."""
 BATCH = 50
 """Number of payments sent in one request."""
 SILENT_CLOSE_HINT = "pay close --silent ends it without the other party"
@@ -73,9 +73,9 @@ class Payer:
         self.store.close()
 
     def open(self, url: str, home: int, period: int | None) -> Channel:
-        """Return a payment channel with the party at `url`, creating one if needed. A `period` of None accepts any dispute period.
+        """Return a payment channel with the party at `url` that has the dispute period `period` (None for any), creating one if needed.
 
-        An unfunded channel with another period is skipped. Raise Refused if a funded one has another period, or the party declines.
+        Raise Refused if a funded channel with that party has a different period, or the party declines. Unfunded ones are just skipped.
         """
         other = self._peer(url).request("hello", Hello(), Hello)
         place = self.homes(home)
@@ -129,9 +129,9 @@ class Payer:
                 self.pay_locked(id, amount, promise.hash, self._now() + FIRST_LOCK_SECONDS, address)
 
     def pay_locked(self, id: bytes, amount: int, hash: bytes, expiry: int, onward: bytes | None = None) -> bytes:
-        """Pay for the preimage of `hash`, which the other party or `onward` knows, and return it. Coins are locked only once per hash.
+        """Offer a payment locked to `hash`, and return the preimage received for it from the other party or, through it, from `onward`.
 
-        Raise Refused if the secret does not arrive. The amount then stays locked until the lock expires.
+        Coins are locked only once per hash. Raise Refused if no preimage arrives; the amount then stays locked until the lock expires.
         """
         if len(hash) != 32:
             raise Refused("the payee sent an invalid hash: check that it uses the same version of shardnet")
@@ -184,7 +184,7 @@ class Payer:
             return self._change(id, deposits=deposits, is_closing=is_closing, is_over=known.is_over or final.is_over)
 
     def mark_closing(self, id: bytes) -> Channel:
-        """Stop giving and accepting vouchers on a channel, so that the claimed voucher stays the newest."""
+        """Stop signing and accepting vouchers on a payment channel, so that the voucher claimed on chain stays the newest."""
         return self._change(id, is_closing=True)
 
     # Helpers
@@ -202,7 +202,7 @@ class Payer:
         return channel
 
     def _unlock(self, id: bytes, hash: bytes, amount: int, onward: bytes | None) -> bytes:
-        """Request the secret of an already signed lock, then replace the lock with a plain payment. Return the secret."""
+        """Request the secret of a hash lock already signed, then replace the lock with an unconditional payment. Return the secret."""
         channel = self.store.channel(id)
         lock = next((lock for lock in channel.newest(channel.me).locks if lock.hash == hash and lock.amount == amount), None)
         if lock is None or channel.given is None:

@@ -15,11 +15,11 @@ PERIOD_SECONDS = 600
 PERIOD_SECONDS_MIN, PERIOD_SECONDS_MAX = 20, 30 * 24 * 3600
 """Range of accepted dispute periods. A shorter one leaves no time to claim, and a longer one ties up coins for over a month."""
 LOCK_SECONDS_MIN = 20
-"""Time that a lock must have left when the payee discloses its secret, so that the payee can still claim it."""
+"""Minimum time until a hash lock expires for the payee to disclose its secret, so that the payee can still claim the amount on chain."""
 CLAIM_SECONDS = 15
-"""A payee reveals the secret of an unpaid lock on chain this long before the lock expires."""
+"""If a hash-locked payment is still unpaid this long before it expires, the payee reveals the secret on chain to collect it."""
 CLOCK_SECONDS = 10
-"""Time for which a payer keeps an expired lock in its vouchers, because the payee's clock may be behind."""
+"""Time for which a payer keeps an expired hash lock in its vouchers, because the payee's clock may be behind."""
 
 
 class Refused(UserError):
@@ -33,7 +33,7 @@ class Channel(msgspec.Struct, frozen=True):
     me: int
     """This party's index in `terms.parties`."""
     url: str = ""
-    """The other party's URL, or empty if it is not known to listen."""
+    """The URL of the other party's server, or empty if none is known."""
     deposits: tuple[int, int] = (0, 0)
     """Each party's deposit in wei, as of the last finalized block."""
     given: Signed | None = None
@@ -56,7 +56,7 @@ class Channel(msgspec.Struct, frozen=True):
         return self.deposits[payer] + self.newest(1 - payer).total - paid.total - paid.locked
 
     def balances(self) -> tuple[int, int]:
-        """Return the wei that each party gets if nothing more is paid. Locks do not count."""
+        """Return the wei that each party gets if nothing more is paid, ignoring pending hash-locked payments."""
         first = self.deposits[0] + self.newest(1).total - self.newest(0).total
         return first, sum(self.deposits) - first
 
@@ -87,9 +87,10 @@ def require_covered(channel: Channel, amount: int, count: int, now: int) -> None
 
 
 def next_voucher(channel: Channel, amount: int, now: int, *, lock: Lock | None = None, paid: bytes | None = None) -> Voucher:
-    """Return the voucher that pays `amount` more wei, adds `lock`, and drops the lock with hash `paid` and those expired at `now`.
+    """Return this party's next voucher, which pays `amount` more wei and adds the hash lock `lock`, if given.
 
-    `now` is Unix time. Raise Refused if the deposit is too small or the channel is closing.
+    It drops the lock whose hash is `paid`, and locks that expired before Unix time `now`.
+    Raise Refused if the deposit is too small or the channel is closing.
     """
     if channel.is_over:
         raise Refused("the payment channel is over: open another one")
@@ -114,7 +115,7 @@ def next_voucher(channel: Channel, amount: int, now: int, *, lock: Lock | None =
 def accept_voucher(channel: Channel, signed: Signed, known: Mapping[bytes, int], now: int) -> Channel:
     """Return the channel updated with the other party's voucher. Raise Refused if this party could lose money by accepting it.
 
-    The newest voucher may arrive again. `known` maps the hash of each known secret to its promised amount. `now` is Unix time.
+    A repeat of the newest voucher is harmless. `known` maps each known secret's hash to the amount agreed for it. `now` is Unix time.
     """
     if signed == channel.taken:
         return channel
@@ -144,7 +145,7 @@ def accept_voucher(channel: Channel, signed: Signed, known: Mapping[bytes, int],
 
 
 def require_promised(lock: Lock, amount: int | None) -> None:
-    """Raise Refused if a lock's amount differs from the one promised for its secret, because claiming it would publish the secret."""
+    """Raise Refused unless a hash lock pays the `amount` agreed for its secret, if any. Claiming less would still publish the secret."""
     if amount is not None and amount != lock.amount:
         raise Refused(f"the secret was promised for {show_coins(amount)} coins: pay exactly that")
 

@@ -19,7 +19,7 @@ from shardnet.apps.payments.terms import Signed, Terms
 BUSY_TIMEOUT_SECONDS = 10.0
 """Time to wait for the database while another process of the same party uses it, such as `pay send` beside `pay serve`."""
 SECRETS_MAX = 100_000
-"""Number of secrets to retain. The oldest are evicted first, unless an open lock needs them."""
+"""Number of hash lock secrets to retain. The oldest are evicted first, unless a pending payment still needs them."""
 CHANNELS_MAX = 1000
 """Maximum number of active payment channels in the store. The same number of settled ones is retained."""
 OFFERS_MAX = 100
@@ -110,7 +110,6 @@ class Store:
         return [_CHANNEL.decode(body) for (body,) in self._rows("select body from channels order by rowid")]
 
     def put(self, channel: Channel) -> None:
-        """Insert or update a payment channel."""
         body = msgspec.json.encode(channel)
         with self.transaction():
             self._rows("insert into channels values (?, ?) on conflict (id) do update set body = excluded.body", channel.terms.id, body)
@@ -143,7 +142,7 @@ class Store:
         return hash
 
     def _evict_secrets(self, last: int) -> None:
-        """Delete secrets up to row `last`, but move those that open locks need to the end of the table."""
+        """Delete the secrets in rows up to `last`. Those that pending hash locks still need are reinserted as the newest rows."""
         needed = [lock.hash for each in self.channels() if not each.is_over for payer in (0, 1) for lock in each.newest(payer).locks]
         retained = [row for hash in needed for row in self._rows("select hash, secret, amount from secrets where hash = ?", hash)]
         self._rows("delete from secrets where rowid <= ?", last)
@@ -156,7 +155,7 @@ class Store:
         return (rows[0][0], int(rows[0][1])) if rows else None
 
     def locked(self, hash: bytes) -> tuple[bytes, int] | None:
-        """Return the channel id and the amount of this party's outgoing lock on `hash`, or None if there is none."""
+        """Return the channel id and the amount of this party's outgoing payment that is locked to `hash`, or None if there is none."""
         rows = self._rows("select id, amount from locked where hash = ?", hash)
         return (rows[0][0], int(rows[0][1])) if rows else None
 
@@ -177,7 +176,6 @@ class Store:
                 self._rows("insert or replace into kept values (?, ?, ?)", id, payer, msgspec.json.encode(claim))
 
     def has_claim(self, id: bytes) -> bool:
-        """Return whether a claim is stored for the channel with this id."""
         return bool(self._rows("select 1 from kept where id = ?", id))
 
     def claims(self) -> list[Claim]:

@@ -12,7 +12,7 @@ from eth_abi import encode
 from primitives.hashing import keccak256
 
 LOCKS_MAX = 8
-"""Maximum number of locks in one voucher."""
+"""Maximum number of pending hash-locked payments in one voucher."""
 _DOMAIN_KIND = keccak256(b"EIP712Domain(string name,string version,uint256 chainId,address verifyingContract)")
 _NAME, _VERSION = keccak256(b"shardnet payments"), keccak256(b"1")
 _VOUCHER = keccak256(b"Voucher(bytes32 channel,uint8 payer,uint64 version,uint256 total,bytes32 locks)")
@@ -21,7 +21,7 @@ _FINISH = keccak256(b"Finish(bytes32 channel,uint256 first,uint256 second)")
 
 
 class Terms(msgspec.Struct, frozen=True, array_like=True):
-    """The fixed terms of a payment channel. The hash of the first four fields is the channel's id."""
+    """The fixed terms of a payment channel. The channel's id is the hash of `parties`, `shards`, `period` and `salt`."""
 
     parties: tuple[bytes, bytes]
     """The addresses of the two parties."""
@@ -72,7 +72,7 @@ class Voucher(msgspec.Struct, frozen=True, array_like=True):
 
     @property
     def locked(self) -> int:
-        """The sum of the voucher's locks, in wei."""
+        """The sum of the voucher's pending hash-locked payments, in wei."""
         return sum(lock.amount for lock in self.locks)
 
 

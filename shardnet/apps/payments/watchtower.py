@@ -18,9 +18,9 @@ from shardnet.client.tracker import NotCompleted, Step, run_steps
 
 POLL_SECONDS = 1.0
 TOWER_SECONDS = 10
-"""A watchtower reveals a secret this long before its lock expires, if the payee has not done so."""
+"""A watchtower reveals a hash lock's secret on chain this long before the lock expires, if the payee has not done so."""
 LATE_SECONDS = 2
-"""No secret is revealed this close to its lock's expiry, because it would become public without being paid for."""
+"""No secret is revealed this close to its hash lock's expiry: the transaction could land too late, publishing the secret for no payment."""
 CLAIM_GAS = 300_000
 """Estimated gas for revealing a secret, claiming and settling."""
 REPORTED_MAX = 10_000
@@ -35,7 +35,7 @@ class Watchtower:
         self._key, self._homes, self._store, self._party = key, homes, store, party
         self._reported: dict[str, str] = {}
         self._closing: dict[tuple[bytes, int], int] = {}
-        """The voucher version being claimed, by closing channel and payer. Newer ones are rejected, because each would cost gas again."""
+        """The voucher version being claimed on chain, by channel id and payer. Later versions are rejected: each would cost more gas."""
 
     @property
     def handlers(self) -> Handlers:
@@ -87,7 +87,7 @@ class Watchtower:
                 yield from self._report_errors(_name(claim.terms.id), self._check_claim(claim, now))
 
     def _check_if_known(self, id: bytes, now: int) -> Iterator[str]:
-        """Check a channel, ignoring it if newer offers have evicted it from the store in the meantime."""
+        """Run `check_channel`, ignoring a channel that was meanwhile evicted from the store to make room for newly offered channels."""
         try:
             yield from self.check_channel(id, now)
         except Refused:
@@ -167,7 +167,7 @@ class Watchtower:
             yield from self._defend(claim, state, now)
 
     def _is_due(self, home: Home, claim: Claim, now: int, seconds: int) -> bool:
-        """Return whether an unpaid lock with a known secret expires within `seconds` and is worth the gas to claim."""
+        """Return whether the claim has a hash lock with a known secret that expires within `seconds` and is worth the gas to collect."""
         known = {_hash(secret) for secret in claim.secrets}
         due = [lock for lock in claim.signed.voucher.locks if lock.hash in known and now + LATE_SECONDS < lock.expiry <= now + seconds]
         return bool(due) and max(lock.amount for lock in due) >= home.fee(CLAIM_GAS)
@@ -178,7 +178,7 @@ class Watchtower:
         return min(voucher.total + voucher.locked, sum(state.deposits)) >= home.fee(CLAIM_GAS)
 
     def _defend(self, claim: Claim, state: State, now: int) -> Iterator[str]:
-        """Reveal a claim's secrets and submit it once, or settle the channel if its dispute period is over."""
+        """Reveal a claim's secrets on chain and submit its voucher if that is new. After the dispute period, settle the channel instead."""
         home, voucher, name = self._homes(claim.terms.home), claim.signed.voucher, _name(claim.terms.id)
         if state.until and home.is_period_over(state):
             yield from self._settle(home, claim.terms)

@@ -27,7 +27,7 @@ DEPTH_MAX = 64
 CONNECTIONS_MAX = 64
 """Maximum number of connections to the server. Further ones are closed immediately."""
 REQUEST_TIMEOUT_SECONDS = 60.0
-"""Time that a client has from one response until its next request is complete."""
+"""Time allowed for a client's next request to arrive in full, counted from the previous response."""
 RESPONSE_TIMEOUT_SECONDS = 30.0
 """Time to wait for a complete response from another party."""
 WAITING_MAX = 8
@@ -77,14 +77,14 @@ class Promise(msgspec.Struct, frozen=True):
 
 
 class Locked(msgspec.Struct, frozen=True):
-    """A request that delivers a voucher with a lock, in exchange for the lock's secret."""
+    """A request that delivers a voucher with a hash-locked payment, and asks for the lock's secret in return."""
 
     channel: bytes
     signed: Signed
     hash: bytes
     """The hash of the lock whose secret is requested."""
     onward: bytes | None = None
-    """The account that knows the secret, if the recipient of this request has to forward the payment."""
+    """The final payee, who knows the hash lock's secret. None unless the recipient of this request has to forward the payment."""
 
 
 class Secret(msgspec.Struct, frozen=True):
@@ -99,7 +99,7 @@ class Finish(msgspec.Struct, frozen=True):
     channel: bytes
     amounts: tuple[int, int]
     signature: bytes
-    """The requester's signature of the close digest, so that no stranger can end a payment channel."""
+    """The requester's signature of `close_digest`. It proves that the request comes from a party to the channel, not a stranger."""
 
 
 class Agreed(msgspec.Struct, frozen=True):

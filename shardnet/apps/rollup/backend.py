@@ -32,7 +32,6 @@ class RollupFeed:
         self._listeners.append(listener)
 
     def publish(self, event: FeedEvent) -> None:
-        """Deliver an event to all listeners."""
         for listener in self._listeners:
             listener(event)
 
@@ -145,7 +144,7 @@ class RollupBackend:
         return
 
     async def receipt_proof(self, receipt: OutgoingReceipt) -> None:
-        """Return no proof, because the rollup's contract pays withdrawals itself."""
+        """Return None: a rollup withdrawal needs no proof, because the rollup's contract on the shard pays it out directly."""
         return
 
     async def receipt_progress(self, receipt: OutgoingReceipt) -> ReceiptProgress:

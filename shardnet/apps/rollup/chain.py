@@ -27,11 +27,11 @@ from shardnet.apps.rollup.ledger import Entry, Ledger
 UNPOSTED_MAX = 256
 """Number of unposted blocks at which the sequencer stops accepting transactions and stops including those in its pool."""
 CANDIDATES_MAX = 64
-"""Maximum number of transactions tried for one block, which has room for 19 transfers."""
+"""Maximum number of pool transactions tried for one rollup block. A block has room for only 19 plain transfers."""
 DEPOSITS_MAX = 8
 """Maximum number of deposits included in one block."""
 CROWDED_BLOCK_BYTES_MAX = 6_000
-"""Size limit of a block while more deposits are waiting than it includes."""
+"""Reduced size limit of a rollup block, which applies when the block cannot include all waiting deposits."""
 BUILD_MS = 1000.0
 HEAD_READS_MAX = 16
 
@@ -52,7 +52,7 @@ class Chain:
         self._latest: BlockResult
         self.safe = self.finalized = BlockRef(0, b"")
         self.deposits: Sequence[CrossShardReceipt] = ()
-        """The contract's deposits in order, starting no later than the first one that no block includes yet."""
+        """Deposits into the rollup, in order. It has every known deposit that is in no block yet, and may start with some that are."""
         self.posted = 0
         """The number of the newest posted block."""
         self.is_due = False
@@ -82,7 +82,7 @@ class Chain:
 
     @property
     def heads(self) -> Heads:
-        """The rollup's block tags: `latest` is promised, `safe` is posted, and `finalized` is past its challenge window."""
+        """The rollup's block tags: `latest` is the newest block built, `safe` is posted to the shard, `finalized` is past challenge."""
         latest = self._latest
         return Heads(BlockRef(latest.number, latest.hash), self.safe, self.finalized, small(latest.base_fee), small(latest.next_base_fee))
 

@@ -25,7 +25,7 @@ SALT = bytes(32)
 TRANSACTION_TIMEOUT_SECONDS = 120.0
 """Time to wait for a transaction to be included in a block."""
 RETRY_SECONDS, RETRY_POLL_SECONDS = 6.0, 0.25
-"""Time after which an urgent transaction doubles its tip, and the interval at which its receipt is polled."""
+"""Time after which a pending urgent transaction, such as a challenge, is resent with twice the tip, and its receipt's polling interval."""
 LOG_BLOCKS = 5_000
 """Largest range of shard blocks covered by one `eth_getLogs` request."""
 
@@ -36,7 +36,7 @@ class Terms(NamedTuple):
     chain_id: int
     sequencer: bytes
     genesis: bytes
-    """The output hash of the rollup's block 0."""
+    """The hash of the rollup's genesis output: the summary of block 0 on which the first batch builds."""
     window_seconds: int
     window_blocks: int
     bond: int
@@ -63,7 +63,7 @@ class Settlement:
         self._deposits_from = self._batches_from = 0
         self._posted: dict[int, str] = {}
         self._count = 0
-        """The number of batches after the newest `Posted` event."""
+        """The number of batches in the contract, according to the newest `Posted` event that was read."""
         self._read_last: tuple[str, Batch] | None = None
 
     @classmethod
@@ -98,7 +98,7 @@ class Settlement:
         return gas_limit_on(self.client, self.shard)
 
     def require(self, genesis: bytes) -> None:
-        """Raise UserError unless the contract's address proves that it runs our code and starts from the output `genesis`."""
+        """Raise UserError unless the contract has our rollup code and the given genesis hash. Its address is derived from both."""
         if address_of(self.terms._replace(genesis=genesis)) != self.address.lower():
             raise UserError(f"{self.address} is not a rollup of this version of shardnet: copy the address from rollup start")
 
@@ -130,7 +130,7 @@ class Settlement:
             first, size = end + 1, min(2 * size, LOG_BLOCKS)
 
     def deposits(self, first: int = 0) -> Sequence[CrossShardReceipt]:
-        """Return the deposits and calls to the rollup from nonce `first` on, in order. Earlier ones are evicted from the cache."""
+        """Return the deposits and calls sent from the shard to the rollup, in order from nonce `first`. Evict earlier cached ones."""
         last = int(self.rpc.call("eth_blockNumber"), 16)
         for log in self._logs("Deposited", self._deposits_from, last):
             nonce = int(log["topics"][1], 16)
@@ -158,7 +158,10 @@ class Settlement:
         return max(time.time(), int(self.rpc.call("eth_getBlockByNumber", "latest", False)["timestamp"], 16))
 
     def posted(self) -> tuple[dict[int, str], State]:
-        """Return the posting transaction of each current batch by index, and the contract's state. A removed batch's index is reused."""
+        """Return a map from batch index to the hash of the transaction that posted the batch, and the contract's state.
+
+        Batches that a challenge removed are left out, and later batches reuse their indices.
+        """
         # Read in this order, so that the logs cover every batch of the state.
         state, last = self.state(), int(self.rpc.call("eth_blockNumber"), 16)
         for log in self._logs("Posted", self._batches_from, last):
@@ -220,7 +223,7 @@ class Settlement:
     def call_urgently(self, key: str, method: str, *arguments: object, gas: int, cost_max: int, is_due: Callable[[], bool]) -> bool:
         """Call the contract, raising the tip up to `cost_max` wei in total while `is_due()` holds. Return whether the call succeeded.
 
-        A shard replays one rollup block per block of its own. So a dishonest poster can crowd out a challenge, unless it pays a higher tip.
+        Each shard block can replay only one rollup block. A dishonest poster could keep taking that slot, so a challenge must outbid it.
         """
         receipt = TransactionSender(self.rpc).send_with_rising_tip(
             load_account(key), bytes.fromhex(self.address[2:]), artefact(NAME).call(method, arguments), gas,

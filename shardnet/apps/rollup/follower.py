@@ -12,9 +12,9 @@ from shardnet.client.format import counted, show_coins
 from shardnet.client.tracker import NotCompleted, run_steps
 
 CHALLENGE_GAS = 9_000_000
-"""Gas limit of a challenge. It covers the calldata, memory and replay of the largest witness."""
+"""Gas limit of a challenge transaction. It covers calldata, memory and replaying a rollup block with the largest state witness."""
 COST_PART = 4
-"""A challenge's tip may cost at most the bond divided by this number. The challenger wins half of the bond."""
+"""A challenger spends at most the batch's bond divided by this number on tips. That stays below its reward, which is half of the bond."""
 PAYMENTS_MAX = 32
 """Maximum number of withdrawals paid in one transaction, as in rollup.vy."""
 SETTLE_TIMEOUT_SECONDS = 20.0
@@ -51,9 +51,9 @@ class Follower:
         self._checked: dict[int, Checked] = {}
         """Batches that are verified as correct but not yet settled, by index."""
         self._false = ""
-        """The transaction of the false batch that was reported last, so that it is reported only once."""
+        """Hash of the transaction that posted the most recently reported fraudulent batch, so that the batch is reported only once."""
         self.safe = self.finalized = 0
-        """The newest block posted with a correct output, and the newest block whose challenge window has passed."""
+        """Rollup block numbers: `safe` is the newest posted and verified, `finalized` the newest past its challenge window."""
         self.is_behind = True
         """True if the last poll left posted batches unverified."""
         self.is_paying = False
@@ -89,7 +89,7 @@ class Follower:
         yield from self._settle(state)
 
     def _first_unknown(self, settled: int) -> int:
-        """Return the index of the first settled batch that the ledger lacks, so that a restarted verifier skips those it has checked."""
+        """Return the index of the first settled batch that is missing from the local ledger. Verification resumes there after a restart."""
         low, high = 0, settled if self._ledger.head else 0
         while low < high:
             middle = (low + high) // 2
@@ -111,7 +111,7 @@ class Follower:
         self._settlement.forget(min(self._next, state.batches - 1))
 
     def _first_false(self, batch: Batch) -> int | None:
-        """Return the position in `batch` of the first block with a false output, or None if all are correct."""
+        """Return the index in `batch` of the first block that is invalid or whose posted result differs from ours, or None."""
         for place, (data, output) in enumerate(zip(batch.blocks, batch.outputs, strict=True)):
             number = batch.first + place
             if number <= self._ledger.head:

@@ -38,7 +38,7 @@ class Entry(msgspec.Struct, frozen=True, array_like=True):
 
     @property
     def id(self) -> bytes:
-        """The hash of the block's correct output."""
+        """The hash of the block's locally computed execution result (`Output`), which an honest sequencer posts."""
         return self.output.id
 
 
@@ -46,7 +46,7 @@ class Ledger:
     """Stores a rollup's blocks and the state after each of them."""
 
     def __init__(self, database: Database, chain_id: int, gas_limit: int) -> None:
-        """Open or create a ledger. It may share `database` with the rollup's executor, because equal states have equal keys."""
+        """Open or create a ledger. It may share `database` with the rollup's executor: both store the same state under the same keys."""
         self._database, self._reader = database, StateReader(database)
         self._chain_id, self._gas_limit = chain_id, gas_limit
         self.genesis: Genesis = genesis_of(parameters_of(chain_id, gas_limit), PREDEPLOYED)
@@ -75,7 +75,7 @@ class Ledger:
         return msgspec.msgpack.decode(found, type=Entry)
 
     def judge(self, number: int, data: bytes, note: Callable[[WitnessRecorder], None] = lambda _: None) -> ReplayedBlock | None:
-        """Execute `data` as block `number`. Return None if it is invalid. `note` receives the record of the state that it read."""
+        """Execute `data` as block `number` without storing it. Return None if it is invalid. `note` is called with the state it read."""
         parent = self.entry(number - 1)
         reader = WitnessRecorder(self._reader, len(data))
         try:
@@ -103,7 +103,7 @@ class Ledger:
         return entry
 
     def witness(self, number: int, data: bytes) -> bytes:
-        """Return the witness with which the Replay contract can execute `data` as block `number`, whether or not the block is valid."""
+        """Return the state witness that the shard's Replay contract needs to execute `data` as block `number`, even an invalid block."""
         read: list[WitnessRecorder] = []
         self.judge(number, data, read.append)
         return encode_witness(self.entry(number - 1).header, read[0].found)
@@ -124,7 +124,7 @@ def _key(table: bytes, number: int) -> bytes:
 
 
 def chain_id_of(shard_chain_id: int, sequencer: bytes, window_seconds: int, window_blocks: int, bond: int) -> int:
-    """Derive a rollup's own chain id from its terms, so that no other rollup accepts its transactions. The id plus one fits in 32 bits."""
+    """Derive a rollup's chain id from its parameters, so that no other rollup accepts its transactions. The id is below 2^32 - 1."""
     values = (shard_chain_id, sequencer, window_seconds, window_blocks, bond)
     digest = keccak256(abi_encode(("uint256", "address", "uint256", "uint256", "uint256"), values))
     return 2**31 + int.from_bytes(digest, "big") % 2**30

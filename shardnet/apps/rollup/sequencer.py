@@ -32,13 +32,13 @@ BLOCKS_MAX = 16
 BATCH_BYTES_MAX = 100_000
 POST_GAS = 8_000_000
 PAYMENTS_MAX = 4
-"""Maximum number of transactions that pay withdrawals before the next batch is posted."""
+"""Maximum number of withdrawal payout transactions that the sequencer sends before it posts its next batch."""
 DEPOSITS_MIN = 16
-"""A batch must include all overdue deposits, or at least this many, as in rollup.vy."""
+"""Minimum number of overdue deposits that a batch must include, or all of them if there are fewer. rollup.vy enforces this."""
 DEPOSIT_SECONDS = 600
 """Age at which a deposit becomes overdue, as in rollup.vy."""
 HEARTBEAT_SECONDS = 3000.0
-"""Time without a batch after which an empty block is posted. After an hour of silence, anybody else could post."""
+"""Time without a batch after which the sequencer posts an empty block. After an hour without one, the contract lets anybody post."""
 
 
 class PostingAborted(UserError):
@@ -46,14 +46,14 @@ class PostingAborted(UserError):
 
 
 class UnverifiedBatch(UserError):
-    """Another account posted the newest batch, and its last output does not match the local ledger."""
+    """Another account posted the newest batch, and the result it claims for the last block does not match the local ledger."""
 
 
 class Poster:
     """Posts a sequencer's blocks to the shard. Its methods block, so they run in a worker thread."""
 
     def __init__(self, settlement: Settlement, ledger: Ledger, key: str, lie_at: int | None, report: Callable[[str], None]) -> None:
-        """Create a poster. To demonstrate a challenge, `lie_at` names a block that is posted once with a false output."""
+        """Create a poster. If `lie_at` is a block number, that block is posted once with a wrong result, to demonstrate a challenge."""
         self._settlement, self._ledger, self._key, self._lie_at, self._report = settlement, ledger, key, lie_at, report
         self.follower = Follower(settlement, ledger, key)
         self.posted = 0
@@ -81,9 +81,9 @@ class Poster:
         return transactions
 
     def _previous(self) -> Output:
-        """Return the output of the newest posted block.
+        """Return the execution result (`Output`) of the newest posted block, on which our next batch builds.
 
-        Raise UnverifiedBatch if its poster could prove a batch on top of it false, and so take half of our bond.
+        Raise UnverifiedBatch if another account posted a result that differs from ours. It could challenge our batch and win half our bond.
         """
         _, state = self._settlement.posted()
         if not state.batches:
@@ -96,14 +96,17 @@ class Poster:
         return batch.last
 
     def _leaves_out(self, previous: Output, last: Output, seconds: float) -> bool:
-        """Return whether a batch that ends with output `last` would wrongly omit a deposit that has waited `seconds` or longer."""
+        """Return whether a batch would break the rule on including deposits, by omitting one that has waited at least `seconds`.
+
+        `previous` is the result of the block before the batch, and `last` that of the batch's last block.
+        """
         waits = self._settlement.waits_since(last.taken)
         return waits is not None and waits >= seconds and last.taken < previous.taken + DEPOSITS_MIN
 
     def step(self) -> None:
         """Poll the shard, pay due withdrawals and post the next batch.
 
-        Raise PostingAborted if another account posts or a deposit is omitted, and UserError if the shard is unreachable or rejects it.
+        Raise PostingAborted if another account has posted, or the batch omits an overdue deposit. Raise UserError if a shard call fails.
         """
         try:
             for _ in range(PAYMENTS_MAX):

@@ -25,7 +25,6 @@ class Account:
         return self.change - (self.earned - self.spent + self.moved - self.costs)
 
     def __add__(self, other: Account) -> Account:
-        """Return the field-by-field sum of two accounts."""
         sums = (getattr(self, name) + getattr(other, name) for name in self.__slots__)
         return Account(*sums)
 

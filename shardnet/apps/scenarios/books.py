@@ -20,12 +20,12 @@ NOBODY = "0x" + "00" * 20
 
 @dataclass(slots=True)
 class Books:
-    """The accounts of one scenario run. Create it after the actors are funded and before any contract is deployed."""
+    """Every party's income and spending in one scenario run. Create it after funding the actors and before deploying any contract."""
 
     stage: Stage
     opening: dict[str, int] = field(init=False)
     heights: dict[int, int] = field(init=False)
-    """The first block whose events count, by shard number."""
+    """Each shard's height when bookkeeping started, by shard number. Payment events are read from that block on."""
 
     def __post_init__(self) -> None:
         self.heights = {chain.shard: int(chain.ask("eth_blockNumber"), 16) for chain in self.stage.chains}
@@ -73,7 +73,7 @@ class Books:
         return found
 
     def _payments(self, money: str) -> Iterator[Payment]:
-        """Yield all payments in one currency: those that kit contracts log, and direct token transfers between actors."""
+        """Yield all payments in one currency: those that the scenario's contracts log, and direct token transfers between actors."""
         for chain in self.stage.chains if self.stage.contracts else ():
             addresses = [contract.address for contract in self.stage.contracts]
             logs = self._logs(chain, addresses, [PAID, MOVED])
@@ -90,7 +90,7 @@ class Books:
 
 
 def with_network(actors: Accounts, others: Accounts) -> Accounts:
-    """Merge the actors' accounts with those of the rest of the network. Gas then counts as spending, because others earn it."""
+    """Merge the actors' accounts with the rest of the network's. The actors' gas fees become spending, to match the others' income."""
     paid = {name: replace(account, spent=account.spent + account.costs, costs=0) for name, account in actors.items()}
     return paid | dict(others)
 

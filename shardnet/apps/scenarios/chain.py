@@ -15,7 +15,7 @@ from shardnet.client.rpc import BatchClient, CallRefused, Calls
 from shardnet.client.sender import POLL_SECONDS, Fees, RetryingClient, TransactionSender
 
 GAS = 3_500_000
-"""Default gas limit of a contract call. It is enough to deploy the kit's largest contract."""
+"""Default gas limit of a contract call. It is enough to deploy the largest bundled contract in shard/contracts/kit."""
 TRANSFER_GAS = 100_000
 """Gas limit of a coin transfer, whose recipient may be a contract."""
 BASE_FEE_MULTIPLE = 4
@@ -51,7 +51,6 @@ class Transaction:
     words: str
     """A description of the transaction, for the error message if it fails."""
     gas: int = GAS
-    """The transaction's gas limit."""
 
 
 @dataclass(frozen=True, slots=True)

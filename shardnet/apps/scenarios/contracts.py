@@ -1,4 +1,4 @@
-"""Decodes the payment events that the kit's contracts log."""
+"""Decodes the payment events logged by the bundled contracts in shard/contracts/kit."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from typing import Any
 from primitives.hashing import keccak256
 
 COINS = "0x" + "00" * 20
-"""The address that the kit's contracts accept in place of a token to mean native coins."""
+"""The token address that stands for native coins in the bundled contracts (shard/contracts/kit)."""
 PAID = keccak256(b"Paid(bytes32,address,address,address,uint256)")
 """Topic of the `Paid` event, which records income."""
 MOVED = keccak256(b"Moved(bytes32,address,address,address,uint256)")

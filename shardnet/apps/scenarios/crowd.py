@@ -1,4 +1,4 @@
-"""Generates load for a scenario: many payers fill the blocks of a small network until fees reach their limit."""
+"""Generates load for a scenario: many payers fill a network's small blocks until the base fee reaches the most they will pay."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ FEE_MAX, TIP = 500 * 10**9, 2 * 10**9
 FEE_START = 100 * 10**9
 """The base fee at which a scenario starts, in wei per gas."""
 PER_BLOCK = 0.8
-"""Payments per payer and block. The base fee rises if a block has more than 16."""
+"""Payments that each payer sends per block, on average. More than 16 in a block exceed the gas target and raise the base fee."""
 WAITING_MAX = 6
 """Maximum number of pending payments per payer. At this limit the payer sends no more."""
 GAS_LIMIT_MAX, EPOCH_SECONDS_MAX = 4_000_000, 30
@@ -47,7 +47,7 @@ def require_small_blocks(stage: Stage) -> None:
 def raise_fees(stage: Stage) -> None:
     """Set the base fee to `FEE_START`, because it falls to almost zero on an idle network and would take a minute to rise.
 
-    Networks of several nodes lack this developer control, so there the payers start with cheap blocks.
+    Only a single-node devnet lets the base fee be set. On other networks this does nothing, and the scenario starts with low fees.
     """
     if stage.chains[0].ask("beacon_getParameters")["developerControls"]:
         for chain in stage.chains:
@@ -63,11 +63,11 @@ class Crowd:
         """The payments sent so far, by transaction hash."""
 
     def is_waiting(self, shard: int) -> bool:
-        """Return whether the base fee of a scenario shard is above what the payers accept."""
+        """Return whether a shard's base fee is above what the payers accept, so that their payments stay pending."""
         return int(self._stage.chain(shard).ask("eth_getBlockByNumber", "latest", False)["baseFeePerGas"], 16) > FEE_MAX - TIP
 
     def pay(self, phase: str, places: Mapping[Actor, int], is_over: Callable[[], bool]) -> None:
-        """Have each payer pay repeatedly on its shard in `places` until `is_over()`, then wait for all pending payments.
+        """Have each payer pay repeatedly until `is_over()`, then wait for all pending payments. `places` maps each payer to its shard.
 
         Raise NotPlayed if the shards stop making blocks.
         """
@@ -95,7 +95,7 @@ class _Lane:
         """The number of payments that are not yet in a block."""
 
     def step(self, is_open: bool) -> list[str]:
-        """Send the payments that are due, or none unless `is_open`. Return their hashes."""
+        """Send each payer's payments for the blocks since the last call, and return their hashes. If `is_open` is False, send none."""
         counts = [("eth_getTransactionCount", (actor.address, "latest")) for actor in self._payers]
         self.height, *taken = (int(answer, 16) for answer in self._chain.ask_many([("eth_blockNumber", ()), *counts]))
         due, self.waiting, payments = int((self.height - self._start + 1) * PER_BLOCK) if is_open else 0, 0, []

@@ -32,9 +32,9 @@ class Delegators:
         self._call((actor, "undelegate", (self._choices[actor], owned), 0) for actor, owned in shares)
 
     def settle(self, actors: Iterable[Actor]) -> None:
-        """Wait until the beacon chain has processed the actors' orders, and redeem them for shares or coins.
+        """Wait until the beacon chain has processed the actors' requests to delegate or undelegate, then collect their shares or coins.
 
-        Raise NotPlayed if it stalls.
+        Raise NotPlayed if the beacon chain stalls.
         """
         waiting, epoch, deadline = list(actors), -1, 0.0
         while waiting:

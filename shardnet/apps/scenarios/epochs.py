@@ -21,9 +21,9 @@ BLOCKS_AT_ONCE = 16
 """Number of shard blocks fetched per request. It is small because full blocks make large responses."""
 STAKERS = ("stakes", "delegated", "queued", "unbonding", "unclaimed")
 OWNERS = {"treasury": "treasury"} | dict.fromkeys(STAKERS, "stakers")
-"""Maps terms of the coin supply to their owners. Unlisted terms belong to accounts on shards, or to nobody yet."""
+"""Maps parts of the coin supply, such as the treasury, to their owner in the report. Unlisted parts are on shards, or have no owner yet."""
 SHARE, NEW, LOST = "fees", "issued", "slashed"
-"""Name prefixes of the coin flows that count as income of their target and spending of their source."""
+"""Name prefixes of the network's coin flows (fees, issuance, slashing) that count as the recipient's income and the payer's spending."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -33,7 +33,7 @@ class Fee:
     hash: str
     payer: str
     shard: int
-    """The shard's number in the network, not in the scenario."""
+    """The network's number for the shard. Scenarios number their shards differently."""
     block: int
     gas: int
     price: int
@@ -56,14 +56,14 @@ class Fee:
 
 @dataclass(frozen=True, slots=True)
 class Period:
-    """The economic record of a range of completed epochs."""
+    """The fees, coin flows and final balances of the network over a range of completed epochs."""
 
     epochs: list[dict[str, Any]]
     """The epochs' entries from `beacon_getEconomyHistory`."""
     closing: Mapping[str, int]
-    """The wei in each term of the coin supply at the end of the period."""
+    """The wei in each part of the coin supply, such as stakes or treasury, at the end of the last epoch covered."""
     fees: list[Fee]
-    """The fee of every transaction that these epochs account for."""
+    """The fee of every transaction in the shard blocks that were crosslinked during the covered epochs."""
     staked: int
     """Net wei that shard accounts moved to the beacon chain through the Staking contract."""
 
@@ -126,7 +126,7 @@ class Epochs:
         rules = self._beacon.ask("beacon_getParameters")
         self._length = int(rules["epochLength"], 16)
         self._free = "0x" + alias_of(int(rules["shardCount"], 16), bytes(20)).hex()
-        """The sender of the beacon chain's replies to delegators. These deliveries pay no fee."""
+        """The address that appears as sender of the beacon chain's messages to delegators. They pay no fee, so fee totals skip them."""
         self.first = self._settled()
         """The first epoch whose fees count for the scenario."""
         self._opening = {chain.shard: self._place(chain, self.first) for chain in stage.network}
@@ -137,7 +137,7 @@ class Epochs:
         return int(self._beacon.ask("beacon_getHead")["epoch"], 16)
 
     def close(self) -> Period:
-        """Wait until completed epochs account for all payments so far, and return the record of these epochs."""
+        """Wait until all payments so far are crosslinked and that epoch has ended. Return the fees and coin flows since tracking began."""
         end = self._settled()
         epochs = self._beacon.ask("beacon_getEconomyHistory", hex(self.first), hex(end - self.first))
         closing = self._beacon.ask("beacon_getEconomy", hex(end))["opening"]
@@ -159,7 +159,7 @@ class Epochs:
             self._beacon.pause(deadline, "sees no new epoch")
 
     def _settled(self) -> int:
-        """Wait until completed epochs account for the fees of all blocks so far. Return the first epoch after them."""
+        """Wait until all current shard blocks are crosslinked and that epoch has ended. Return the number of the next epoch."""
         heights = [int(chain.ask("eth_blockNumber"), 16) for chain in self._stage.network]
         deadline = time.monotonic() + self._stage.seconds_max
         while True:

@@ -8,11 +8,14 @@ from shardnet.apps.scenarios.contracts import COINS
 from shardnet.apps.scenarios.stage import Actor, Contract, Order, Party, Stage
 
 HOME = 0
-"""The scenario shard on which revenue-splitting contracts pay out."""
+"""The shard, in the scenario's own numbering, on which revenue-splitting contracts pay out."""
 
 
 def pay_out(stage: Stage, hand: Actor) -> None:
-    """Withdraw all coins and tokens owed to any party. The actor `hand` withdraws for contracts. Raise NotPlayed if a withdrawal fails."""
+    """Withdraw all coins and tokens that contracts owe to any party. Raise NotPlayed if a withdrawal fails.
+
+    A payee that is itself a contract cannot send transactions, so the actor `hand` sends its withdrawal.
+    """
     monies: tuple[str | Contract, ...] = (COINS, *(contract for contract in stage.contracts if contract.name == "token"))
     stage.together(_earnings(stage, hand, monies))
     splits = [contract for contract in stage.contracts if contract.name == "split"]
@@ -32,7 +35,7 @@ def _who(payee: Party, hand: Actor) -> Actor:
 
 
 def _shards(stage: Stage) -> list[int]:
-    """Return one scenario shard number for each distinct network shard in use."""
+    """Return the scenario's shard numbers without duplicates: on a small network, several of them stand for the same shard."""
     found: dict[int, int] = {}
     for shard in range(len(stage.chains)):
         found.setdefault(stage.number(shard), shard)
@@ -40,7 +43,7 @@ def _shards(stage: Stage) -> list[int]:
 
 
 def _earnings(stage: Stage, hand: Actor, monies: tuple[str | Contract, ...]) -> Iterator[Order]:
-    """Yield a withdrawal order for each amount that a contract owes to a party."""
+    """Yield an unsent withdrawal transaction for each amount that a contract owes to a party."""
     for contract in (contract for contract in stage.contracts if "owed" in contract.artefact.methods):
         for shard in _shards(stage):
             for payee in stage.parties:

@@ -23,11 +23,11 @@ from shardnet.client.rpc import BatchClient
 ACTOR_COINS = 100 * COIN
 """The wei that each actor is given on each shard."""
 START = "shardnet up --data-dir .shardnet-usual"
-"""The command that starts a default network for contract scenarios, beside an existing one with small blocks."""
+"""The command to suggest if the network's blocks are too small to deploy contracts. It starts a default network in a separate folder."""
 LOAD_MAX = 16
-"""Maximum number of parallel runs that start on each shard."""
+"""Maximum number of copies of a scenario that `--load` may start in parallel on each shard."""
 THREADS_MAX = 32
-"""Maximum number of runs that execute at the same time. Further runs wait."""
+"""Maximum number of copies of a scenario that execute at the same time. Further copies wait."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -39,7 +39,7 @@ class PlayOptions:
     """The secret key of the account that funds the actors."""
     seed: int = 1
     load: int = 0
-    """The number of parallel runs that start on each shard, or 0 for a single run on the first shard."""
+    """The number of copies of the scenario to start in parallel on each shard, or 0 for a single one on the first shard."""
     seconds_max: float = 120.0
     """The timeout for one transaction or message, in seconds."""
     validator_key: Callable[[int], bytes] = no_key
@@ -54,7 +54,7 @@ class Outcome:
 
     name: str
     story: Story
-    """The report of the first run."""
+    """The scenario's report. If several copies ran in parallel, it is that of the first copy."""
     accounts: dict[str, Accounts]
     """The accounts summed over all runs, by currency."""
     plays: int
@@ -75,7 +75,6 @@ class Outcome:
         return [*found, *wrong, f"adds up: {'yes' if self.adds_up else 'no'}"]
 
     def as_json(self) -> dict[str, object]:
-        """Return the outcome as a JSON-compatible dictionary."""
         return {
             "scenario": self.name, "ok": self.adds_up, "plays": self.plays, "transactions": self.transactions,
             "lesson": self.story.lesson, "notes": list(self.story.notes),
@@ -85,9 +84,9 @@ class Outcome:
 
 
 def perform(client: Callable[[], BatchClient], options: PlayOptions, tell: Callable[[str], None]) -> Outcome:
-    """Run a scenario and check its accounts. Raise NotPlayed if the network is unsuitable or stalls.
+    """Run a scenario and check that its money adds up. Raise NotPlayed if the network is unsuitable or stalls.
 
-    `client` opens a new connection for each run, and `tell` receives the narration of the first run.
+    `client` opens a connection for each parallel copy of the scenario, and `tell` receives the narration of the first copy.
     """
     if options.load and options.name in OF_NETWORK:
         raise WrongNetwork(f"{options.name} measures the whole network, so it cannot run in parallel: leave out --load")

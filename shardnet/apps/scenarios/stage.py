@@ -19,12 +19,12 @@ from shardnet.apps.scenarios.chain import GAS, TRANSFER_GAS, Chain, NotPlayed, R
 from shardnet.client.rpc import BatchClient
 
 QUOTE_PERCENT = 150
-"""The fee attached to a message as a percentage of its quote, because the base fee may rise. The excess is refunded."""
+"""The fee sent with a cross-shard message, as a percentage of the quoted fee, because the base fee may rise. The excess is refunded."""
 
 
 @dataclass(frozen=True, slots=True)
 class Contract:
-    """A kit contract, deployed at the same address on every shard that the scenario uses."""
+    """A bundled contract from shard/contracts/kit, deployed at the same address on every shard that the scenario uses."""
 
     name: str
     address: str
@@ -55,11 +55,10 @@ class Actor:
 
     @property
     def address(self) -> str:
-        """The actor's address as lower-case hex."""
         return str(self.account.address).lower()
 
     def plans(self, contract: Contract, method: str, *arguments: object, value: int = 0, shard: int | None = None) -> Order:
-        """Return an order for a contract call without sending it. `Stage.together` sends orders."""
+        """Return a contract call as an unsent transaction (`Order`), which `Stage.together` can send along with others."""
         data = contract.artefact.call(method, plain(arguments))
         words = f"{method} of {contract.name} by {self.name}"
         return Order(self, self.home if shard is None else shard, contract.address, value, data, words)
@@ -89,7 +88,7 @@ class Order:
     data: bytes
     words: str
     gas: int = 0
-    """The gas limit, or 0 for a default that is enough for any kit contract."""
+    """The gas limit, or 0 for a default that is enough for any bundled contract in shard/contracts/kit."""
 
 
 def plain(value: Any) -> Any:
@@ -114,7 +113,7 @@ class Stage:
         self, client: BatchClient, shard_count: int, shards_used: int, salt: bytes, seconds_max: float, first: int, lot: Random,
         tell: Callable[[str], None] = lambda sentence: None,
     ) -> None:  # fmt: skip
-        """Create a run. `salt` determines its accounts and addresses. The scenario's shard 0 is shard `first` of the network."""
+        """Set up one run of a scenario. `salt` determines its accounts and addresses. Its shard 0 is shard `first` of the network."""
         self._client, self._count, self._first, self._salt, self.seconds_max = client, shard_count, first, salt, seconds_max
         self._chains = {chain: Chain(client, chain, seconds_max) for chain in sorted({self.number(s) for s in range(shards_used)})}
         self.actors: list[Actor] = []
@@ -164,7 +163,7 @@ class Stage:
         return found
 
     def deploy(self, payer: Actor, name: str, *arguments: object) -> Contract:
-        """Deploy a kit contract at the same address on every shard that the scenario uses."""
+        """Deploy a bundled contract, such as "kit/market", at the same address on every shard that the scenario uses."""
         found, salt = artefact(name), keccak256(self._salt + b"contract %d" % len(self.contracts))
         creation = found.creation(plain(arguments))
         contract = Contract(name.rpartition("/")[2], created_address(salt, creation), found, self)
@@ -175,7 +174,7 @@ class Stage:
         return contract
 
     def together(self, orders: Iterable[Order]) -> list[Receipt]:
-        """Send several orders at once and wait for their receipts. Raise NotPlayed if one fails or the wait times out."""
+        """Send several planned transactions at once and wait for their receipts. Raise NotPlayed if one fails or the wait times out."""
         wanted = list(orders)
         by_chain: dict[int, list[int]] = {}
         for place, order in enumerate(wanted):
@@ -193,7 +192,7 @@ class Stage:
         return [found[place] for place in range(len(wanted))]
 
     def refusal(self, order: Order) -> str:
-        """Simulate an order that should revert, and return the revert reason. Raise NotPlayed if it would succeed."""
+        """Simulate a planned transaction that should revert, and return the revert reason. Raise NotPlayed if it would succeed."""
         reason = self.chain(order.shard).refusal(order.actor.address, order.to, order.value, order.data)
         if reason is None:
             raise NotPlayed(f"{order.words} should revert but succeeds: check the scenario's script")
@@ -206,9 +205,9 @@ class Stage:
         return Transaction(order.actor.account, nonce, order.to, order.value, order.data, order.words, gas)
 
     def cross(self, moves: Sequence[tuple[Actor, Contract, int]], source: int, target: int) -> None:
-        """Move tokens or NFTs to their owners' accounts on another shard, and wait for the callbacks.
+        """Move tokens or NFTs to their owners' accounts on another shard, and wait until the source shard has the confirmations.
 
-        Each move is an owner, a contract, and an amount or id. Nothing happens if `source` and `target` are the same network shard.
+        `moves` holds (owner, contract, amount or NFT id). Nothing happens if `source` and `target` are the same network shard.
         """
         if self.number(source) == self.number(target):
             return
@@ -242,9 +241,9 @@ class Stage:
         self.arrival(self.together([order])[0].hash)
 
     def arrival(self, name: str) -> dict[str, Any]:
-        """Wait until the message sent by transaction `name` and any callback are delivered.
+        """Wait until the cross-shard message sent by the transaction with hash `name` is delivered, and its callback if it has one.
 
-        Return its status, or raise NotPlayed on timeout.
+        Return the message's status, or raise NotPlayed on timeout.
         """
         deadline = time.monotonic() + self.seconds_max
         while True:

@@ -34,7 +34,6 @@ class Tree:
 
     @property
     def root(self) -> bytes:
-        """The Merkle root of all leaves."""
         return self._levels[-1][0]
 
     def path(self, place: int) -> list[bytes]:

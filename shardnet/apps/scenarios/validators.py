@@ -26,7 +26,7 @@ def stakes(stage: Stage) -> dict[str, Any]:
 
 
 def instruct(stage: Stage, validator: int, kind: str, **values: Any) -> None:
-    """Sign an instruction as `validator` and wait until the beacon chain executes it. Raise NotPlayed if it is rejected or times out."""
+    """Sign a staking or governance request as `validator`, and wait for its execution. Raise NotPlayed on rejection or timeout."""
     beacon, known = stage.chains[0], stakes(stage)["validators"][validator]
     signed = sign_instruction(key_of(stage, validator), beacon.ask("beacon_getParameters"), known, kind, **values)
     name, deadline = beacon.ask("beacon_sendOperation", signed), time.monotonic() + stage.seconds_max

@@ -1,4 +1,4 @@
-"""Vouchers for the kit's `meter` contract: a user signs its cumulative usage, and one transaction settles it."""
+"""Payment vouchers for shard/contracts/kit/meter.vy: a user signs the total it owes so far, and one transaction settles that total."""
 
 from __future__ import annotations
 

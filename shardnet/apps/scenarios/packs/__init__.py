@@ -29,7 +29,7 @@ OF_CONTRACTS = {
     "tools": "Calls of a node, paid by signed vouchers",
     "science": "Research funded by milestones, and its licences",
 }
-"""Scenarios about the kit's contracts. They need no special network."""
+"""Scenarios that use the bundled contracts in shard/contracts/kit. They need no special network."""
 NAMES = OF_NETWORK | OF_CONTRACTS
 """The one-line description of every scenario, by name."""
 

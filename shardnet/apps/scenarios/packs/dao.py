@@ -1,4 +1,4 @@
-"""Token holders vote on how to spend a treasury. One holds many votes, and another borrows votes too late."""
+"""Token holders vote on how to spend a treasury. One holder has many votes, and another borrows tokens too late for them to count."""
 
 from __future__ import annotations
 

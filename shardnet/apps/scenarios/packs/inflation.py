@@ -18,7 +18,7 @@ PAYERS = 30
 EPOCHS = 20
 """The number of epochs compared under each policy."""
 MORE, LESS = 9000, 5000
-"""The two burn rates, in basis points of the fees. With the treasury's tenth, the higher one leaves nothing for stakers."""
+"""The two shares of fees to burn, in basis points. The treasury takes another 10 %, so burning 90 % leaves no fees for stakers."""
 YEARS = 10
 COINS, FEES, STAKED = 100_000_000, 5_000, 30.0
 """Inputs of the multi-year simulation: the coin supply, the fees per epoch in coins, and the percentage that is staked."""
@@ -67,7 +67,7 @@ def _proposal(stage: Stage) -> dict[str, Any] | None:
 
 
 def _epochs_without_proposal(stage: Stage) -> Epochs:
-    """Start tracking epochs once validator 0 can propose. An interrupted run may have left a proposal that still changes the policy."""
+    """Wait until validator 0 has no pending governance proposal, then start tracking epochs. An interrupted run may have left one."""
     epochs = Epochs(stage)
     earlier = _proposal(stage)
     if earlier is None:
@@ -91,7 +91,7 @@ def _vote(stage: Stage, burned: int) -> int:
 
 
 def _figures(period: Period, epochs: slice, year: int) -> dict[str, Cell]:
-    """Return the average fees, issuance, burning and staker income per epoch, over a slice of the period."""
+    """Return table cells with the average fees, issuance, burning and staker income per epoch, over the slice `epochs` of `period`."""
     count = len(period.epochs[epochs])
     fees, issued, burned = (period.flow(*names, epochs=epochs) // count for names in (
         ("fees", "callFees"), ("issuedToOwners", "issuedToDelegators"), ("feesBurned", "burnedOnShards"),

@@ -28,7 +28,7 @@ class World:
     meter: Contract
 
     def pay(self, payer: Actor, payee: Party, amount: int) -> int:
-        """Deposit `amount` wei for `payee` and redeem it with a voucher. Return the wei that the payee earned."""
+        """Pay `amount` wei through the metering contract, by a deposit and a signed voucher. Return the wei that `payee` earned."""
         payer.calls(self.meter, "deposit", payer, payee, COINS, amount, value=amount)
         voucher = sign(payer, self.meter, payee, amount)
         return self.owner.calls(self.meter, "redeem", payer, payee, COINS, amount, voucher).paid_to(payee)

@@ -28,12 +28,12 @@ DELEGATED = 80 * COIN
 LOW, HIGH = 200, 700
 """Validator Bo's commission in basis points, before and after the raise."""
 QUIET_EPOCHS, LAST_EPOCHS = 8, 3
-"""Epochs to wait before validator Bo announces a higher commission, and from the raise until its offence."""
+"""Two waits, in epochs: before validator Bo announces a higher commission, and between the raise and Bo's slashable double vote."""
 VALIDATORS_MIN = 4
 
 
 def cast(stage: Stage) -> dict[str, Actor]:
-    """Create the delegators. Raise WrongNetwork if the network cannot afford to lose a validator, or the user does not agree to it."""
+    """Create the delegators. Raise WrongNetwork if the network has too few validators to slash one, or the user declines the slashing."""
     require_small_blocks(stage)
     working = [each for each in stakes(stage)["validators"] if not each["slashed"] and not each["leaving"]]
     if len(working) < VALIDATORS_MIN or not {ADA, BO} <= {int(each["index"], 16) for each in working}:
@@ -114,7 +114,7 @@ def _providers(stage: Stage, period: Period) -> Table:
 
 
 def _passed_on(accounts: Accounts, gains: Sequence[int]) -> Accounts:
-    """Return the accounts with the delegators' gains and losses booked as payments from and to the account of all stakers."""
+    """Return `accounts` with the collective "stakers" account adjusted: it pays the delegators' gains and receives their losses."""
     stakers, won, lost = accounts["stakers"], sum(gain for gain in gains if gain > 0), -sum(gain for gain in gains if gain < 0)
     moved = stakers.moved + won - lost
     return {**accounts, "stakers": replace(stakers, earned=stakers.earned + lost, spent=stakers.spent + won, moved=moved)}

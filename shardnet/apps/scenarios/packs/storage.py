@@ -14,9 +14,9 @@ PRICE, COLLATERAL = COIN, 10 * COIN
 """The price of one storage period and each provider's collateral, in wei."""
 PERIODS = 5
 PERIOD_STEPS = 14
-"""The number of consecutive transactions that must fit into one storage period."""
+"""Length of a storage deal's proof period, as the number of transactions that can be sent and confirmed one after another in it."""
 LOST_IN = 2
-"""The first period in which the second provider has lost the data."""
+"""The proof period of the storage deal from which the provider that loses the data stops submitting proofs."""
 
 
 def cast(stage: Stage) -> dict[str, Actor]:

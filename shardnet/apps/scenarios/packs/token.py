@@ -12,7 +12,7 @@ HOME, AWAY = 0, 1
 PLAYERS = 6
 SUPPLY, LOCKED, FILLED = 10_000 * COIN, 2_000 * COIN, 6_000 * COIN
 COINS_FILLED, SPENT = 30 * COIN, 5 * COIN
-"""The wei that the maker adds to the pool, and the wei that each player spends on tokens."""
+"""The wei that the token's creator adds to the liquidity pool, and the wei that each player spends on tokens."""
 BURNED = "0x000000000000000000000000000000000000dead"
 """The address that burned tokens are sent to. Nobody has its key."""
 BURN_PERCENT = 10
@@ -81,5 +81,5 @@ def _price(pool: Contract) -> int:
 
 
 def _burn(actor: Actor, token: Contract, amount: int) -> Order:
-    """Return the order that burns tokens by sending them to an address without a key."""
+    """Return an unsent transaction that burns tokens by transferring them to an address whose key nobody has."""
     return Order(actor, AWAY, token.address, 0, token.artefact.call("transfer", plain((BURNED, amount))), "burning of tokens")
