@@ -1,8 +1,8 @@
 """The table of rate limits for peers' messages, and the token buckets that enforce it.
 
-A rate applies to the peer that delivered a message, not to its author. For gossip it also applies per topic. Each row explains its figures.
-"Full load" is 8 nodes, 533 transactions/s, a block every 0.5 s, and one peer that delivers all of it. The module is pure: time is an
-argument.
+A rate applies to the peer that delivered a message, not to its author. For gossip it also applies per topic. Each limit has a `reason` that
+derives its figures from "full load": 8 nodes, 533 transactions/s, a block every 0.5 s, and one peer that delivers all of it. The module
+reads no clock: callers pass in the time.
 """
 
 from __future__ import annotations
@@ -44,20 +44,20 @@ from primitives.receipts import BUNDLE_RECEIPTS_MAX
 
 KIB, MIB = 1024, 1024 * 1024
 AUTHORS_MAX = 1024
-"""Number of recent gossip authors cached besides the connected peers. The least recently heard is evicted first."""
+"""Size of the LRU cache of gossip authors that are not connected to us. Messages by authors outside it are rate-limited as new."""
 BUCKETS_MAX = 8192
 """Number of token buckets cached. The least recently used is evicted, and its owner starts again with a full one."""
 ADDRESS_FACTOR = 4
-"""All unconfigured peers of one IP address share this multiple of one peer's limit, so that extra keys gain nothing."""
+"""Combined rate limit of all unconfigured peers at one IP address, as a multiple of one peer's limit. More peer ids do not raise it."""
 
 RELAY_FACTOR = 0.5
-"""Share of a rate limit for relaying gossip from configured peers. It covers full load and stays well below our peers' limit."""
+"""Fraction of a topic's rate limit that we may use to relay gossip from configured peers. It is enough for a fully loaded network."""
 STRANGERS_RELAY_FACTOR = 0.125
-"""Share of a rate limit for relaying gossip from unconfigured peers."""
+"""Fraction of a topic's rate limit that we may use to relay gossip from unconfigured peers."""
 OWN_FACTOR = 0.375
-"""Share of a rate limit for our own gossip whose volume users control. With the two relay shares it adds up to the whole limit."""
+"""Fraction of a topic's rate limit that we may use to publish our users' messages. This and the two relay factors add up to 1."""
 REQUEST_FACTOR = 0.5
-"""Share of a rate limit that our requests to one peer may use. The margin allows for evenly sent requests arriving in a burst."""
+"""Fraction of a peer's rate limit that our requests may use. The rest is a margin, because evenly sent requests may arrive in a burst."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -73,22 +73,22 @@ class MessageLimit:
     """The size and rate limits for one kind of message."""
 
     name: str
-    """Name of the message kind. Exceeding its rate is counted in metrics as the limit `<name>_rate`."""
+    """Name of the message kind. A message over the rate is counted in the `p2p_limit_hits` metric with the label `<name>_rate`."""
     bytes_max: int
     """Size limit of one encoded message."""
     count_max: int
-    """Limit of elements in all lists of one message. For a request, it limits the elements of the response."""
+    """Maximum total number of list elements in one message. For a request type, it applies to the response."""
     depth_max: int
     """Deepest nesting of containers and lists in a message."""
     messages: Rate
     bytes: Rate
-    """Rate limit in bytes. For a request it includes the response. The last message may overdraw it."""
+    """Rate limit in bytes. For a request it includes the response. A message of any size passes as long as the bucket is not empty."""
     reason: str
     """The calculation behind the rates."""
     is_blamed: bool = True
-    """True if exceeding the rate lowers the peer's score. False for traffic that the peer does not control, which is only refused."""
+    """True if exceeding the rate lowers the peer's score. False if the peer cannot control the volume; the excess is then only refused."""
     is_paced: bool = False
-    """True if our own gossip is delayed beyond `OWN_FACTOR` of this limit, because users control its volume."""
+    """True if users control how many of these messages we publish. We then delay them to stay within `OWN_FACTOR` of this limit."""
 
 
 GOSSIP_LIMITS: Mapping[TopicKind, MessageLimit] = {

@@ -40,7 +40,7 @@ OPERATION_BATCH_BYTES_MAX = 68 * 1024
 CHAINS_MAX = 33
 BLOCKS_PER_RESPONSE_MAX = 64
 BLOCKS_RESPONSE_BYTES_MAX = 6 * 1024 * 1024
-"""Response size at which a server stops adding blocks. The first block always fits."""
+"""Response size at which a server stops adding blocks. A response always has room for at least one block, however large."""
 ROOTS_PER_REQUEST_MAX = 16
 CERTIFICATES_PER_RESPONSE_MAX = 256
 PEERS_PER_RESPONSE_MAX = 32
@@ -49,7 +49,7 @@ ANCESTORS_PER_RESPONSE_MAX = 258
 """Number of headers in an `Ancestry`: a final block, its parent, and the 256 earlier blocks that BLOCKHASH can read."""
 STATE_PARTS_PER_REQUEST_MAX = 256
 STATE_BYTES_MAX = 256 * 1024
-"""Response size at which a server stops adding trie nodes. The first node always fits."""
+"""Response size at which a server stops adding trie nodes. A response always has room for at least one node."""
 RPC_BODY_BYTES_MAX = REQUEST_BYTES_MAX - 64
 """Size limit of a JSON-RPC request that is forwarded to a peer."""
 RPC_RESPONSE_BYTES_MAX = RESPONSE_BYTES_MAX - 64
@@ -85,7 +85,7 @@ class ChainStatus(Container):
 
     chain: Uint32
     epoch: Uint64
-    """First epoch of the chain's current consensus instance."""
+    """First epoch served by the chain's current committee. It identifies the consensus instance."""
     view: Uint64
     height: Uint64
     """Height of the newest finalized block."""
@@ -104,7 +104,7 @@ class Status(Container):
 
 @dataclass(frozen=True, slots=True)
 class BlocksByRange(Container):
-    """Request for finalized blocks from `first_height`. The response ends with a block whose finalization it includes."""
+    """Request for finalized blocks from `first_height` on. The response includes a finalization certificate for its last block."""
 
     encoded_bytes_max: ClassVar[int] = 64
 
@@ -155,7 +155,7 @@ class Certificates(Container):
 
 @dataclass(frozen=True, slots=True)
 class BundleByNonce(Container):
-    """Request for one channel's receipts from `first_nonce` up to, but excluding, `end_nonce`. The response may stop earlier."""
+    """Request for the cross-shard receipts of one channel with nonces in [`first_nonce`, `end_nonce`). The response may hold fewer."""
 
     encoded_bytes_max: ClassVar[int] = 64
 
@@ -216,7 +216,7 @@ class RpcAnswer(Container):
 
 @dataclass(frozen=True, slots=True)
 class Finality(Container):
-    """Sends a chain's newest finalization to a peer that is behind. It has no response (docs/reference/protocol/consensus.md#simplex)."""
+    """One-way request that sends a chain's newest finalization to a peer that is behind (docs/reference/protocol/consensus.md#simplex)."""
 
     encoded_bytes_max: ClassVar[int] = 1024
 
@@ -245,7 +245,7 @@ class OperationBatch(Container):
 
 @dataclass(frozen=True, slots=True)
 class AncestryOf(Container):
-    """Request for the headers of a final shard block and its ancestors, which a node needs to start from the parent's state."""
+    """Request for the headers of a final shard block and its ancestors. After state sync, a node needs them to execute that block."""
 
     encoded_bytes_max: ClassVar[int] = 64
 
@@ -263,7 +263,7 @@ class Ancestry(Container):
     headers: Annotated[tuple[Annotated[bytes, ByteList(HEADER_BYTES_MAX)], ...], Repeated(ANCESTORS_PER_RESPONSE_MAX)]
     """The requested block's header and its ancestors' headers, newest first."""
     summary: Summary
-    """The shard's summary after the requested block's parent."""
+    """The shard's totals of value sent, received and burned, as of the parent of the requested block."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -287,7 +287,7 @@ class StateOf(Container):
 
 @dataclass(frozen=True, slots=True)
 class StateNodes(Container):
-    """Response to `StateOf`. The nodes form one byte string, because a separate executor process parses them."""
+    """Response to `StateOf`. The trie nodes are packed into one byte string, which is passed unparsed to the shard's executor process."""
 
     encoded_bytes_max: ClassVar[int] = 2 * STATE_BYTES_MAX
 
@@ -323,7 +323,7 @@ _GOSSIP: dict[TopicKind, type[GossipPayload]] = {
 REQUEST_TYPES: tuple[type[Request], ...] = (
     Status, BlocksByRange, BlocksByRoot, CertificatesByView, BundleByNonce, Peers, RpcCall, Finality, AncestryOf, StateOf, Pooled
 )  # fmt: skip
-"""Request types, indexed by their type byte. Nodes on version 1 of the rules may know only those up to `Finality`."""
+"""Request types, indexed by their type byte. Older nodes, on version 1 of the protocol rules, may not know the types after `Finality`."""
 _RESPONSES: dict[type[Request], type[Response]] = {
     Status: Status,
     BlocksByRange: Blocks,

@@ -25,7 +25,7 @@ EVENTS_MAX: Final = 4096
 PEER_EVENTS_RESERVED: Final = 512
 """Slots of `EVENTS_MAX` that gossip may not use, reserved for connect and disconnect events."""
 STRANGERS_EVENTS_MAX: Final = 1024
-"""Event queue length from which gossip delivered by unconfigured peers is dropped and counted."""
+"""Once the node's event queue holds this many events, gossip delivered by unconfigured peers is dropped and counted."""
 EVENT_BYTES_MAX: Final = 64 * 1024 * 1024
 """Limit of gossip payload bytes queued for the node. Further messages are dropped and counted."""
 OUTBOUND_FRAMES_MAX: Final = 1024
@@ -43,7 +43,7 @@ TOPIC_CHARACTERS_MAX: Final = 128
 CONNECTIONS_MAX: Final = 128
 """Limit of open connections, inbound and outbound together."""
 STRANGERS_CONNECTIONS_MIN: Final = 16
-"""Connections always available to unconfigured peers. They may also use those that configured peers do not need."""
+"""Minimum number of connection slots for unconfigured peers. They also get any slots that are not reserved for configured peers."""
 STRANGERS_PER_ADDRESS_MAX: Final = 16
 """Limit of unconfigured peers connected from one IP address."""
 INBOUND_STREAMS_PER_PEER_MAX: Final = 64
@@ -107,7 +107,7 @@ NetworkEvent = GossipReceived | PeerConnected | PeerDisconnected
 Decoder = Callable[[bytes], object]
 """A cheap, synchronous function that decodes a gossip payload once for all consumers.
 
-A `Rejection` penalises the delivering peer, because honest peers check the form before relaying.
+If it raises `Rejection`, the peer that delivered the payload is penalised, because honest peers relay only payloads that decode.
 """
 RequestHandler = Callable[[PeerId, bytes], Awaitable[bytes]]
 """Returns the response to one encoded request, or raises `Rejection` to refuse it."""

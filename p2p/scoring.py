@@ -15,7 +15,7 @@ from primitives.errors import Fault, PeerReason, Reason
 POINTS = 10.0
 """Penalty for one rejected message that was the peer's fault."""
 DROP_POINTS = 20.0
-"""Extra penalty for being disconnected. A peer that reconnects and keeps misbehaving is dropped twice more, then banned."""
+"""Extra penalty when we disconnect a peer for misbehaving. It makes repeat offences add up: after two more disconnects comes a ban."""
 POINTS_OF_REASON: Mapping[Reason, float] = {
     PeerReason.OVER_RATE: 1.0,  # a ban takes a hundred messages over a limit that is already generous
     PeerReason.MALFORMED_FRAME: 50.0,
@@ -105,7 +105,7 @@ class PeerScores:
         self._penalties.pop(peer, None)
 
     def _make_room(self, now_seconds: float) -> None:
-        """Evict all peers below `forgiven_points`, or else the one with the fewest points. Ties evict the oldest record."""
+        """Shrink the penalty table: evict all peers below `forgiven_points`, or else the one with the fewest points (oldest on a tie)."""
         points = {peer: self.points(peer, now_seconds) for peer in self._penalties}
         forgiven = [peer for peer, value in points.items() if value < self.parameters.forgiven_points]
         for peer in forgiven or [min(points, key=points.__getitem__)]:

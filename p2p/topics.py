@@ -13,7 +13,7 @@ class TopicKind(StrEnum):
     """The kinds of message that gossip topics carry."""
 
     CONSENSUS = "consensus"
-    """Proposals, votes, certificates and wakes of one chain: `ConsensusBatch`."""
+    """One chain's proposals, votes, certificates and messages that wake an idle leader: `ConsensusBatch`."""
     TRANSACTIONS = "transactions"
     """User transactions of one shard: `TransactionBatch`."""
     RECEIPTS = "receipts"

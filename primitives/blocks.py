@@ -21,12 +21,12 @@ OPERATIONS_PER_BLOCK_MAX = 64
 OPERATION_BYTES_MAX = 1024
 """Size limit of a signed beacon operation, which is gossiped before a block includes it."""
 BLOCK_OPERATION_BYTES_MAX = 512 * 1024
-"""Size limit of any operation in a beacon block. All receipts from one shard form one operation."""
+"""Size limit of any operation in a beacon block. It is large, because all cross-shard receipts from one shard form one operation."""
 
 
 @dataclass(frozen=True, slots=True)
 class SummaryChange(Container):
-    """One channel's totals in a shard's `Summary`, where they differ from those that the beacon chain has stored."""
+    """New totals for one of a shard's cross-shard channels. A crosslink lists only channels that changed since the previous one."""
 
     chain: Uint32
     totals: ChannelTotals
@@ -45,7 +45,7 @@ class Crosslink(Container):
     """Totals of the outgoing channels that changed, in ascending order of chain number."""
     incoming: Annotated[tuple[SummaryChange, ...], Repeated(CHANNELS_MAX)]
     finalization: Certificate
-    """The committee's finalization of the header's keccak hash. It also identifies the consensus instance."""
+    """Certificate with which the shard's committee finalized the header's keccak hash. It also names the consensus instance that signed."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -69,7 +69,7 @@ class BeaconBlock(Container):
     epoch: Uint64
     parent_root: Bytes32
     parent_certificate: Certificate
-    """Notarization or finalization of the parent, or the base certificate of the instance."""
+    """Notarization or finalization of the parent block. A committee's first block has the unsigned `VoteKind.BASE` certificate instead."""
     proposer: Uint32
     timestamp: Uint64
     """Unix time in seconds."""
@@ -104,17 +104,20 @@ class ExtraData(Container):
 
     version: Uint8
     epoch: Uint64
-    """First epoch of the consensus instance in which the block was built."""
+    """First epoch served by the committee that built the block. It identifies the consensus instance."""
     view: Uint64
     proposer: Uint32
     missing: Uint64
-    """Bit mask of the source chains that the proposer skipped because it lacked their next receipts. At most `CHANNELS_MAX` bits."""
+    """Bit mask, by chain number, of the chains whose pending cross-shard receipts the proposer had not received and so left out.
+
+    At most `CHANNELS_MAX` bits are used.
+    """
 
 
 CHANNEL_CLOSED = 1
 """Flag in `ChannelTerms.closed`: the channel accepts no new messages."""
 RETURN_CHANNEL_CLOSED = 2
-"""Flag in `ChannelTerms.closed`: the return channel is closed, so calls that expect a result are not accepted."""
+"""Flag in `ChannelTerms.closed`: the channel back from the destination is closed, so calls that expect a result are not accepted."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -140,7 +143,7 @@ class ShardReference(Container):
     terms: Annotated[tuple[ChannelTerms, ...], Repeated(CHANNELS_MAX)]
     """Price and status of each destination, indexed by chain number."""
     inbound: Annotated[tuple[ChannelTotals, ...], Repeated(CHANNELS_MAX)]
-    """Totals that the beacon chain has recorded as sent to this shard, indexed by source. Receipts up to them can be delivered."""
+    """Totals of the receipts that each chain has sent to this shard, as the beacon chain records them. Only these may be delivered."""
 
 
 def sources_of(missing: int) -> tuple[int, ...]:

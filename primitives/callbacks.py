@@ -1,4 +1,4 @@
-"""Encoding of the callback gas in a call and of the outcome in its result (docs/reference/protocol/receipts.md#callbacks)."""
+"""Encoding of cross-shard calls with a callback, and of the results that they send back (docs/reference/protocol/receipts.md#callbacks)."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from primitives.types import Root
 CALLBACK_GAS_BYTES = 8
 """Size of the callback's gas limit, which is the prefix of a `CALL_WITH_CALLBACK` receipt's data."""
 OUTCOME_HEAD_BYTES = 33
-"""Size of the prefix of a result's data: the call's id, then 1 for success or 0 for failure."""
+"""Size of the fixed prefix in the data of a `RESULT` receipt: the call's 32-byte id, then 1 for success or 0 for failure."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -36,12 +36,12 @@ class Outcome:
         return cls(Root(data[:32]), bool(data[32]), data[OUTCOME_HEAD_BYTES:])
 
     def digest(self) -> Root:
-        """Return the hash that Outbox stores for a result whose callback failed."""
+        """Return the hash of this outcome. The Outbox contract stores it if the callback that should receive the outcome fails."""
         return keccak256(self.encode())
 
 
 def callback_gas_in(data: bytes) -> int:
-    """Return the callback gas in a `CALL_WITH_CALLBACK` receipt's data, or 0 if a corrupted source omitted it."""
+    """Return the callback's gas limit from a `CALL_WITH_CALLBACK` receipt's data, or 0 if a dishonest shard sent too few bytes."""
     head = data[:CALLBACK_GAS_BYTES]
     return int.from_bytes(head, "big") if len(head) == CALLBACK_GAS_BYTES else 0
 

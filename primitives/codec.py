@@ -161,7 +161,7 @@ def _bits(limit: int) -> Codec:
 
 
 def _split(data: bytes, first: int, offsets: Sequence[int]) -> list[bytes]:
-    """Split `data` into its variable-size parts, which must follow the fixed part of `first` bytes without gaps."""
+    """Split SSZ `data` into its variable-size parts at `offsets`. The first offset must equal `first`, the size of the fixed part."""
     if offsets and offsets[0] != first:
         raise malformed(f"the first part starts at {offsets[0]}, not {first}")
     ends = [*offsets[1:], len(data)]
@@ -227,7 +227,7 @@ class _Leaf:
     """Format code for the `struct` module."""
     size: int
     is_bytes: bool
-    """True for byte strings, whose length the `struct` module does not check."""
+    """True for a byte string. Its length needs a separate check, because the `struct` module pads or truncates silently."""
     is_wide: bool
     """True for integers that are too wide for the `struct` module."""
 

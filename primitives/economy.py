@@ -16,11 +16,11 @@ STAKING = Address(0x5A04.to_bytes(20, "big"))
 """Address of the staking contract on every shard. The beacon chain accepts receipts from this sender only."""
 
 COINS_LIMIT = 1 << 96
-"""Upper bound of the total supply in wei. Amounts in a shard's staking orders have 96 bits."""
+"""Upper bound of the total supply in wei, because the staking contract's messages to the beacon chain hold amounts in 96 bits."""
 BANK_WEI = 10**30
-"""Balance of each shard's developer account on networks with `developer_controls`. These 10^12 coins do not count as supply."""
+"""Balance of the developer account on each shard, if `developer_controls` is on. These 10^12 coins are not counted in the supply."""
 ORDER_BYTES_MAX = 4096
-"""Upper bound of the bytes that one staking order from a shard takes in a beacon block."""
+"""Maximum number of bytes that one message from a shard's staking contract takes up in a beacon block."""
 
 BasisPoints = Annotated[int, Field(ge=0, le=BP)]
 Epochs = Annotated[int, Field(ge=1, le=100_000)]
@@ -42,7 +42,7 @@ class Policy(BaseModel):
     """Yearly issuance once `issuance_target_bp` of the supply is staked. It falls linearly from `issuance_max_bp` to this value."""
     issuance_target_bp: Annotated[int, Field(ge=1000, le=9000)] = 5000
     proposer_bp: Annotated[int, Field(ge=0, le=5000)] = 1250
-    """Share of all rewards that pays beacon proposers for the votes they include."""
+    """Share of all rewards, in basis points, that is paid to the proposers of beacon blocks for including votes."""
     commission_max_bp: Annotated[int, Field(ge=500, le=BP)] = 3000
     """Highest commission of a validator. An existing commission above it is lowered to it."""
 
@@ -70,19 +70,22 @@ class EconomyRules(BaseModel):
     churn_bp: Annotated[int, Field(ge=1, le=BP)] = 1000
     """Largest share of the total stake that is released in one epoch."""
     delegation_min: Annotated[int, Field(ge=COIN // 1000, lt=2**96)] = COIN
-    """Smallest delegation in wei. With smaller ones, an attacker could inflate the share price until others lose coins to rounding."""
+    """Smallest delegation in wei.
+
+    Tiny delegations would let an attacker inflate a validator's share price, so that others lose to rounding.
+    """
     bond_min: Wei = 100 * COIN
     """Minimum stake that a validator's owner must hold, in wei."""
     call_fee: Wei = COIN // 10
     """Fee in wei for each request from a validator's owner to the beacon chain. It is charged even if the request is rejected."""
     reweigh: Epochs = 6
-    """Interval, in epochs, at which voting weights and the number of seats may grow."""
+    """Number of epochs between the updates at which voting weights may grow and more validators become eligible for shard committees."""
     growth: Annotated[int, Field(ge=1, le=1000)] = 8
-    """At each reweighing, the total voting weight and the number of seated validators grow by at most 1/`growth`."""
+    """Every `reweigh` epochs, the total voting weight and the number of validators eligible for shards grow by at most 1/`growth`."""
     weight_max_bp: Annotated[int, Field(ge=2500, le=BP)] = 3000
-    """Largest share of the total voting weight to which one validator can grow, on networks with four or more validators."""
+    """Share of the total voting weight, in basis points, beyond which one validator's weight cannot grow. Unused below 4 validators."""
     idle: Annotated[int, Field(ge=1, le=255)] = 4
-    """A validator that casts under a quarter of its votes for this many epochs no longer counts in governance votes."""
+    """A validator that casts under a quarter of its consensus votes for this many epochs loses its weight, in governance votes too."""
     voting: Epochs = 8
     """Number of epochs for which a governance proposal is open."""
     spend_bp: BasisPoints = 1000
@@ -90,7 +93,7 @@ class EconomyRules(BaseModel):
 
     @property
     def notice(self) -> int:
-        """Number of epochs before a decision or a higher commission takes effect. This is enough for a delegator to withdraw."""
+        """Number of epochs before a governance decision or a commission increase takes effect. It gives delegators time to withdraw."""
         return self.unbonding + 2
 
     @model_validator(mode="after")

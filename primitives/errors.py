@@ -203,7 +203,7 @@ class BlockReason(Reason):
     NOT_EXECUTABLE = ("not_executable", Fault.UNKNOWN)
     """The executor crashed repeatedly while executing the block."""
     STORAGE_MISSING = ("storage_missing", Fault.SELF)
-    """The block activates a moved contract whose storage has not arrived yet. Its validity is unknown, so it is retried."""
+    """The block activates a contract moved from another shard, but this node lacks the contract's storage so far. It retries the block."""
 
 
 class InvalidBlock(Rejection):
@@ -268,9 +268,9 @@ class TransactionReason(Reason):
     TOO_LARGE = ("too_large", Fault.PEER)
     TOO_SLOW = ("too_slow", Fault.UNKNOWN)
     STORAGE_MISSING = ("storage_missing", Fault.SELF)
-    """The transaction activates a moved contract whose storage has not arrived yet."""
+    """The transaction activates a contract moved from another shard, but this node has not received the contract's storage yet."""
     REPLAY_TAKEN = ("replay_taken", Fault.UNKNOWN)
-    """The transaction replays a rollup block, and the shard block already holds another such transaction."""
+    """The transaction re-executes a rollup block, but a shard block may hold only one such transaction and already has one."""
 
 
 class InvalidTransaction(Rejection):
@@ -301,7 +301,7 @@ class ControlReason(Reason):
     """Reasons for refusing a development control, such as a snapshot or a time change (docs/decisions/0015-developer-controls.md)."""
 
     NOT_GRANTED = ("not_granted", Fault.PEER)
-    """The genesis file does not enable development controls, because the network may have several nodes."""
+    """The genesis file does not enable development controls. They are meant only for networks with a single node."""
     NOT_ALONE = ("not_alone", Fault.PEER)
     """This node does not run all of the network's validators."""
     BAD_TIME = ("bad_time", Fault.PEER)
@@ -341,7 +341,7 @@ class Busy(Unavailable):
 
 
 class ExecutorLost(Unavailable):
-    """A shard's executor exited before it responded. Block work may or may not have been done, and is safe to repeat."""
+    """A shard's executor process exited before it responded. A request to process a block may have taken effect, but is safe to repeat."""
 
 
 class RequestCrashed(Unavailable):

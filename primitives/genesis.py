@@ -34,7 +34,7 @@ from primitives.types import Root
 VALIDATORS_MAX = 1024
 ACCOUNTS_MAX = 100_000
 SUPPLY_LIMIT = 1 << 95
-"""Upper bound, in wei, of the initial supply of a network with staking. Amounts in staking orders have 96 bits."""
+"""Upper bound, in wei, of the initial supply of a network with staking, because the staking contract's messages hold amounts in 96 bits."""
 GENESIS_FILE_BYTES_MAX = 64 * 1024 * 1024
 
 
@@ -91,7 +91,7 @@ class GenesisValidator(_Model):
 
     @model_serializer(mode="wrap")
     def _as_released(self, write: SerializerFunctionWrapHandler) -> dict[str, Any]:
-        """Serialise without the optional fields that are unset, because the genesis root hashes everything that is written."""
+        """Serialise without the optional fields that are unset. Writing them would change the genesis root of older genesis files."""
         values: dict[str, Any] = write(self)
         if self.owner is None:
             del values["owner"]

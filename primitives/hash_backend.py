@@ -3,4 +3,4 @@
 from importlib.util import find_spec
 
 ETH_HASH_BACKEND = "pysha3" if find_spec("sha3") else "pycryptodome"
-"""Value for the environment variable of this name. safe-pysha3 is seven times as fast, but has wheels for Linux only."""
+"""Keccak backend for `eth_hash`. pysha3 is preferred, being seven times as fast, but its safe-pysha3 package has wheels for Linux only."""

@@ -63,10 +63,9 @@ class ShardHeader:
     parent_beacon_block_root: bytes
     """Root of the beacon block that this block references."""
     requests_hash: bytes
-    """Commitment to the shard's `Summary` after this block (`Summary.requests_hash`)."""
+    """Hash of the shard's `Summary` (its totals of value sent, received and burned) after this block. See `Summary.requests_hash`."""
 
     def encode(self) -> bytes:
-        """Return the RLP encoding."""
         values = []
         for name in _NAMES:
             value = getattr(self, name)

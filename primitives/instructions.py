@@ -37,7 +37,7 @@ class Instruction(Container):
     validator: Uint32
     """Registry index of the signer."""
     number: Uint64
-    """Number of this validator's instructions that earlier blocks included. It prevents replays."""
+    """The validator's nonce: the number of its instructions that earlier blocks included. It prevents replays."""
     kind: Uint8
     target: Uint64
     value: Uint256

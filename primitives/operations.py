@@ -19,13 +19,13 @@ from primitives.votes import SigningData
 
 DEPOSIT_DOMAIN = b"shardnet.deposit".ljust(32, b"\0")
 FOLLOWING_MAX = 2048
-"""Limit of receipts queued from one shard to the beacon chain. shard/contracts/staking.vy sends far fewer."""
+"""Maximum number of receipt ids in `Inbound.following`. The only sender, shard/contracts/staking.vy, leaves far fewer receipts pending."""
 READY_DOMAIN = b"shardnet.ready".ljust(32, b"\0")
 
 
 @dataclass(frozen=True, slots=True)
 class Ready(Container):
-    """A validator's signed statement that it has the state of a shard on whose committee it sits, and so can take over."""
+    """A validator's signed statement that it has synced a shard's state, so that its new committee can take over from the old one."""
 
     encoded_bytes_max: ClassVar[int] = 112
 
@@ -45,14 +45,14 @@ def ready_signing_root(fork_version: int, genesis_root: Root, shard: int, epoch:
 
 @dataclass(frozen=True, slots=True)
 class Inbound(Container):
-    """The next receipts from a shard to the beacon chain. They are unsigned, because the shard's newest crosslink commits to them."""
+    """A beacon operation that delivers a shard's next cross-shard receipts. It is unsigned, because the shard's crosslink proves them."""
 
     encoded_bytes_max: ClassVar[int] = BLOCK_OPERATION_BYTES_MAX
 
     source: Uint32
     receipts: Annotated[tuple[CrossShardReceipt, ...], Repeated(BUNDLE_RECEIPTS_MAX)]
     following: Annotated[tuple[Bytes32, ...], Repeated(FOLLOWING_MAX)]
-    """Ids of the later receipts in the channel, up to the last one that the beacon chain has recorded as sent."""
+    """Ids of the shard's crosslinked receipts that come after `receipts`. They are needed to recompute the crosslinked running hash."""
 
 
 def deposit_message(public_key: bytes, shard: int, owner: bytes) -> bytes:

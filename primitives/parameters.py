@@ -36,7 +36,7 @@ class Parameters(BaseModel):
     rules_version: Annotated[int, Field(ge=1, le=max(VERSIONS))] = 1
     """Version of `primitives.rules`. Genesis files of version 1 contain neither `rules_version` nor `rules_draft`."""
     rules_draft: Annotated[int, Field(ge=0, lt=2**32)] = 0
-    """Draft number of the rules version. It must equal `Rules.draft`."""
+    """Revision number within `rules_version`. It must equal `Rules.draft`, so that a genesis file from an earlier draft is rejected."""
     fork_version: Annotated[int, Field(ge=0, lt=2**32)] = 1
     """Version number that every signature covers. A change of a wire or storage format raises it."""
     shard_count: Annotated[int, Field(ge=1, le=SHARDS_MAX)] = 2
@@ -53,7 +53,7 @@ class Parameters(BaseModel):
     block_time_ms: Milliseconds = 1000
     idle_block_time_ms: Milliseconds = 5000
     delta_ms: Milliseconds = 250
-    """The assumed network delay Δ, before back-off."""
+    """The network delay Δ that consensus timeouts assume. This is its initial value: it grows while views fail."""
     execution_budget_ms: Milliseconds = 500
     """Time that a view's timeout allows for executing the proposed block."""
     build_budget_ms: Milliseconds = 250
@@ -65,13 +65,13 @@ class Parameters(BaseModel):
     """Number of beacon blocks per epoch."""
     committees: Committees = Committees.EVERYONE
     handover_blocks: Annotated[int, Field(ge=1, le=1000)] = 10
-    """Number of beacon blocks after a committee change before the shard's old consensus instance is closed by force."""
+    """Number of beacon blocks to wait for the last crosslink of a shard's outgoing committee, before the new one takes over anyway."""
     slash_percent: Annotated[int, Field(ge=1, le=100)] = 50
     """Share of its stake that a validator loses when it is slashed."""
     evidence_reward_percent: Annotated[int, Field(ge=0, le=100)] = 10
     """Share of the slashed stake that goes to the proposer who includes the evidence. The rest is burned."""
     reference_lag_max: Annotated[int, Field(ge=1, le=1000)] = 8
-    """Number of blocks by which a shard block's beacon reference may lag behind a voter's finalized beacon head."""
+    """Maximum age, in beacon blocks, of the beacon block that a shard block references. Each voter measures it from its finalized head."""
 
     gas_limit: Gas = 30_000_000
     """Gas limit of a shard block."""
@@ -94,7 +94,7 @@ class Parameters(BaseModel):
     data_max: Annotated[int, Field(ge=0, le=RECEIPT_DATA_BYTES_MAX)] = RECEIPT_DATA_BYTES_MAX
     """Size limit of a cross-shard call's data, in bytes."""
     callback_data_max: Annotated[int, Field(ge=32, le=RECEIPT_DATA_BYTES_MAX - OUTCOME_HEAD_BYTES)] = 1024
-    """Bytes of return data that a result carries. The rest is truncated. At least one ABI word must fit."""
+    """Maximum bytes of a cross-shard call's return data that reach the caller's callback. The rest is cut off. At least one ABI word."""
     channel_backlog_max: Annotated[int, Field(ge=2, le=1_000_000)] = 10_000
     """Number of undelivered receipts at which a channel closes. It reopens below half of that."""
     crosslink_gap_max: Annotated[int, Field(ge=1, le=2**32)] = 1_000_000
@@ -132,7 +132,7 @@ class Parameters(BaseModel):
 
     @model_serializer(mode="wrap")
     def _as_released(self, write: SerializerFunctionWrapHandler) -> dict[str, Any]:
-        """Serialise version 1 without the fields that came later, because the genesis root hashes everything that is written."""
+        """Serialise rules version 1 without the fields added later. Writing them would change the genesis root of existing networks."""
         values: dict[str, Any] = write(self)
         if self.rules_version == 1:
             del values["rules_version"], values["rules_draft"], values["economy"], values["replay_gas"]

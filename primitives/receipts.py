@@ -1,4 +1,4 @@
-"""Cross-shard receipts, their channels, and the `Summary` of both (docs/reference/protocol/receipts.md#cross-shard-receipts)."""
+"""Cross-shard receipts, and the running totals of those sent and received (docs/reference/protocol/receipts.md#cross-shard-receipts)."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ CHANNELS_MAX = 33
 RECEIPT_DATA_BYTES_MAX = 4096
 """Hard limit of a receipt's calldata. The parameter `data_max` may be lower."""
 RECEIPT_FIXED_BYTES = 384
-"""Size that Outbox and the inbound order charge for a receipt besides its data. It is about that of the ABI encoding."""
+"""Bytes that each cross-shard receipt counts against size limits in addition to its data. It is roughly the ABI encoding of its fields."""
 BUNDLE_RECEIPTS_MAX = 64
 """Largest number of receipts in one bundle."""
 SUMMARY_REQUEST_TYPE = 0x5A
@@ -29,7 +29,7 @@ class ReceiptForm(NamedTuple):
     """The network constants needed to encode a cross-shard receipt as a transaction. Receipt ids depend on them."""
 
     transaction_type: int
-    """EIP-2718 type of a delivery, from `Rules.receipt_type`."""
+    """EIP-2718 type of the transaction that delivers a cross-shard receipt, from `Rules.receipt_type`."""
     chain_id_base: int
 
 
@@ -42,19 +42,19 @@ class ReceiptKind(IntEnum):
 
     CREDIT = 0
     CALL = 1
-    """A contract call whose unused fee returns to the source shard as a credit."""
+    """A contract call whose unused fee is sent back to the source shard as a plain transfer."""
     CALL_REFUND_THERE = 2
     """A contract call whose unused fee is paid to `refund_to` on the destination shard."""
     CALL_WITH_CALLBACK = 3
     """A contract call that always sends back a `RESULT`, which carries its outcome and any refund."""
     RESULT = 4
-    """The outcome of a call, for the callback of `to`. `amount` goes to `refund_to`, and `gas_limit` is the callback's gas."""
+    """The outcome of a cross-shard call, sent back to the caller `to`. Its callback runs with `gas_limit`; `refund_to` gets `amount`."""
     MOVE = 6
-    """A message between two shards' Mover contracts, carrying the moved contracts' balance in `amount`. Absent in version 1."""
+    """A message that moves contracts between shards, sent between their Mover contracts. `amount` is their balance. Not in version 1."""
 
 
 CALL_KINDS = frozenset((ReceiptKind.CALL, ReceiptKind.CALL_REFUND_THERE, ReceiptKind.CALL_WITH_CALLBACK))
-"""The receipt kinds that call a contract from the sender's alias."""
+"""The receipt kinds that call a contract. The callee sees an address derived from the sender (`alias_of`) as its caller."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -70,7 +70,7 @@ class CrossShardReceipt(Container):
     sender: Bytes20
     to: Bytes20
     amount: Uint256
-    """Wei for `to`."""
+    """Value transferred to `to`, in wei."""
     gas_limit: Uint64
     fee: Uint256
     """Wei that pays the gas of a call."""
@@ -143,7 +143,7 @@ class Summary(Container):
         return taken - sent - self.burned - self.fees
 
     def requests_hash(self) -> Root:
-        """Return the header field that commits to this summary. It follows EIP-7685, with one request type of our own."""
+        """Return the header's `requests_hash`, which commits to this summary by hashing it as an EIP-7685 request of a custom type."""
         return sha256(sha256(bytes([SUMMARY_REQUEST_TYPE]) + self.encode()))
 
 
@@ -155,7 +155,7 @@ def empty_summary(shard_count: int) -> Summary:
 
 @dataclass(frozen=True, slots=True)
 class Bundle(Container):
-    """Consecutive receipts of one channel, from `first_nonce`. The accumulator after the last one is enough to verify them all."""
+    """A batch of consecutive cross-shard receipts of one channel. The channel's running hash after the last receipt verifies them all."""
 
     encoded_bytes_max: ClassVar[int] = 64 + BUNDLE_RECEIPTS_MAX * (RECEIPT_DATA_BYTES_MAX + 256)
 

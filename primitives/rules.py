@@ -14,7 +14,7 @@ _PRESIGNED = (
     "c8354e4112f3c78ecfb985f7d1935cb4a8a625cb0b000a4cf0aff327c0708d4c",  # CreateX, 25,000,000 gas
     "891a2cf734349124752970c4b5666b5b71e9db38c40cb8aab493a11e5c85d6fd",  # CreateX, 45,000,000 gas
 )
-"""Hashes of transactions that put a contract at the same address of every chain.
+"""Hashes of well-known presigned transactions, each of which deploys a contract at the same address on every EVM chain.
 
 Sources: the READMEs of mds1/multicall and pcaversaccio/createx, and EIP-1820.
 """
@@ -24,7 +24,7 @@ class Rules(NamedTuple):
     """The features and constants that differ between versions of the protocol rules."""
 
     draft: int
-    """The `rules_draft` that a genesis file of this version must name. It is fixed once the version is released."""
+    """Revision number of this version, which genesis files must give as `rules_draft`. It stops changing once the version is released."""
     receipt_type: int
     """Type of the transaction that delivers a receipt; it is part of the receipt's id."""
     presigned: frozenset[bytes]
@@ -40,17 +40,17 @@ class Rules(NamedTuple):
     has_contract_moves: bool = False
     """The Mover contract exists, and moves contracts between shards."""
     has_replay: bool = False
-    """The Replay contract exists, and judges rollup blocks."""
+    """The Replay system contract exists. It re-executes a disputed rollup block to decide a challenge."""
     has_optional_inbound: bool = False
-    """A block may deliver more cross-shard receipts than the inbound order requires."""
+    """A shard block may deliver more cross-shard receipts than the minimum that the protocol requires of it."""
     has_call_with_callback: bool = False
-    """Outbox has `callWithCallback`, and counts the results that each caller has received."""
+    """The Outbox contract has the `callWithCallback` function, and counts the call results that each caller has received."""
     bounds_crosslink_time: bool = False
     """The beacon chain rejects a crosslink whose shard block is dated in the future."""
     skips_handovers: bool = False
-    """A receipt proof may omit committee handovers that it does not need."""
+    """A proof of a cross-shard receipt may skip the beacon committee changes that are not needed to verify it."""
     resolves_forks: bool = False
-    """The crosslink decides a fork of a shard. Otherwise a fork halts the shard on the node that sees it."""
+    """If a shard forks, nodes follow the branch that the beacon chain crosslinks. If False, a node that sees a fork halts that shard."""
     checks_block_supply: bool = False
     """A shard block is invalid if the balances after it do not add up to the supply that its summary implies."""
 

@@ -21,7 +21,7 @@ class VoteKind(IntEnum):
     """The kinds of consensus votes and certificates."""
 
     BASE = 0
-    """Kind of the unsigned certificate, in view 0, for the finalized block from which an instance starts. No vote has it."""
+    """Marks the unsigned certificate, in view 0, of the finalized block on which a new committee starts. Votes never have this kind."""
     NOTARIZE = 1
     NULLIFY = 2
     FINALIZE = 3
@@ -29,12 +29,12 @@ class VoteKind(IntEnum):
 
 @dataclass(frozen=True, slots=True, order=True)
 class Instance(Container):
-    """One run of Simplex on one chain with one committee; views count within it."""
+    """Identifies a consensus instance: the Simplex protocol as run by one committee on one chain. View numbers restart in each instance."""
 
     chain: Uint32
     """Chain number; `shard_count` is the beacon chain."""
     epoch: Uint64
-    """First epoch of the unbroken run of epochs that this committee serves."""
+    """The first of the consecutive epochs in which this committee serves the chain."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -86,14 +86,14 @@ class Proposal(Container):
     block: Annotated[bytes, ByteList(BLOCK_BYTES_MAX)]
     """The encoded block. Empty if it is too large to gossip; peers then fetch it by `vote.root`."""
     parent: Certificate
-    """Notarization, finalization or base certificate of the parent. In a re-proposal it certifies the block itself."""
+    """Certificate of the parent block. If the leader re-proposes the committee's last block in a later view, that block's certificate."""
     vote: Vote
     """The leader's notarize vote, which identifies the instance, view, block root and leader."""
 
 
 @dataclass(frozen=True, slots=True)
 class Wake(Container):
-    """Notifies a view's leader that there is work. It is unsigned, because it can only hasten a block that was allowed anyway."""
+    """Tells an idle leader that there is work for a block. It needs no signature: a forged one only makes a valid block come sooner."""
 
     encoded_bytes_max: ClassVar[int] = 20
 
@@ -111,7 +111,7 @@ class SigningData(Container):
     genesis_root: Bytes32
     chain: Uint32
     epoch: Uint64
-    """First epoch of the consensus instance."""
+    """First epoch served by the signing committee. It identifies the consensus instance."""
     view: Uint64
     kind: Uint8
     root: Bytes32

@@ -120,7 +120,7 @@ def install_patches() -> None:
 
 
 async def _send_window_update(self: YamuxStream, *, bytes_read: int = 0) -> None:
-    """Refill a stream's flow-control window once it runs low. Many small reads then cost one update, and short streams none."""
+    """Refill a stream's flow-control window only once it runs low, so that one window update covers many small reads."""
     async with self.window_lock:
         if self.recv_window > _LOW_CREDIT_BYTES:
             return
@@ -145,7 +145,7 @@ def _require(owner: type[Any], missing: list[str]) -> None:
 
 
 def _names_mentioned(owner: type[Any]) -> set[str]:
-    """Return every attribute name that occurs in the code of the class and its bases."""
+    """Return every attribute name used by the methods of the class `owner` and its bases."""
     names: set[str] = set()
     for base in owner.__mro__:
         for member in vars(base).values():

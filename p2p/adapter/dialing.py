@@ -26,7 +26,7 @@ ADDRESSES_TRIED_MAX: Final = 4
 LOG_INTERVAL_SECONDS: Final = 60.0
 """Minimum interval between log lines about the same dial failure of the same peer."""
 LOG_DELAY_SECONDS: Final = 5.0
-"""Time before an unreachable peer is first logged, because it may still be starting."""
+"""Time for which dials must keep failing before the first failure is logged, because the peer may still be starting."""
 CAUSES_FOLLOWED_MAX: Final = 32
 """Largest number of chained exceptions to inspect when classifying a failed dial."""
 _ADDRESS_LIFE_SECONDS: Final = 60
@@ -61,7 +61,7 @@ class DialLog:
         self._failing_since = None
 
     def failed(self, reason: DialFailure) -> None:
-        """Record a failed dial, and log it unless it is too early or was logged recently."""
+        """Record a failed dial. Log it unless dials only just began to fail, or the same reason was logged recently."""
         now = trio.current_time()
         if self._failing_since is None:
             self._failing_since = now
@@ -159,7 +159,10 @@ async def keep_connected(
 
 
 async def dial(host: IHost, address: PeerAddress, observe: Observe) -> DialFailure | None:
-    """Dial a peer once. Return None on success. The system resolver is used, because it knows the hosts file and containers."""
+    """Dial a peer once. Return None on success, or else the reason for the failure.
+
+    Host names are looked up with the system resolver, because it knows the hosts file and the names of containers.
+    """
     peer = identity_of(address.peer_id)
     network: Any = host.get_network()
     try:

@@ -19,7 +19,7 @@ class EventQueue:
         self._bytes = 0
 
     def put(self, event: NetworkEvent, *, by_stranger: bool = False) -> None:
-        """Queue an event without blocking. Under load, drop gossip from unconfigured peers first, so that a flood delays no others."""
+        """Queue an event without blocking. Under load, drop gossip from unconfigured peers first, so that they cannot delay other peers."""
         waiting = self._outbox.statistics().current_buffer_used
         while len(self._sizes) > waiting:
             self._bytes -= self._sizes.popleft()
@@ -47,5 +47,4 @@ class EventQueue:
         self._bytes += size
 
     def close(self) -> None:
-        """Close the queue, which ends the reader's loop."""
         self._outbox.close()

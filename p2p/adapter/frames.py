@@ -15,7 +15,7 @@ READ_CHUNK_BYTES: Final = 64 * 1024
 COALESCED_BYTES_MAX: Final = 256 * 1024
 """Queued frames are combined into one write up to this size."""
 RELAY_DELAY_SECONDS: Final = 0.02
-"""Longest delay of control frames and relayed messages, so that they can share a write. Each write costs both ends CPU time."""
+"""Longest time that control frames and relayed messages wait to be combined into one write. Fewer writes save CPU time on both ends."""
 CONTROL_FRAMES_MAX: Final = 1024
 """Queue space reserved for mesh control frames, so that a flood of messages cannot break the mesh."""
 _LENGTH_BYTES_MAX: Final = 5
@@ -94,7 +94,7 @@ class OutboundQueue:
 
     def __init__(self) -> None:
         self._messages: OrderedDict[bytes | int, bytes] = OrderedDict()
-        """Queued frames, keyed by message id if relayed, and by a counter for this node's own messages."""
+        """Queued message frames. The key is the message id for a relayed message, and a sequence number for one of this node's own."""
         self._numbers = count()
         self._control: deque[bytes] = deque()
         self._message_bytes = 0
@@ -130,7 +130,7 @@ class OutboundQueue:
         self._message_bytes -= len(self._messages.pop(relayed_id, b""))
 
     def keep_alive(self) -> None:
-        """Queue an empty frame if nothing else was written since the last call. It is cheaper than a ping."""
+        """Queue an empty frame if nothing else was written since the last call. It shows that we are alive, more cheaply than a ping."""
         if self._is_quiet and not self:
             self.push(EMPTY_FRAME, control=True)
         self._is_quiet = True

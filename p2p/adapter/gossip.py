@@ -1,4 +1,4 @@
-"""Publish and subscribe. Whatever a peer sends, it can break only its own stream."""
+"""Gossip (publish and subscribe) on libp2p. Malformed data from one peer can break only that peer's stream, never the node."""
 
 from __future__ import annotations
 
@@ -276,10 +276,10 @@ class Gossip(Pubsub):  # type: ignore[misc,unused-ignore]
         self.flush_waiting()
 
     async def push_msg(self, msg_forwarder: ID, msg: Any) -> None:
-        """Validate one message, deliver it to the node and relay it.
+        """Validate one gossip message, deliver it to the node and relay it. The cheapest checks come first.
 
-        The cheapest checks come first. The forwarder is blamed for a malformed message, because honest peers check the form before
-        relaying. The author is blamed for invalid content, because forwarders cannot know everything that the node checks later.
+        If the message does not decode, the peer that forwarded it is penalised, because honest peers decode before relaying. If the node
+        later finds the content invalid, the author is penalised instead, because a forwarder cannot run those checks.
         """
         guard = self._ports.guard
         topic = msg.topicIDs[0] if len(msg.topicIDs) == 1 else ""
@@ -341,7 +341,7 @@ class Gossip(Pubsub):  # type: ignore[misc,unused-ignore]
     # Peers
 
     async def _handle_new_peer(self, peer_id: ID) -> None:
-        """Open our stream to a peer. The hello packet goes through the peer's queue, so that the stream has only one writer."""
+        """Open our gossip stream to a new peer. Our subscriptions are sent through its outbound queue, to keep one writer per stream."""
         if peer_id in self.peers or peer_id in self._opening or peer_id == self.my_id:
             return
         self._opening.add(peer_id)

@@ -92,7 +92,6 @@ class Guard:
         return is_new
 
     def pardon(self, peer: ID) -> None:
-        """Lift the peer's ban, if it has one."""
         self._banned.pop(peer, None)
 
     def is_banned(self, peer: ID) -> bool:
@@ -101,12 +100,11 @@ class Guard:
     def is_blocked(self, peer: ID) -> bool:
         """Return whether to ignore all of a peer's traffic: it is banned, is being disconnected, or has no secp256k1 key.
 
-        A peer with another key type must never be advertised, because other nodes penalise whoever sends them such a peer id.
+        If a peer with another key type were admitted, we might pass its id on in peer discovery, and other nodes would penalise us for it.
         """
         return peer in self._leaving or self.is_banned(peer) or not is_node_id(peer)
 
     def expire_bans(self) -> None:
-        """Remove the bans that have expired."""
         now = trio.current_time()
         self._banned = {peer: until for peer, until in self._banned.items() if until > now}
 
@@ -126,10 +124,10 @@ class Guard:
         return self._address_allows(peer, limit, size_bytes, scope)
 
     def accepts_author(self, deliverer: ID, author: ID) -> bool:
-        """Return whether to validate a message from this author. Reject banned authors, and rate-limit new ones per forwarder.
+        """Return whether to process a gossip message by `author`. Reject banned authors, and limit the rate of new authors per forwarder.
 
-        Invalid content is blamed on its author and keys are free, so an attacker could use a new key for each message. The forwarder is not
-        penalised for exceeding this limit, because honest peers relay what they receive.
+        The author is penalised for invalid content, so an attacker could escape penalties by signing each message with a new key. A
+        forwarder that exceeds the rate is not penalised, because honest peers relay whatever they receive.
         """
         if self.is_banned(author):
             return False
@@ -149,7 +147,7 @@ class Guard:
         return True
 
     def may_relay(self, deliverer: ID, limit: MessageLimit, size_bytes: int, topic: str) -> bool:
-        """Return whether to relay one more message. The budget is below our peers' limits, so a flood cannot get this node penalised.
+        """Return whether to relay one more message. We relay less than our peers accept, so that relaying a flood cannot get us penalised.
 
         Messages from unconfigured peers have a small separate budget, so that they cannot crowd out those from configured peers.
         """
@@ -175,13 +173,13 @@ class Guard:
             self._limiter.charge(address, limit.name, limit, size_bytes, now, ADDRESS_FACTOR)
 
     def may_publish(self, limit: MessageLimit, size_bytes: int, topic: str) -> bool:
-        """Return whether to publish one more message of our own now. Pacing keeps our users from pushing us over our peers' limits."""
+        """Return whether to publish one more of our own messages now. A burst of user transactions must not exceed peers' rate limits."""
         return not limit.is_paced or self._sent.take("", topic, limit, size_bytes, trio.current_time(), OWN_FACTOR)
 
     def may_request(self, peer: ID, limit: MessageLimit, size_bytes: int) -> bool:
-        """Return whether to send one more request to a peer. The budget is below the peer's limit, so that it never penalises us.
+        """Return whether to send one more request to a peer. We stay below the peer's rate limit, so that it never penalises us.
 
-        Request types that carry no penalty are not paced. The peer can refuse those itself.
+        Request types whose limit carries no penalty are always allowed, because the peer simply refuses the excess.
         """
         if not limit.is_blamed or self._sent.take(peer.to_base58(), limit.name, limit, size_bytes, trio.current_time(), REQUEST_FACTOR):
             return True
@@ -189,7 +187,7 @@ class Guard:
         return False
 
     def charge_response(self, peer: ID, limit: MessageLimit, size_bytes: int) -> None:
-        """Charge the bytes of a peer's response to our request budget, as the peer does on its side."""
+        """Charge a response's bytes to our budget for requests to this peer, because the peer counts them against our rate limit too."""
         if limit.is_blamed:
             self._sent.charge(peer.to_base58(), limit.name, limit, size_bytes, trio.current_time(), REQUEST_FACTOR)
 

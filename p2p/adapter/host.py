@@ -1,7 +1,4 @@
-"""The libp2p host of a node: subscriptions, requests and connection management.
-
-Trap numbers refer to docs/decisions/0007-libp2p-hardening.md.
-"""
+"""The libp2p host of a node: subscriptions, requests and connection management."""
 
 from __future__ import annotations
 
@@ -151,7 +148,7 @@ class Network:
         return await self._requests.send(identity, payload, timeout_s)
 
     def keep(self, addresses: Iterable[PeerAddress]) -> None:
-        """Add configured peers to stay connected to, before or during `run`. The node's own address is skipped (trap 16)."""
+        """Add configured peers to stay connected to, before or during `run`. Skip our own address, because libp2p would connect to it."""
         for address in addresses:
             if address.peer_id == self.peer_id or address.peer_id in self._kept:
                 continue
@@ -193,7 +190,7 @@ class Network:
         return self._guard.address_of(identity_of(peer))
 
     def disconnect(self, peer: PeerId) -> bool:
-        """Close all connections to the peer. A configured peer is redialled. Return False if it is not connected or already leaving."""
+        """Close all connections to a peer. Return False if it has none, or they are already closing. A configured peer is redialled."""
         identity = identity_of(peer)
         is_leaving = self._guard.dismiss(identity)
         if is_leaving:
@@ -255,7 +252,7 @@ class Network:
                         nursery.cancel_scope.cancel()
                     await self._close_sockets()
             except Exception as error:
-                # libp2p starts tasks while its nursery closes (trap 17). Outside shutdown, this is a real failure.
+                # libp2p starts tasks while its nursery closes, which raises. Outside shutdown, this is a real failure.
                 if not self._closing:
                     raise
                 log.debug(LogEvent("shutdown_noise", error=repr(error)))
@@ -321,7 +318,7 @@ class Network:
         return host
 
     def _guarded(self, handle: Callable[[INetStream], Any]) -> Callable[[INetStream], Any]:
-        """Wrap a stream handler with stream limits, and catch its exceptions, which would otherwise stop the node (trap 2)."""
+        """Wrap a stream handler to enforce the per-peer stream limits and catch its exceptions, which would otherwise stop the node."""
 
         async def guarded(stream: INetStream) -> None:
             peer = stream.muxed_conn.peer_id
@@ -354,7 +351,10 @@ class Network:
         self._spawn(keep_connected, self._libp2p, address, self._connectivity, self._settings, self._observe, dial_log)
 
     async def _maintain(self) -> None:
-        """Periodically ping peers that were silent for two intervals (trap 13), send keep-alives, and expire bans and queued messages."""
+        """Periodically ping peers that were silent for two intervals, send keep-alives, and expire bans and queued messages.
+
+        We need our own ping, because libp2p keeps a connection open even when its pings get no response.
+        """
         misses: dict[ID, int] = {}
         heard: set[ID] = set()
         while True:

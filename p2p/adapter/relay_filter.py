@@ -1,8 +1,8 @@
-"""Suppresses the relaying of messages that a neighbour already receives directly from their authors.
+"""Avoids duplicate gossip: a neighbour stops relaying an author's messages to a node that already receives them directly.
 
-In a small network an author sends its messages to every peer. Relayed copies are then wasted, and reading them is most of gossip's cost.
-Once a neighbour relays such a duplicate, this node requests that it stop relaying that author. The neighbour then only announces the
-author's messages, late enough that it rarely has to send one.
+In a small network an author sends its messages to every peer. Relayed copies are then wasted, and reading them is most of gossip's cost. So
+when a neighbour relays such a duplicate, this node tells it to stop relaying that author ("suppress" the author). From then on the
+neighbour sends only the ids of those messages, after a delay. This node fetches a message only if the direct copy has not arrived by then.
 
 On the wire, an author's peer id in place of a message id stands for all of its messages. `IDONTWANT` suppresses them, and `IWANT` resumes
 them.
@@ -16,13 +16,13 @@ from typing import Final
 from libp2p.peer.id import ID
 
 AUTHORS_MAX: Final = 64
-"""Limit of authors whose relaying one neighbour may suppress."""
+"""Maximum number of authors whose messages one neighbour can tell us not to relay to it. It limits our own such requests too."""
 OWED_IDS_MAX: Final = 512
-"""Limit of suppressed messages per topic that are announced to a neighbour at one heartbeat."""
+"""Maximum number of ids, per topic and heartbeat, that we announce to a neighbour in place of relaying the messages themselves."""
 UNSTEADY_SECONDS: Final = 60.0
-"""Time for which an author's messages are relayed again after one failed to arrive directly."""
+"""Time for which we let neighbours relay an author's messages again, after one of them failed to reach us directly from the author."""
 PEER_ID_BYTES_MAX: Final = 42
-"""Longest peer id. A message id is longer: its author's peer id plus eight bytes."""
+"""Maximum length of a peer id. A message id is its author's peer id plus eight bytes, so the length tells the two apart."""
 
 Ids = dict[str, list[bytes]]
 """Message ids by topic."""
@@ -44,19 +44,19 @@ class RelayFilter:
     # Our requests to neighbours
 
     def on_repeated(self, neighbour: ID, author: bytes) -> None:
-        """Record that a neighbour relayed a duplicate, so that the next heartbeat suppresses this author there."""
+        """Record that a neighbour relayed a duplicate. At the next heartbeat, we tell it to stop relaying this author's messages."""
         if neighbour.to_bytes() != author and author not in self._unsteady and author not in self._requested.get(neighbour, ()):
             self._to_request.setdefault(neighbour, set()).add(author)
 
     def on_relayed_first(self, neighbour: ID, author: bytes, now_seconds: float) -> bool:
-        """Record that a neighbour delivered a message before its author did. Return whether relaying of the author must resume."""
+        """Record that a neighbour delivered a message before its author did. Return True if we had told it not to relay this author."""
         if author not in self._requested.get(neighbour, ()):
             return False
         self._unsteady[author] = now_seconds + UNSTEADY_SECONDS
         return True
 
     def resume_author(self, author: bytes) -> list[ID]:
-        """End the suppression of an author. Return the neighbours to notify."""
+        """Withdraw our requests not to relay this author's messages. Return the neighbours that must be told to relay them again."""
         for wishes in self._to_request.values():
             wishes.discard(author)
         neighbours = [neighbour for neighbour, authors in self._requested.items() if author in authors]
@@ -88,7 +88,7 @@ class RelayFilter:
         self._suppressed.get(neighbour, set()).discard(author)
 
     def is_suppressed(self, neighbour: ID, author: bytes, topic: str, message_id: bytes) -> bool:
-        """Return whether to skip relaying a message to a neighbour. If so, queue its id for a later announcement."""
+        """Return whether a neighbour has told us not to relay this author's messages. If so, queue the id to be announced instead."""
         if author not in self._suppressed.get(neighbour, ()):
             return False
         ids = self._owed.setdefault(neighbour, {}).setdefault(topic, [])
@@ -97,7 +97,7 @@ class RelayFilter:
         return True
 
     def announcements(self) -> Iterator[tuple[ID, str, list[bytes]]]:
-        """Yield the ids of messages that were not relayed before the previous heartbeat. Their direct copies should have arrived by now."""
+        """Yield (neighbour, topic, ids) for messages that we announce instead of relaying. Ids wait a heartbeat for the direct copy."""
         due, self._due, self._owed = self._due, self._owed, {}
         for neighbour, topics in due.items():
             for topic, ids in topics.items():

@@ -1,7 +1,7 @@
 """The request protocol. Each request uses its own stream, which is always closed or reset afterwards.
 
 A stream carries one request frame and then one response frame. An empty request is a liveness ping, and gets an empty response without
-involving the node. Trap numbers refer to docs/decisions/0007-libp2p-hardening.md.
+involving the node.
 """
 
 from __future__ import annotations
@@ -112,13 +112,13 @@ class Requests:
         return response
 
     async def _open(self, peer: ID) -> INetStream:
-        """Open a raw stream, shielded from cancellation, because libp2p would leak the slot of a half-open stream (trap 20)."""
+        """Open a stream to a peer, shielded from cancellation. A cancelled open would leak one of libp2p's limited stream slots."""
         with trio.CancelScope(deadline=trio.current_time() + _OPEN_TIMEOUT_SECONDS, shield=True):
             return await self._host.get_network().new_stream(peer)
         raise RequestFailed(RequestFailure.TIMEOUT, "no stream could be opened")
 
     async def serve(self, stream: INetStream) -> None:
-        """Serve one request from a peer. The stream is always closed (trap 20), and no exception escapes (trap 2)."""
+        """Serve one request from a peer. Always close the stream, and let no exception escape, because it would stop the node."""
         peer = stream.muxed_conn.peer_id
         busy = self._serving.get(peer, 0)
         if busy >= REQUESTS_PER_PEER_MAX:
@@ -163,14 +163,14 @@ class Requests:
         except (StreamEndedError, IOException):
             return "aborted"
         except Exception:
-            # A bug in our handler must not let a peer stop the node (trap 2).
+            # A bug in our handler must not let a peer stop the node.
             log.exception(LogEvent("request_handler_failed", peer=peer))
             return "failed"
         return "ok"
 
 
 async def _end(stream: INetStream, *, gracefully: bool) -> None:
-    """Close or reset the stream. After 256 leaked streams, libp2p could open no new one (trap 20)."""
+    """Close or reset a stream. No stream may be left open, because libp2p cannot open a new one while 256 are open."""
     with trio.CancelScope(deadline=trio.current_time() + _CLOSE_TIMEOUT_SECONDS, shield=True):
         if gracefully:
             try:

@@ -1,4 +1,4 @@
-"""GossipSub without the parts that block, leak memory or trust a peer. Trap numbers refer to docs/decisions/0007-libp2p-hardening.md."""
+"""libp2p's GossipSub router, without the parts that block, leak memory or trust a peer (docs/decisions/0007-libp2p-hardening.md)."""
 
 from __future__ import annotations
 
@@ -31,7 +31,10 @@ WANTED_BYTES_MAX: Final = 4 * 1024 * 1024
 IDONTWANT_BYTES_MIN: Final = 8 * 1024
 """Smallest payload worth an IDONTWANT. Below this size, a duplicate costs less than the control message."""
 FEW_PEERS_MAX: Final = 32
-"""With at most this many subscribers, an author sends small messages directly to all. For large messages the limit is the mesh size."""
+"""Largest number of subscribers to which we send our own small messages directly, instead of through the gossip mesh.
+
+For large messages, the threshold is the maximum mesh size instead.
+"""
 _GOSSIP_HISTORY: Final = 6
 _GOSSIP_WINDOW: Final = 3
 _PRUNE_BACK_OFF_SECONDS: Final = 10
@@ -106,7 +109,7 @@ class Router(GossipSub):  # type: ignore[misc,unused-ignore]
             eclipse_protection_enabled=False,
             max_idontwant_messages=ANNOUNCED_IDS_MAX,
         )
-        self.scorer = None  # libp2p's scorer would exclude peers that graft too early (trap 21); we use p2p/scoring.py
+        self.scorer = None  # libp2p's scorer would exclude peers that graft during their back-off; we use p2p/scoring.py
         self.mcache = _BoundedCache(observe)
         self._observe = observe
         self._on_mesh_change = on_mesh_change
@@ -137,13 +140,13 @@ class Router(GossipSub):  # type: ignore[misc,unused-ignore]
                 self._push(peer, frame, relayed_id=message_id)
 
     def reaches_all(self, topic: str, size_bytes: int) -> bool:
-        """Return whether to send our message directly to every subscriber. With few peers, the mesh may have gaps that no relay covers."""
+        """Return whether to send our own message to every subscriber, not just to the mesh. In a small network the mesh may miss some."""
         assert self.pubsub is not None, "the router is attached when pubsub is built"
         subscribers: int = len(self.pubsub.peer_topics.get(topic, ()))
         return subscribers <= (self.degree_high if size_bytes >= IDONTWANT_BYTES_MIN else FEW_PEERS_MAX)
 
     def on_first(self, neighbour: ID, author: bytes) -> None:
-        """Handle a new message that arrived through a relay. Resume relaying of its author if the direct copy was expected first."""
+        """Handle a message whose first copy came from a relay. If we had relied on direct copies from its author, request relays again."""
         if self._relay_filter.on_relayed_first(neighbour, author, trio.current_time()):
             self._resume_relaying(author)
 
@@ -170,13 +173,12 @@ class Router(GossipSub):  # type: ignore[misc,unused-ignore]
         await super().handle_idontwant(rpc_pb2.ControlIDontWant(messageIDs=ids), sender_peer_id)
 
     async def flush_pending_messages(self, peer_id: ID) -> None:
-        """Do nothing. libp2p's version would write beside the outbound queue and corrupt the frames (trap 4)."""
+        """Do nothing. libp2p's version writes to the stream directly, bypassing our outbound queue, which would interleave frames."""
 
     async def send_recent_messages(self, peer_id: ID, topic: str) -> None:
-        """Do nothing: late joiners fetch what they missed. libp2p's version would write beside the outbound queue (trap 4)."""
+        """Do not replay messages to a new subscriber, which fetches them itself. libp2p's replay would bypass our outbound queue."""
 
     async def emit_control_message(self, control_msg: Any, to_peer: ID) -> None:
-        """Queue a control message."""
         self._push(to_peer, frame_of(rpc_pb2.RPC(control=control_msg).SerializeToString()), control=True)
 
     async def handle_rpc(self, rpc: Any, sender_peer_id: ID) -> None:
@@ -185,13 +187,16 @@ class Router(GossipSub):  # type: ignore[misc,unused-ignore]
         await super().handle_rpc(bounded, sender_peer_id)
 
     async def handle_graft(self, graft_msg: Any, sender_peer_id: ID) -> None:
-        """Add a peer to the mesh. An undersized mesh also accepts peers that are still in back-off after a prune (trap 21)."""
+        """Add a peer to the topic's mesh at its request (GRAFT). If the mesh is too small, ignore the peer's back-off after a PRUNE.
+
+        Otherwise two peers that pruned each other might never rejoin, because each retries just before the other's back-off ends.
+        """
         if len(self.mesh[graft_msg.topicID]) < self.degree_low:
             self.back_off.get(graft_msg.topicID, {}).pop(sender_peer_id, None)
         await super().handle_graft(graft_msg, sender_peer_id)
 
     def _check_graft_flood_protection(self, peer_id: ID, topic: str) -> bool:
-        return True  # back-off serves the same purpose, and expires on both sides (trap 21)
+        return True  # back-off serves the same purpose, and expires on both sides
 
     async def handle_iwant(self, iwant_msg: Any, sender_peer_id: ID) -> None:
         """Send a peer the messages that it missed, each once and up to `WANTED_BYTES_MAX`."""
@@ -276,8 +281,8 @@ class Router(GossipSub):  # type: ignore[misc,unused-ignore]
 def bounded_control(control: Any, topics: Any) -> Any:
     """Return a copy of a peer's control message with only known kinds, our topics, and bounded numbers of entries.
 
-    Peers suggested in a prune are dropped, because a stranger could use them to make us dial third parties. Our back-off is one second
-    longer than the sender's, because both sides count whole seconds.
+    The peers that a PRUNE suggests are removed, because the sender could use them to make us dial third parties. A PRUNE's back-off is
+    extended by one second: both sides count whole seconds, so we might otherwise graft again before the sender allows it.
     """
 
     def ours(entries: Sequence[Any]) -> list[Any]:

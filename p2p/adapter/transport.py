@@ -1,4 +1,4 @@
-"""TCP transport with an exclusive listening socket and bounded buffers. Trap numbers refer to docs/decisions/0007-libp2p-hardening.md."""
+"""TCP transport with an exclusive listening socket and bounded buffers (docs/decisions/0007-libp2p-hardening.md)."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ _TCP_RTO_MAX_MS: Final = 44
 
 
 def bind_exclusively(host: str, port: int) -> socket.socket:
-    """Return a listening socket that no other process can share. libp2p would let two processes bind one port (trap 15).
+    """Return a listening socket that no other process can share. libp2p would let two processes bind one port.
 
     Raises:
         PortInUse: the port is taken, or the address is not local.
@@ -56,7 +56,7 @@ def bind_exclusively(host: str, port: int) -> socket.socket:
 def set_tcp_timeouts(stream: trio.SocketStream, settings: NetworkSettings) -> None:
     """Shorten a socket's TCP timeouts, so that a lost or returning peer is noticed quickly.
 
-    By default the kernel retries for 15 minutes, with pauses that double until they outlast any partition.
+    By default the kernel retransmits for 15 minutes and doubles the pause each time, so a connection stays silent long after an outage.
     """
     if not hasattr(socket, "TCP_USER_TIMEOUT"):
         return  # both options are Linux only; elsewhere pings detect a lost peer
@@ -107,7 +107,7 @@ class SocketTcp(TCP):  # type: ignore[misc,unused-ignore]
 
 
 class _SocketListener(TCPListener):  # type: ignore[misc,unused-ignore]
-    """Serves an already bound socket in our own nursery. An error in libp2p's system task would end the process."""
+    """Accepts connections on an already bound socket. It runs in our nursery, because an error in libp2p's task would end the process."""
 
     background_nursery: trio.Nursery
     """The nursery for the accept loop. libp2p sets it before it calls `listen`."""
@@ -134,7 +134,7 @@ class _SocketListener(TCPListener):  # type: ignore[misc,unused-ignore]
             log.debug(LogEvent("listener_closed", error=repr(error)))
 
     async def _handle(self, socket_stream: trio.SocketStream) -> None:
-        """Serve one inbound connection until it closes. libp2p's handler would hold its slot until the process exits."""
+        """Serve one inbound connection, and return when it closes. libp2p's handler alone never returns, which leaks a connection slot."""
         try:
             address = socket_stream.socket.getpeername()[0]
         except OSError as error:

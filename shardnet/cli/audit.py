@@ -104,7 +104,7 @@ def _number(value: int | str) -> int:
 
 
 def _add_up(supply: dict[str, Any]) -> dict[str, int]:
-    """Return each term of the supply equation in wei, and `imbalance`: the actual supply minus the expected one."""
+    """Return the parts and the sources of the supply in wei, and `imbalance`: the sum of the parts minus (genesis + issued - burned)."""
     terms = {
         "shards": sum(int(value, 16) for value in supply["shards"]),
         "in_flight": sum(int(channel["value"], 16) for channel in supply["inFlight"]),

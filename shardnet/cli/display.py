@@ -157,7 +157,6 @@ class TableDisplay:
         return live
 
     def polled(self, statuses: Statuses) -> None:
-        """Redraw the status table."""
         self._live.update(make_table(self._options.here, statuses, self._placeholder), refresh=True)
 
     def ready(self, seconds: float) -> None:
@@ -170,7 +169,6 @@ class TableDisplay:
         self._live = self._open()
 
     def note(self, sentence: str) -> None:
-        """Print a message above the status table."""
         self._live.console.print(sentence, markup=False)
 
     def close(self) -> None:

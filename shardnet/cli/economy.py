@@ -32,7 +32,7 @@ FILE = click.Path(dir_okay=False, path_type=Path)
 def economy(context: click.Context, epochs: int, data_dir: Path, node: int, rpc: str | None, as_json: bool) -> int:
     """Show where the coins of past epochs went. To try out policies without a network, use economy simulate.
 
-    For each term of the supply, opening + flows = closing. The exit code is 1 if a term does not add up.
+    Each part of the supply, such as the treasury, must end an epoch at its starting balance plus its flows. If not, the exit code is 1.
     """
     if context.invoked_subcommand is not None:
         return 0

@@ -32,7 +32,7 @@ def show_accounts(client: Client, epochs: int, as_json: bool) -> int:
 
 
 def _wrong_terms(accounts: dict[str, Any]) -> list[str]:
-    """Return the supply terms for which opening balance plus flows differs from the closing balance."""
+    """Return the parts of the supply, such as the treasury, whose balance after an epoch is not the balance before it plus the flows."""
     terms = {name: int(value, 16) for name, value in accounts["opening"].items()}
     for flow in accounts["flows"]:
         for name, sign in ((flow["from"], -1), (flow["to"], 1)):

@@ -33,8 +33,8 @@ def fault(
 ) -> None:
     """Temporarily disrupt the messages that one shard sends to another. For development networks only.
 
-    The fault applies to pages of receipts that a node gets from its own executor, gossips, or returns to peers. It ends after the time
-    given with --for, or at Ctrl-C. The nodes then fetch what they missed.
+    Messages travel in pages (batches of receipts). The fault affects a page when a node reads it from its own shard, gossips it, or serves
+    it to a peer. It ends after the time given with --for, or at Ctrl-C. The nodes then fetch what they missed.
     """
     layout, options = require_devnet(data_dir)
     order = parse_channel(channel, options.shards) | parse_match(match) | {"kind": kind}

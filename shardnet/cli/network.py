@@ -19,7 +19,7 @@ from shardnet.cluster.processes import find_nodes, terminate
 from shardnet.cluster.supervisor import find_supervisor
 
 STOP_TIMEOUT_SECONDS = 30.0
-"""Time allowed for the supervisor to exit. It kills its nodes after 9 s, so only a busy machine needs longer."""
+"""Time to wait for the supervisor to exit. It kills unresponsive nodes after 9 s, so the rest is a margin for a busy machine."""
 _WATCH_SECONDS = 0.1
 
 

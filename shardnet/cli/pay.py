@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
 Command = TypeVar("Command", bound=Callable[..., Any])
 STOP_TIMEOUT_SECONDS = 5.0
-"""Time to wait at exit for each thread, which may be tracking a transaction. The transaction completes regardless."""
+"""Time to wait at exit for each background thread. If one is still tracking a transaction, that transaction completes without it."""
 _KEY = click.option("--from", "key", type=SENDER, required=True, help="Secret key, or number of a test account.")
 _PORT = click.option("--port", type=click.IntRange(0, 65_535), default=8700, show_default=True, help="Port for other parties; 0: any.")
 _HOST = click.option("--host", default="127.0.0.1", show_default=True, help="Address to listen on.")
@@ -147,7 +147,7 @@ def hub(key: str, shard: int, host: str, port: int, tower: str, data_dir: Path, 
 @_PORT
 @on_network
 def watch(key: str, host: str, port: int, data_dir: Path, node: int, rpc: str | None, as_json: bool) -> None:
-    """Run a watchtower, which claims payments for offline payees. The contract pays only the payee."""
+    """Run a watchtower, which claims channel payments for payees that are offline. The coins go to the payee, never to the watchtower."""
     account = _Account(key, 0, data_dir, node, rpc)
     _serve(account, host, port, lambda guard: guard.handlers, None, as_json, "watching")
 

@@ -17,7 +17,7 @@ from shardnet.client.rpc import Client
 from shardnet.cluster.layout import SHARDS_MAX
 
 LIMITS = {"gas": "gas", "inbound": "inbound receipts", "calls": "inbound calls"}
-"""Display names of the block limits."""
+"""Display name of each per-block capacity limit of a shard, keyed by its name in JSON-RPC."""
 TITLES = ("shard", "load", "fullest limit", "crossing", "split")
 
 
@@ -44,7 +44,7 @@ def placement() -> None:
 @rpc
 @as_json
 def show(data_dir: Path, node: int, rpc: str | None, as_json: bool) -> None:
-    """Show the load of each shard, and how much of it needs other shards."""
+    """Show the load of each shard, and how much of that load involves other shards."""
     client = open_client(data_dir, node, rpc)
     load, affinity = client.batch([("shard_getLoad", ()), ("shard_getAffinity", ())])
     if as_json:

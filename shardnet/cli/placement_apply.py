@@ -13,7 +13,7 @@ from shardnet.client.sender import POLL_SECONDS
 from shardnet.client.tracker import NotCompleted, Step, TransactionRequest, TransactionTracker
 
 RETRY_SECONDS = 1.0
-"""Delay before resending a transaction that was rejected because tokens or storage have not arrived yet."""
+"""Delay before resending a transaction of a contract move. The target shard rejects it until the tokens and storage have arrived."""
 TOKEN_SETTINGS_BYTES = 224
 """Size of the immutables that follow the runtime code of the standard token contract."""
 STEP_TEXTS = {
@@ -46,9 +46,9 @@ class ContractMove:
         self._address = str(Account.from_key(key).address).lower()
 
     def steps(self, group: Sequence[str], target: int, assets: Sequence[str], *, finds_tokens: bool = True) -> Iterator[Step]:
-        """Request the move, or resume a pending one, and yield each step as it completes.
+        """Request that the contracts in `group` move to shard `target`, or resume such a move. Yield each step as it completes.
 
-        With `finds_tokens`, the standard tokens that the contracts use move along, in addition to `assets`.
+        Their holdings of the tokens in `assets` move with them. If `finds_tokens` is set, so do the other standard tokens that they use.
 
         Raises:
             UserError: another account must sign, or the user must decide whether to trust a token.
@@ -117,7 +117,8 @@ class ContractMove:
     def _check_standard(self, token: str, source: int, target: int) -> None:
         """Raise `UserError` unless `token` has the standard token code on both shards.
 
-        Anyone can make a contract look related to the group. A listed token sets its own fee and can keep the group closed.
+        Automatically detected tokens need this check, because anyone can make a contract look like a token that the moving contracts use. A
+        hostile token that is included in a move could charge any fee, or keep the moved contracts from accepting calls.
         """
         from shard.contracts.artefacts import artefact
 

@@ -15,7 +15,7 @@ from shard.placement.replay import Outcome, RecordedLoad, join_blocks, replay
 from shardnet.client.rpc import Client
 
 SHARED_MAX = 64
-"""Number of most-called contracts that are checked for having a copy on every shard."""
+"""Number of contracts, the most called first, to check for having the same code on every shard."""
 _decode = msgspec.msgpack.Decoder(BlockLoad).decode
 
 

@@ -32,7 +32,7 @@ Curve = Annotated[list[Point], BeforeValidator(_as_points), Field(min_length=2, 
 
 
 class Case(Policy):
-    """One table of the policy file: the governable parameters, plus assumptions about supply, fees and staking."""
+    """One policy to simulate, read from a TOML table: the parameters that votes can change, plus assumed supply, fees and staking."""
 
     coins: Annotated[int, Field(ge=1_000_000, le=10**11)] = 100_000_000
     fees: Annotated[int, Field(ge=0, le=10**9)] = 5000

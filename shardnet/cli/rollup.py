@@ -53,9 +53,9 @@ def _settlement(contract: str, shard: int, folder: Path, node: int, url: str | N
 
 @click.group(epilog="Example: shardnet rollup start --on 0")
 def rollup() -> None:
-    """Run a rollup: a separate chain that is cheaper than a shard and settles on one.
+    """Run a rollup: a separate, cheaper chain whose blocks are settled on a shard.
 
-    One sequencer builds its blocks and posts them to a contract. Anyone who proves a batch false gets half of the bond.
+    A sequencer builds the blocks, posts them to a contract and stakes a bond. Anyone who proves a posted batch false gets half the bond.
     """
 
 
@@ -74,7 +74,7 @@ def start(
 ) -> None:  # fmt: skip
     """Run the sequencer of a new or stopped rollup until Ctrl-C.
 
-    The --from account posts the blocks and earns the fees. The same account, shard, window and bond resume the same rollup.
+    The --from account posts the blocks and earns the fees. To resume a rollup, give the same account, shard, challenge window and bond.
     """
     import trio
 

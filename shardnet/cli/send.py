@@ -57,10 +57,11 @@ def send(
     key: str, to: str, value: int, shard: int, to_shard: int | None, data: bytes, gas: int | None, refund_to: str | None,
     callback_gas: int | None, nonce: int | None, wait: str, timeout: float, data_dir: Path, node: int, rpc: str | None, as_json: bool,
 ) -> None:  # fmt: skip
-    """Send a transaction and print each step until the one named with --wait.
+    """Send a transaction and print its progress, up to the stage given with --wait.
 
-    With --to-shard and --gas, call TO on that shard. Twice the required fee is attached, and the rest is refunded. With --callback-gas, the
-    result is also returned to the sender. This is meant for contracts; excess fee goes to TO.
+    With --to-shard and --gas, call TO on that shard. Twice the required fee is attached, and the unused part is refunded. With
+    --callback-gas, which is meant for contracts, the call's result is also sent back to the sender. The margin on the fee is then only 25
+    %, and on networks with version 1 of the rules it goes to TO.
     """
     target = shard if to_shard is None else to_shard
     of_calls = {"--gas": gas, "--refund-to": refund_to, "--callback-gas": callback_gas}

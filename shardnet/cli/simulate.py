@@ -43,7 +43,7 @@ def simulate(
     seed: int, nodes: int, shards: int, views: int, faults: str, signatures: str, executors: str, committees: str, drawn: bool,
     personas: tuple[str, ...], as_json: bool,
 ) -> int:  # fmt: skip
-    """Run simulated nodes on simulated time. The same seed gives the same digest."""
+    """Run simulated nodes on simulated time. The same seed always gives the same run, which the printed digest confirms."""
     from shardnet.simulator import run
     from shardnet.simulator.drawn import run_drawn
 

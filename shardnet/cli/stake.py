@@ -127,7 +127,7 @@ def undelegate(
 @_TIMEOUT
 @on_network
 def settle(key: str, validator: int, shard: int, timeout: float, data_dir: Path, node: int, rpc: str | None, as_json: bool) -> None:
-    """Wait for the newest delegation or undelegation, and turn it into shares or coins."""
+    """Finish your newest delegation or undelegation: wait for the beacon chain to process it, then claim the shares or coins."""
     staking, account = StakingClient(open_client(data_dir, node, rpc), shard, timeout), _address(key)
     if not staking.tickets(account, validator):
         raise UserError(f"{account} has nothing to settle with validator {validator} on shard {shard}")
@@ -229,7 +229,7 @@ def _instruction(name: str, example: str, *options: Callable[[Any], Any]) -> Cal
 
 @_instruction("reduce", "--validator 3 --value 100", click.option("--value", type=COINS, required=True, help="Coins, like 100."))
 def reduce(value: int) -> Fields:
-    """Withdraw part of a validator's own stake. At least the bond must remain."""
+    """Withdraw part of a validator's own stake. At least the minimum stake must remain."""
     return "REDUCE", {"value": value}
 
 
@@ -243,7 +243,7 @@ def commission(percent: float) -> Fields:
 
 
 def _owner_call(staking: StakingClient, steps: Iterable[Step], what: str) -> Generator[Step, None, Step]:
-    """Yield the steps of a validator owner's transaction, then wait for the beacon chain's outcome and yield and return it."""
+    """Yield the progress of a staking transaction by a validator's owner. Then wait for the beacon chain's outcome; yield and return it."""
     sent = ""
     for step in steps:
         sent = str(step.details["hash"]) if step.name == "sent" else sent

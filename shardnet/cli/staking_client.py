@@ -69,7 +69,7 @@ class StakingClient:
             raise InvalidConfig("--validator", f"validator {index} has left or was slashed: choose another one of shardnet stake list")
 
     def tickets(self, account: str, validator: int) -> dict[int, bool]:
-        """Return an account's open staking tickets as {order number: ready to settle}. Works for unknown validators too."""
+        """Return an account's unsettled delegations and undelegations as {order number: ready to settle}. The validator need not exist."""
         from eth_abi import decode
 
         from shard.contracts import STAKING_CONTRACT
@@ -81,7 +81,7 @@ class StakingClient:
         return {order: is_ready for order, _, _, is_ready in decode(["uint256", "(uint32,uint256,uint256,bool)[]"], response)[1]}
 
     def settle_newest(self, key: str, account: str, validator: int) -> Iterator[Step]:
-        """Wait until the account's newest ticket is ready, then settle it into shares or coins. Raise `NotCompleted` on timeout."""
+        """Wait for the account's newest delegation or undelegation, then claim its shares or coins. Raise `NotCompleted` on timeout."""
         order = max(self.tickets(account, validator), default=0)
 
         def ready() -> bool:
@@ -156,7 +156,7 @@ def validator_key(folder: Path, validator: int, keys: Path | None = None) -> byt
 
 
 def release_epochs(client: Client) -> dict[tuple[int, int, int], int]:
-    """Return the epoch after which each pending undelegation is released, keyed by shard, validator and order number."""
+    """Return the epoch after which the coins of each pending undelegation are released, keyed by (shard, validator, request number)."""
     lots = client.call("beacon_getStakes")["unbonding"]
     return {(int(lot["shard"], 16), int(lot["validator"], 16), int(lot["order"], 16)): int(lot["epoch"], 16) for lot in lots}
 
@@ -167,7 +167,7 @@ def approximate_coins(wei: str) -> str:
 
 
 def shares_text(entry: dict[str, Any], released: Mapping[tuple[int, int, int], int]) -> str:
-    """Format a delegation and its open tickets as one line."""
+    """Format an account's stake with one validator, and its unsettled delegations and undelegations, as one line."""
     shard, validator = int(entry["shard"], 16), int(entry["validator"], 16)
     text = f"shard {shard}, validator {validator}: {approximate_coins(entry['value'])} coins"
     for ticket in entry["tickets"]:

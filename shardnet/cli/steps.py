@@ -13,7 +13,7 @@ from shardnet.client.tracker import ADVICE, NotCompleted, Step
 
 
 def print_steps(steps: Iterable[Step], place: CommandTarget, as_json: bool) -> list[Step]:
-    """Print each step as it completes and return the steps. Advice goes to standard error and is not returned.
+    """Print each step of an operation as it completes, and return the steps. `ADVICE` steps go to standard error and are not returned.
 
     If the user presses Ctrl-C after a transaction was sent, raise `NotCompleted` to say that the transaction continues.
     """

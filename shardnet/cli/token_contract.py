@@ -24,13 +24,13 @@ class Holding:
     supply: int
     """The token's total supply on this shard."""
     sent: tuple[int, ...]
-    """Total ever sent to each other shard. `arrived` counts transfers from each shard, and `returned` those to it that bounced."""
+    """Total ever sent to each shard. `arrived` is the total received from each, and `returned` the part of `sent` that was refunded."""
     arrived: tuple[int, ...]
     returned: tuple[int, ...]
 
 
 class Token:
-    """A deployed ERC-20 or ERC-721 contract. The functions that both have share their names."""
+    """Client of a deployed ERC-20 or ERC-721 contract. One class serves both, because their common functions have the same names."""
 
     def __init__(self, client: Client, address: str, name: str = "token") -> None:
         from shard.contracts.artefacts import artefact
@@ -51,7 +51,7 @@ class Token:
         return [int(result, 16) for result in results]
 
     def require_same_code(self, shards: list[int], block: str = "latest") -> None:
-        """Raise UserError unless the token has identical code on all `shards`, which its instances rely on to trust each other."""
+        """Raise UserError unless the token has identical code on all `shards`. Its copies trust each other, so any other could cheat."""
         codes = [ShardClient(self._client, shard).call("eth_getCode", self.address, block) for shard in shards]
         for shard, code in zip(shards, codes, strict=True):
             if code == "0x":

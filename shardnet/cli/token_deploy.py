@@ -17,7 +17,7 @@ from shardnet.client.sender import Fees, TransactionSender, load_account, poll
 from shardnet.client.tracker import NotCompleted, Step, TransactionRequest, TransactionTracker, run_steps
 
 FUNDS_MULTIPLE = 2
-"""The deployer's funding as a multiple of the estimated cost, because the base fee may rise before the coins arrive."""
+"""Coins sent to the deployer account, as a multiple of the estimated deployment cost. The base fee may rise before they arrive."""
 DUPLICATES_MAX = 64
 """Maximum number of contracts with the same payer, code and arguments. Each has its own deployer key."""
 
@@ -55,7 +55,7 @@ def deploy_everywhere(client: Client, payer: str, data: bytes, shards: int, time
 
 
 def _deployer(client: Client, payer: str, data: bytes, shards: int) -> tuple[Any, str, set[int]]:
-    """Return the first deployer account whose contract is not yet on every shard, the contract's address, and the shards that have it."""
+    """Derive deployer keys in turn until one can still deploy on every shard. Return its account, its contract address and shards done."""
     import rlp
 
     seed = keccak256(b"shardnet.deployer" + bytes.fromhex(payer.removeprefix("0x")) + data)

@@ -11,11 +11,11 @@ from shardnet.client.rpc import ShardClient
 GAS_MIN = 21_000
 """Minimum gas limit of a cross-shard call without data, and of a callback."""
 FEE_MULTIPLE = 2
-"""A call's fee as a multiple of the Outbox quote, so that a rising base fee does not stop it. The unused part is refunded."""
+"""Fee attached to a cross-shard call, as a multiple of the Outbox contract's quote, in case the base fee rises. The excess is refunded."""
 CALLBACK_QUOTE_PERCENT = 125
-"""Fee of a call with a callback as a percentage of the Outbox quote, because the base fee may rise before inclusion."""
+"""Fee attached to a call with a callback, in percent of the Outbox contract's quote, in case the base fee rises before inclusion."""
 CALLBACK_HEAD_BYTES = 8
-"""Bytes of the data limit that the header of a call with a callback takes up."""
+"""Size of the callback gas limit that precedes the data of a call with a callback. It counts against the size limit of that data."""
 _CLOSED = 1 << 255
 _RETURN_CLOSED = 1 << 254
 

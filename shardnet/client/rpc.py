@@ -58,7 +58,7 @@ class Client:
     ) -> None:  # fmt: skip
         """Create a client without connecting. Raise InvalidConfig, naming the command-line `option`, if `url` is not an HTTP URL.
 
-        `place` is the network that suggested commands address. `hint` returns advice for when the node does not respond.
+        Commands suggested in error messages are aimed at the network `place`. `hint` returns advice for when the node does not respond.
         """
         parts = urlsplit(url)
         self.url, self.place, self._hint = url, place, hint
@@ -150,7 +150,7 @@ class ShardClient:
 
 
 def _decode(response: bytes) -> Any:
-    """Parse JSON with a depth limit. Python's recursion limit does not protect the stack, because eth_account raises it to 100,000."""
+    """Parse JSON, rejecting deep nesting. eth_account raises the recursion limit to 100,000, so deep JSON could overflow the C stack."""
     if response.count(b"[") + response.count(b"{") > RESPONSE_DEPTH_MAX:
         if exceeds_depth(response, RESPONSE_DEPTH_MAX):
             raise ValueError("nested too deeply")

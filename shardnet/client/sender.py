@@ -15,7 +15,7 @@ POLL_SECONDS = 0.1
 TIP_WEI = 10**9
 """Default priority fee offered to the proposer, in wei per gas."""
 BASE_FEE_MULTIPLE = 2
-"""Default fee cap as a multiple of the latest base fee. It stays sufficient through five full blocks."""
+"""Default fee cap as a multiple of the latest base fee. It covers the rise of the base fee over five full blocks in a row."""
 BATCH_MAX = 100
 """Maximum number of calls that `RetryingClient` puts in one request."""
 ALREADY_SENT = ("already known", "nonce too low")
@@ -52,7 +52,7 @@ class TransactionSender:
     """Signs and sends the transactions of any account on one chain. Callers choose nonces and gas limits."""
 
     def __init__(self, rpc: ShardClient, chain_id: int | None = None, fee_multiple: int = BASE_FEE_MULTIPLE) -> None:
-        """Create a sender. Without `chain_id`, the first signature fetches it from the node."""
+        """Create a sender. If `chain_id` is None, it is fetched from the node when the first transaction is signed."""
         self._rpc, self._chain_id, self._fee_multiple = rpc, chain_id, fee_multiple
 
     def fees(self, block: dict[str, Any] | None = None, tip: int = TIP_WEI) -> Fees:
@@ -75,7 +75,7 @@ class TransactionSender:
         return str(self._rpc.call("eth_sendRawTransaction", raw))
 
     def send_all(self, raws: Sequence[str]) -> list[str]:
-        """Submit signed transactions as a batch. Return their hashes, computed locally because a retried call may have no result."""
+        """Submit signed transactions as a batch and return their hashes. These are computed locally, as a retry may not return them."""
         from primitives.hashing import keccak256
 
         self._rpc.batch([("eth_sendRawTransaction", (raw,)) for raw in raws])
@@ -104,9 +104,10 @@ class TransactionSender:
         self, account: LocalAccount, to: bytes, data: bytes, gas: int, *, cost_max: int, retry_seconds: float, poll_seconds: float,
         is_needed: Callable[[], bool],
     ) -> dict[str, Any] | None:  # fmt: skip
-        """Send a call in place of any pending transaction, and resend it every `retry_seconds` until it is in a block.
+        """Send a contract call, replacing the account's pending transaction if any. Resend it every `retry_seconds` until it is mined.
 
-        Each retry doubles the tip, as long as it costs at most `cost_max` wei. Return the receipt, or None once `is_needed()` is false.
+        Each retry doubles the tip, as long as tip times gas stays within `cost_max` wei. Return the receipt, or None once `is_needed()` is
+        false.
         """
         tip, sent, refusal = TIP_WEI, list[str](), None
         while True:
@@ -132,7 +133,7 @@ class TransactionSender:
 
 
 class RetryingClient(ShardClient):
-    """A shard client that retries while the node is busy or unreachable. It is safe for sending transactions."""
+    """A shard client that retries while the node is busy or unreachable. A resent transaction that is already known is no error."""
 
     def __init__(self, client: BatchClient, shard: int, timeout: float, pause: Callable[[float, str], None]) -> None:
         """Retry each request for `timeout` seconds. `pause(deadline, problem)` sleeps between attempts, and raises after the deadline."""
@@ -140,7 +141,7 @@ class RetryingClient(ShardClient):
         self._timeout, self._pause = timeout, pause
 
     def batch(self, calls: Calls) -> list[Any]:
-        """Return the results of any number of calls. A transaction that an earlier attempt delivered has the result None."""
+        """Return the results of any number of calls. The result is None for a transaction that an earlier attempt already submitted."""
         parts = [calls[at : at + BATCH_MAX] for at in range(0, len(calls), BATCH_MAX)]
         return [result for part in parts for result in self._retry(part, time.monotonic() + self._timeout)]
 

@@ -19,7 +19,7 @@ from shardnet.client.sender import TransactionSender, load_account, poll
 WITH_CALLBACK, RESULT = "0x3", "0x4"
 """Kinds of cross-shard receipt in JSON-RPC: a call that requests a callback, and the result that comes back."""
 ADVICE = "advice"
-"""Name of the steps that only advise the user. They do not report progress of the transaction."""
+"""The `Step.name` of steps that carry a hint or warning for the user, instead of reporting the transaction's progress."""
 PRECOMPILED_MAX = 0x1FF
 """Highest address of a precompiled contract. Precompiles run although they have no code."""
 
@@ -61,7 +61,7 @@ class TransactionRequest:
     nonce: int | None = None
     """The transaction's nonce, or None to use the sender's next one."""
     through: outbox.SourceTransaction | None = None
-    """A prebuilt transaction to a contract that sends any message itself. If None, one to Outbox or to the recipient is built."""
+    """A prebuilt contract call to send unchanged. If None, a transaction to the recipient, or to Outbox if cross-shard, is built."""
     gas: int | None = None
     """The transaction's gas limit, or None to let the node estimate it."""
     chain: str = ""
@@ -146,9 +146,9 @@ class TransactionTracker:
                 )
 
     def _follow_delivery(self, name: str, shard: int) -> Generator[Step, None, dict[str, Any]]:
-        """Follow a message from its crosslink to its delivery on `shard`, and return its status.
+        """Follow a cross-shard message from its crosslink to its delivery on `shard`, and return its status.
 
-        `name` is a transaction hash or receipt id.
+        `name` identifies the message: it is the hash of the transaction that sent it, or its receipt id.
         """
         where = f"shard {shard}"
         link = self._wait("not in a final beacon block", lambda: self._message_at(name, "crosslink"))["crosslink"]
@@ -223,7 +223,10 @@ class TransactionTracker:
         return Step("finalized", text, {"block": block, "hash": delivered})
 
     def _message_at(self, name: str, step: str) -> Any:
-        """Return the status of the message sent by `name` if it has reached the stage `step`, else None."""
+        """Return a cross-shard message's status once it has reached the stage `step`, else None.
+
+        `name` is a transaction hash or receipt id.
+        """
         status = self._client.call("shard_getCrossShardTransaction", name)
         receipt = status["receipts"][0] if status is not None and status["receipts"] else None
         return receipt if receipt is not None and receipt.get(step) is not None else None

@@ -7,7 +7,7 @@ import re
 
 _NAME = re.compile(r"\w[\w.-]{0,252}")
 _ADDRESS = re.compile(r"[\w.:%-]{1,253}")
-"""Characters allowed in an IP address. An IPv6 zone could be any text, but the address is also used as a folder name."""
+"""Characters allowed in an IP address. The zone after % in IPv6 could be any text, but addresses are also used as folder names."""
 _NUMBERS = re.compile(r"[\d.]+")
 
 

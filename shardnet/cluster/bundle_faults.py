@@ -43,7 +43,7 @@ class ChannelFault(OrderedFault):
             raise UserError(f"node {node} has reached its limit of active faults: wait until one ends; status lists them")
 
     def affected_pages(self) -> dict[str, int]:
-        """Return the number of receipt pages affected so far, by delivery path, summed over the nodes that respond."""
+        """Return how many batches of cross-shard receipts the fault has affected, by delivery path, summed over the nodes that respond."""
         found: dict[str, int] = {}
         for one in (one for node in self._nodes for one in self._active(node) if self._matches(one)):
             for way, pages in one["pages"].items():

@@ -25,7 +25,7 @@ from shardnet.cluster.supervisor import find_supervisor, read_state
 RECOVERY_TIMEOUT_SECONDS = 120.0
 """Time allowed after a fault for every node to finalize a new block on every chain."""
 MARGIN_SECONDS = 5.0
-"""Extra time after a fault's duration at which nodes drop it themselves, in case the command has died."""
+"""Grace period after a fault's planned end. After it, nodes remove the fault themselves, in case the injecting command has died."""
 WATCH_SECONDS = 0.5
 """Interval between checks that the network is still running during a fault."""
 
@@ -51,7 +51,7 @@ class Fault(ABC):
     def inject(self, seconds: float) -> None:
         """Start the fault. Raise `UserError`, after rolling back, if a node is down or does not accept it.
 
-        Faults that nodes apply themselves expire `MARGIN_SECONDS` after `seconds`, even if `end` is never called.
+        A fault that the nodes apply themselves expires after `seconds` + `MARGIN_SECONDS`, even if `end` is never called.
         """
 
     @abstractmethod
@@ -59,7 +59,7 @@ class Fault(ABC):
         """Remove the fault from all nodes that still run. Raise `UserError` with a remedy if part of it remains."""
 
     def affected_pages(self) -> dict[str, int]:
-        """Return the number of receipt pages affected so far, by delivery path. Empty for faults that do not count them."""
+        """Return how many batches of cross-shard receipts the fault has affected, by delivery path. Empty for other kinds of fault."""
         return {}
 
     def wait(self, seconds: float) -> None:
@@ -87,20 +87,20 @@ class Fault(ABC):
 
 
 class OrderedFault(Fault):
-    """A fault that the nodes apply themselves after receiving an order from this command."""
+    """A fault that the nodes apply themselves. This process sends each of them an "order": a JSON file that describes the fault."""
 
     def __init__(self, layout: Layout, options: Options) -> None:
         super().__init__(layout, options)
         self._ordered: dict[int, int] = {}
-        """Process id of each node that has, or may have, accepted the fault order."""
+        """Process id, by node number, of each node that has or may have accepted the request to apply this fault."""
         self._until = 0.0
 
     @abstractmethod
     def orders(self, seconds: float) -> Mapping[int, dict[str, object]]:
-        """Return the fault order to send to each node. A duration of 0 seconds removes the fault."""
+        """Return, by node number, the JSON request that makes a node apply this fault for `seconds`. With 0 it removes the fault."""
 
     def check(self, node: int) -> None:
-        """Raise `UserError` if the node accepted the order but is not applying the fault."""
+        """Raise `UserError` if the node accepted the request for this fault but is not applying it."""
 
     @property
     def remedy(self) -> str:
@@ -282,7 +282,7 @@ def parse_groups(text: str, nodes: int) -> list[list[int]]:
 
 
 def await_progress(fault: Fault, since: Sequence[int]) -> Iterator[tuple[str, float]]:
-    """Yield each chain's name and the seconds elapsed once all nodes have finalized a block above its height in `since`.
+    """Yield (chain name, seconds waited) as each chain recovers, that is, when all nodes have finalized above its height in `since`.
 
     Raises `UserError` on timeout, or if the network has stopped.
     """

@@ -15,7 +15,10 @@ _SET_AT_START = ("persona", "log_file", "log_format")
 
 
 def update_configs(layout: Layout, options: Options, personas: Mapping[int, str], log_format: str | None = None) -> None:
-    """Write each node's log settings and persona, removing earlier personas. Raise `InvalidConfig` if a file cannot be read."""
+    """Write each node's log settings and persona (a scripted misbehaviour) to its configuration, removing earlier personas.
+
+    Raises `InvalidConfig` if a file cannot be read.
+    """
     for node in options.here:
         path = layout.config(node)
         try:

@@ -9,13 +9,13 @@ SHARED = frozenset({
     "allowed_hosts", "engine", "executor", "log_file_bytes_max", "log_files_max", "log_format", "log_level",
     "mempool_bytes_max", "mempool_transactions_max", "mempool_transactions_per_sender_max", "replay_blocks_max",
 })  # fmt: skip
-"""Settings that can have the same value for all nodes, and so are passed on."""
+"""Settings that can have the same value for all nodes. Their `SHARDNET_*` variables are passed on to the node processes."""
 PER_NODE = frozenset({
     "data_dir", "genesis", "log_file", "metrics_port", "node_key", "p2p_port", "peers", "persona", "rpc_port", "shards", "validator_keys",
 })  # fmt: skip
-"""Settings that need a different value for each node, and so are not passed on. `shards` is for observers only."""
+"""Settings that differ per node, so their `SHARDNET_*` variables are not passed on to the nodes. `shards` is for observer nodes only."""
 HOST_SETTING = "listen_host"
-"""The setting that `shardnet up` takes as --host instead of passing it on, because other commands need to know it too."""
+"""Setting whose variable `shardnet up` reads as --host instead of passing it to the nodes, because other commands need the host too."""
 _BUILD_SETTING = "vyper"
 
 

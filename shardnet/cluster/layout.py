@@ -142,7 +142,6 @@ class Layout:
 
     @property
     def genesis(self) -> Path:
-        """Path of the genesis file."""
         return self.folder / "genesis.json"
 
     @property
@@ -171,11 +170,9 @@ class Layout:
         return self.folder / "supervisor.lock"
 
     def node(self, index: int) -> Path:
-        """Return the path of a node's folder."""
         return self.folder / f"node-{index}"
 
     def config(self, index: int) -> Path:
-        """Return the path of a node's configuration file."""
         return self.node(index) / "node.toml"
 
     def node_key(self, index: int) -> Path:
@@ -276,7 +273,10 @@ def replace_file(path: Path, text: str, mode: int = 0o644) -> None:
 
 
 def new_options(given: dict[str, Any], base: Options = _DEFAULTS) -> Options:
-    """Return `base` overridden by `given`. Unless it is given, the idle block time is raised to at least the block time."""
+    """Return the options `base` with the values in `given` applied.
+
+    An idle block time not in `given` is raised to at least the block time.
+    """
     options = replace(base, **given)
     if "idle_block_time_ms" not in given and options.block_time_ms > options.idle_block_time_ms:
         options = replace(options, idle_block_time_ms=options.block_time_ms)

@@ -21,7 +21,7 @@ FOLLOW_SECONDS = 0.25
 READ_BYTES_MAX = 1024 * 1024
 """Maximum amount read from one followed log per poll."""
 BRACKETS_MAX = 500
-"""Maximum number of opening brackets in a line that is parsed as JSON. Real log lines are only shallowly nested."""
+"""A log line with more opening brackets than this is not parsed as JSON, to avoid deep recursion. Real log lines have far fewer."""
 _TIME = re.compile(r'(?:\{"time": ")?(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z)')
 """Matches the timestamp at the start of a text or JSON log line."""
 
@@ -99,7 +99,6 @@ class LogFollower:
             time.sleep(FOLLOW_SECONDS)
 
     def close(self) -> None:
-        """Close all log files."""
         for log in self._logs.values():
             log.close()
 

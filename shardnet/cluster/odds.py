@@ -8,7 +8,7 @@ from random import Random
 from consensus.beacon.seats import SEATS_MIN, draw_seats, sizes
 
 TRIALS = 2_000
-"""Number of random trials used when validators serve several shards, a case that the exact formula does not cover."""
+"""Number of Monte Carlo trials for the odds of a compromised committee. The exact formula fails if validators serve several shards."""
 SHOWN_MAX = 12
 
 

@@ -1,4 +1,7 @@
-"""Sends fault orders to a running node, one at a time: writes a file and signals the node. `node.faults.chaos` applies them."""
+"""Sends "orders" to a running node: requests to inject or remove a fault, each written to a file and announced by a signal.
+
+A node gets one order at a time, and applies it in `node.faults.chaos`.
+"""
 
 from __future__ import annotations
 
@@ -20,21 +23,21 @@ from shardnet.cluster.layout import Layout, Options, replace_file
 from shardnet.cluster.processes import explain_unresponsive, is_paused
 
 LOCK_FILE = "chaos.lock"
-"""Lock file that a command holds while it sends a node a fault order. Contains the command's process id."""
+"""Lock file that a command holds while it tells a node to inject or remove a fault. Contains the command's process id."""
 ORDER_TIMEOUT_SECONDS = 5.0
-"""Time allowed for a node to respond to a health check, and again for it to accept a fault order."""
+"""Timeout of each of the two steps of injecting a fault: the node responds to a health check, and then it accepts the request."""
 LOCK_TIMEOUT_SECONDS = 30.0
-"""Time to wait for other commands to release a node's order lock. Each holds it for at most twice `ORDER_TIMEOUT_SECONDS`."""
+"""Time to wait while other commands inject faults into the same node. Each holds the lock for at most twice `ORDER_TIMEOUT_SECONDS`."""
 POLL_SECONDS = 0.05
 
 
 class OrderNotAccepted(UserError):
-    """A fault order could not be delivered to a node."""
+    """A request to inject or remove a fault could not be delivered to a node."""
 
 
 @contextmanager
 def order_lock(layout: Layout, node: int) -> Iterator[None]:
-    """Hold the exclusive right to send a node fault orders, across threads and processes. Raise `OrderNotAccepted` on timeout."""
+    """Hold the lock for injecting faults into a node, against other threads and processes. Raise `OrderNotAccepted` on timeout."""
     with (layout.node(node) / LOCK_FILE).open("a+") as lock:
         deadline = time.monotonic() + LOCK_TIMEOUT_SECONDS
         while True:
@@ -59,9 +62,9 @@ def order_lock(layout: Layout, node: int) -> Iterator[None]:
 def send_order(
     layout: Layout, options: Options, node: int, process: int, order: dict[str, object], check: Callable[[], None] | None = None
 ) -> None:
-    """Send a fault order to a node and wait until it is accepted. Then call `check`, still holding the node's order lock.
+    """Send a node `order`, a request to inject or remove a fault, and wait until it accepts. Then call `check`, still holding `order_lock`.
 
-    Raises `OrderNotAccepted`, after withdrawing the order, if the node does not accept it.
+    Raises `OrderNotAccepted`, after withdrawing the request, if the node does not accept it.
     """
     path = layout.node(node) / ORDER_FILE
     with order_lock(layout, node):

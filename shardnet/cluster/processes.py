@@ -31,7 +31,7 @@ _RELEASED_MODULE = "node.cli.main"
 def start_node(layout: Layout, index: int, before: Mapping[str, str] | None = None) -> subprocess.Popen[bytes]:
     """Start a node in its own process group, so that Ctrl-C reaches it only through the supervisor.
 
-    To restart a node with its previous environment, pass that as `before`.
+    `before` holds the environment variables of the node's previous process, for a restart. If None, they are taken from this process.
     """
     environment = node_environment(os.environ) if before is None else dict(before)
     environment["SHARDNET_LOG_FILE"] = str(layout.log(index).absolute())

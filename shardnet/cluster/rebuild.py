@@ -13,7 +13,7 @@ from shardnet.client.hints import own_command
 from shardnet.cluster.layout import Layout, Options, replace_file
 
 _NO_KEYS = "[]\n"
-"""Contents of the file that replaces lost validator keys. The user can restore a backup over it later."""
+"""Empty key list that is written in place of a lost validator key file. The user can later overwrite it with a backup."""
 
 
 def rebuild_nodes(layout: Layout, options: Options) -> list[int]:

@@ -1,4 +1,4 @@
-"""The lock by which `shardnet chaos kill` announces that it will restart a node. It is released even if the command crashes."""
+"""A file lock by which `shardnet chaos kill` tells the supervisor that it will restart a node. A crash of the command releases it."""
 
 from __future__ import annotations
 

@@ -78,7 +78,7 @@ class StatusPoller:
         self._clients = {node: Client(options.url(node), STATUS_TIMEOUT_SECONDS) for node in options.here}
 
     def poll(self, node: int, with_views: bool = False) -> NodeStatus | None:
-        """Return a node's status, or None if it does not respond. `with_views` adds shard epochs, views and slashed validators."""
+        """Return a node's status, or None if it does not respond. With `with_views`, also fetch shards' epochs and views, and slashings."""
         return _fetch_status(self._clients[node], node, with_views)
 
     def poll_all(self, with_views: bool = False) -> list[NodeStatus | None]:

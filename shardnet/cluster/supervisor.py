@@ -31,7 +31,7 @@ RUNNING_POLL_SECONDS = 1.0
 READY_TIMEOUT_SECONDS = 180.0
 """Time after which a detached start fails if the network is still not ready."""
 EXPLAIN_SECONDS = 45.0
-"""Time after which a slow start is explained with the nodes' health problems. Earlier problems usually resolve themselves."""
+"""If the network is not ready after this time, the nodes' health problems are shown. Before that, they usually resolve themselves."""
 
 Statuses = Sequence[NodeStatus | None]
 
