@@ -80,7 +80,7 @@ class NodeConfig(BaseModel):
     engine: Literal["reference", "fast"] = "fast"
     """The EVM implementation that executes blocks. Both give identical results."""
     replay_blocks_max: Annotated[int, Field(ge=0, le=2**62)] = 256
-    """A newly hosted shard with more blocks than this is state-synced instead of replayed, and lacks its earlier blocks."""
+    """Longest chain that the node replays when it starts hosting a shard. A longer one is state-synced, without its old blocks."""
     log_format: Literal["text", "json"] = "text"
     log_level: Literal["debug", "info", "warning", "error"] = "info"
     log_file: Path | None = None

@@ -210,7 +210,7 @@ def _make_book(config: NodeConfig, network: Network) -> AddressBook:
 async def _start_chaos(
     nursery: trio.Nursery, config: NodeConfig, network: Network, loop: CoreLoop, gate: BundleGate | None
 ) -> chaos.ActiveChaos:
-    """Start accepting `shardnet chaos` and `shardnet fault` commands. Runs before the servers, so any reachable node accepts them."""
+    """Listen for `shardnet chaos` and `shardnet fault` commands. Called before the servers start, so no command comes too early."""
     active_chaos = chaos.ActiveChaos()
     if gate is not None:
         await nursery.start(functools.partial(chaos.serve_commands, config.data_dir, network, loop, gate, active_chaos))
@@ -244,7 +244,7 @@ def _make_snapshot_service(
     config: NodeConfig, snapshots: Snapshots, store: NodeStore, links: Mapping[int, Executor], loop: CoreLoop, core: Core, clock: Clock,
     metrics: NodeMetrics, feed: Feed, backend: Callable[[], NodeBackend],
 ) -> tuple[SnapshotService, CallGate]:  # fmt: skip
-    """Create the snapshot service, and the gate that holds back JSON-RPC calls while it works."""
+    """Create the snapshot service, and the lock that blocks JSON-RPC calls during a snapshot or revert."""
 
     def on_restore(heads: Mapping[int, HeadInfo]) -> None:
         clock.restore(store.read(CLOCK_KEY))
@@ -267,13 +267,11 @@ class _ChainSubscriptions:
             self.host(chain)
 
     def host(self, chain: int) -> None:
-        """Subscribe to a chain's gossip topics."""
         for name, topic in wiring.topics_of_chains(self._genesis, (chain,)).items():
             self._network.subscribe(name, GOSSIP_LIMITS[topic.kind], functools.partial(decode_gossip, topic.kind))
         self._measure()
 
     async def release(self, shard: int) -> None:
-        """Unsubscribe from a shard's gossip topics."""
         for name in wiring.topics_of_chains(self._genesis, (shard,)):
             self._network.unsubscribe(name)
         self._measure()

@@ -8,7 +8,7 @@ import resource
 OPEN_FILES_WANTED = 4096
 """Soft limit to request. macOS starts with 256, and refuses values above 10,240."""
 _CONNECTIONS = 640
-"""Sum of the JSON-RPC and peer connection limits, before scaling."""
+"""Total of the JSON-RPC and peer connection limits, before they are reduced to fit the process's limit of open files."""
 _OTHER_FILES = 256
 """Descriptors reserved for databases, executors' pipes, listeners and metrics connections. At most half of the limit is reserved."""
 

@@ -1,6 +1,6 @@
-"""Alias of `shardnet.apps.scenarios`, for scenario packs that users copied from releases before 0.2.0.
+"""Alias of `shardnet.apps.scenarios`, so that scenario scripts that users copied from releases before 0.2.0 still import.
 
-This module is the only exception to the layers. The daemon never imports it.
+This is the only module in `node` that may import from the higher-level `shardnet` package. The daemon never imports it.
 """
 
 from __future__ import annotations

@@ -139,7 +139,7 @@ def make_pools(heads: Mapping[int, HeadInfo], limits: PoolLimits) -> dict[int, P
 
 
 def replay_blocks_max(config: NodeConfig, genesis: Genesis) -> int | None:
-    """Return the longest shard chain to replay from genesis, or None if state sync is off (rules version 1, development chains)."""
+    """Return the chain length above which a shard is state-synced, or None if the network has no state sync (old rules, dev chains)."""
     has_snapshots = genesis.parameters.rules.has_state_sync and not genesis.parameters.developer_controls
     return config.replay_blocks_max if has_snapshots else None
 

@@ -20,7 +20,6 @@ class SenderAccounts:
     """Reads accounts from the executor in batches and caches them until the head changes. Not safe for concurrent callers."""
 
     def __init__(self, chain: Callable[[], ShardChain], link: Executor) -> None:
-        """`chain` returns the core's current chain object for the shard."""
         self._chain, self._link = chain, link
         self._root = b""
         self._known: dict[bytes, AccountView] = {}

@@ -33,11 +33,9 @@ class FairQueue(Generic[Item]):
         return self._count
 
     def queued_cost(self, source: Hashable) -> int:
-        """Return the total cost of a source's queued items."""
         return self._queued_cost.get(source, 0)
 
     def put(self, source: Hashable, item: Item, cost: int) -> None:
-        """Append an item to its source's queue."""
         queue = self._queues.get(source)
         if queue is None:
             queue = self._queues[source] = deque()

@@ -20,10 +20,9 @@ class Impersonated:
         self.everyone = False
         """True if all accounts are impersonated, except the protocol's own."""
         self.operations: frozenset[bytes] = frozenset()
-        """Hashes of the node's own pending dev-control transactions. No other transaction from the developer account is accepted."""
+        """Hashes of the pending account edits that this node sent. The reserved `DEVELOPER` account may send only these."""
 
     def __contains__(self, address: bytes) -> bool:
-        """Return whether the account is impersonated."""
         return address in self._accounts or (self.everyone and not is_protected(address, self._rules))
 
     def listed(self) -> list[bytes]:

@@ -11,20 +11,20 @@ from node.admission.fair_queue import FairQueue
 from primitives.errors import Busy
 
 GOSSIPED_WAITING_MAX = 8192
-"""Maximum total cost of a shard's queued gossip transactions (see `BYTES_PER_COST`). The excess is dropped and counted."""
+"""Capacity of a shard's queue of gossiped transactions. Each counts as 1, or more if large. The excess is dropped and counted."""
 GOSSIPED_SHARE = 7
-"""One peer's queued transactions may use up to this multiple of the remaining room, so that other peers always find some."""
+"""A peer may queue transactions until they take this many times the queue's free space. So one peer can never fill the queue."""
 SUBMITTED_WAITING_MAX = 65_536
 """Maximum number of queued JSON-RPC transactions per shard. Further submissions fail as busy."""
 SUBMITTED_WAITING_BYTES_MAX = 128 * 1024 * 1024
 """Maximum bytes of queued JSON-RPC transactions per shard. Further submissions fail as busy."""
 BATCH_COST_MAX = 128
-"""Cost at which an admission batch is full. A small transaction costs 1."""
+"""Maximum size of a batch of transactions validated together. Each counts as 1, plus 1 per `BYTES_PER_COST` bytes."""
 BYTES_PER_COST = 4096
 """A transaction costs 1, plus 1 per this many bytes, because large ones take longer to decode and hash."""
 
 SOURCE: ContextVar[Hashable] = ContextVar("source", default=None)
-"""The client or peer on whose behalf the current task submits transactions. Concurrent sources get equal shares of admission."""
+"""Identifies the client or peer for which the current task submits transactions, so that the queue can serve all of them fairly."""
 
 Outcome = bytes | Exception
 """The hash of an admitted transaction, or the error that rejected it."""
@@ -50,7 +50,6 @@ class SubmittedBatch:
         """True once the client has stopped waiting. Its queued transactions are then dropped."""
 
     def settle(self, index: int, outcome: Outcome) -> None:
-        """Record the outcome of the transaction at `index`."""
         self.outcomes[index] = outcome
         self.left -= 1
         if not self.left and self.done is not None:
@@ -69,7 +68,7 @@ class AdmissionQueue:
     def __init__(self) -> None:
         self._queue: FairQueue[tuple[SubmittedBatch, int]] = FairQueue()
         self._gossiped = self._submitted = self._submitted_bytes = 0
-        """Queue usage: the cost of gossiped transactions, and the count and bytes of submitted ones."""
+        """Space in use: the size-weighted count of gossiped transactions, and the count and bytes of those from JSON-RPC."""
         self._filled = trio.Event()
 
     def put_gossiped(self, submitted: SubmittedBatch) -> bool:
@@ -101,7 +100,7 @@ class AdmissionQueue:
         return cost
 
     async def take(self) -> list[tuple[SubmittedBatch, int]]:
-        """Wait until the queue is not empty, then remove and return the next batch as (submission, index) pairs."""
+        """Wait for queued transactions, then remove and return the next batch. Each is given as (its `SubmittedBatch`, index in it)."""
         if not self._queue:
             self._filled = trio.Event()
             await self._filled.wait()

@@ -86,7 +86,6 @@ class SenderRecovery:
             raise
 
     async def close(self) -> None:
-        """Kill the recovery process, if it is running."""
         process, self._process = self._process, None
         if process is not None:
             process.kill()

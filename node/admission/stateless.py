@@ -75,7 +75,6 @@ class StatelessValidator:
         return outcomes
 
     async def close(self) -> None:
-        """Stop the sender recovery process."""
         await self._recovery.close()
 
     def _decode(self, shard: int, raw: bytes) -> Transaction | Exception:

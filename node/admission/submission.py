@@ -30,7 +30,7 @@ RESTORE_BATCH_MAX = 512
 """Number of saved transactions queued at a time when the pools are restored after a restart."""
 
 _Batch = tuple[Sequence[tuple[SubmittedBatch, int]], Mapping[bytes, ValidationJob]]
-"""A batch's (submission, index) entries, and the validation job for each of its raw transactions."""
+"""Transactions on their way to the pool: each as (its `SubmittedBatch`, index in it), and their validation jobs by raw bytes."""
 
 
 class Admission:
@@ -56,7 +56,7 @@ class Admission:
         self._waiting: dict[int, AdmissionQueue] = {}
         self._accounts: dict[int, SenderAccounts] = {}
         self._known_senders: dict[int, KnownSenders] = {}
-        """Sender forwarders by shard. Empty if all validators are local, because then no other node builds blocks."""
+        """Passes recovered senders to each shard's executor. Empty if all validators run here, since no block then comes from a peer."""
         self._clients: dict[int, set[SubmittedBatch]] = {}
         """Submissions whose results a caller is waiting for, by shard."""
         self._running: dict[int, tuple[trio.CancelScope, trio.Event]] = {}
@@ -131,7 +131,7 @@ class Admission:
                 self._clients.get(shard, set()).discard(submitted)
 
     def enqueue(self, admit: Admit) -> None:
-        """Queue transactions from gossip or from undone blocks; the latter are gossiped again. On overflow, drop and count them."""
+        """Queue transactions from peers, or from reverted blocks (these are gossiped again). Drop and count any that do not fit."""
         waiting, submitted = self._waiting.get(admit.shard), SubmittedBatch(admit.transactions, admit.peer, is_gossiped=True)
         submitted.is_local = admit.peer is None
         if waiting is not None and not waiting.put_gossiped(submitted):
@@ -150,7 +150,10 @@ class Admission:
             await self._validator.close()
 
     async def _run_shard(self, shard: int, validating: trio.Nursery) -> None:
-        """Run a shard's pipeline: validate one batch while the previous one enters the pool. Validation outlives a released shard."""
+        """Validate a shard's next batch of transactions while the previous one enters the pool.
+
+        Validation runs in the `validating` nursery, so it is not cancelled when the node stops hosting the shard.
+        """
         send, receive = trio.open_memory_channel[_Batch](0)
         validated: dict[bytes, ValidationJob] = {}
         scope, ended = self._running[shard] = trio.CancelScope(), trio.Event()
@@ -202,7 +205,10 @@ class Admission:
     async def _admit(
         self, shard: int, places: Sequence[tuple[SubmittedBatch, int]], validated: Mapping[bytes, ValidationResult]
     ) -> list[Outcome]:
-        """Check a batch against accounts and pool it. Return each outcome in order. Transactions not in `validated` were already pooled."""
+        """Check transactions against their senders' accounts and add them to the pool. Return the hash or error of each, in order.
+
+        A transaction is missing from `validated` if it skipped validation because it was already in the pool.
+        """
         while True:
             senders = {found[1] for found in validated.values() if not isinstance(found, Exception)}
             accounts, failure = await self._accounts[shard].at_head(senders)

@@ -39,7 +39,7 @@ class NodeBackend:
         now: Callable[[], Now] = clocks, controls: ControlsBackend | None = None, kept: frozenset[int] | None = None,
         joining: Mapping[int, Progress] = MappingProxyType({}), perform: Callable[[list[Effect]], None] = lambda effects: None,
     ) -> None:  # fmt: skip
-        """`kept` lists the shards that the node hosts permanently. None means the shards that it hosts now."""
+        """`kept` lists the shards to host permanently, whatever the committee assignments. It defaults to those hosted now."""
         self._kept, self._submit = frozenset(core.shards) if kept is None else kept, submit
         self._controls, self._joining, self._perform = controls, joining, perform
         self._now, self._health_monitor = now, HealthMonitor(core, now())
@@ -158,7 +158,7 @@ class NodeBackend:
         )
 
     async def receipt_progress(self, receipt: OutgoingReceipt) -> ReceiptProgress:
-        """Return a cross-shard receipt's progress. Its crosslink is the first one at or above its source block."""
+        """Return which beacon block crosslinked a cross-shard receipt's source block, and when the receipt reached this node."""
         prefix = crosslink_key(receipt.source, 0)[:5]
         found = self._store.first_from(crosslink_key(receipt.source, receipt.block_number), prefix)
         if found is None:
@@ -175,7 +175,7 @@ class NodeBackend:
         return self._core.context.timings.final_ms(chain, height)
 
     def queued_at(self, transaction: bytes) -> int | None:
-        """Return when a transaction entered a pool, in Unix milliseconds, or None if unknown. Covers transactions that are still pooled."""
+        """Return when a pending or already mined transaction entered this node's pool, in Unix milliseconds, or None if unknown."""
         context = self._core.context
         found = (chain.pool.get(transaction) for chain in self._core.shards.values())
         waiting = next((pooled.arrived_ms for pooled in found if pooled is not None), None)
@@ -191,7 +191,7 @@ class NodeBackend:
         return None if proof is None else proof.encode()
 
     def is_ready(self) -> bool:
-        """Return whether the beacon chain and all permanent shards have a finalized block, and the node is neither behind nor cut off."""
+        """Return whether the node is caught up and not isolated, with a finalized block on the beacon chain and each permanent shard."""
         core = self._core
         return (
             core.beacon.tree.head.info.height >= 1

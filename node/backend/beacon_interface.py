@@ -32,7 +32,7 @@ class ValidatorView:
     is_active: bool
     """True if the validator is in the active set for the next beacon block's epoch."""
     votes_due: int
-    """Number of this epoch's certificates that the validator was eligible to sign."""
+    """Number of consensus certificates in this epoch that the validator was eligible to sign."""
     votes_seen: int
     """Number of this epoch's certificates that include the validator's vote."""
     slashed_at: int = 0
@@ -75,7 +75,7 @@ class BeaconBackend(Protocol):
         ...
 
     def accounts(self, epoch: int) -> Accounts | None:
-        """Return the economy's accounts for the current or a past epoch, or None if this node does not have them."""
+        """Return the bookkeeping (opening balances, flows, rewards) of the current or a past epoch, or None if this node lacks it."""
         ...
 
     def answer(self, operation: bytes) -> CallResult | None:
@@ -98,11 +98,11 @@ class ChannelView:
     sent: int
     """Messages sent in the source shard's blocks that this node knows."""
     recorded: int
-    """Messages in crosslinked blocks of the source shard. Only these can be delivered."""
+    """Number of messages whose source block the beacon chain has recorded (crosslinked). Only these can be delivered."""
     delivered: int
     """Messages delivered in the destination shard's blocks that this node knows."""
     is_closed: bool
-    """True while Outbox rejects new messages for this channel. It reopens when the backlog is below half of `channel_backlog_max`."""
+    """True while the Outbox contract rejects new messages on this channel, until its backlog is below half of `channel_backlog_max`."""
 
 
 class ChannelBackend(Protocol):

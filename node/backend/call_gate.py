@@ -10,7 +10,7 @@ import trio
 from primitives.errors import Busy
 
 GATE_TIMEOUT_SECONDS = 30.0
-"""Timeout for a call that waits at the closed gate, and for running calls to finish when the gate closes."""
+"""Maximum time that a JSON-RPC call waits for a snapshot or revert to finish, and that either of those waits for running calls."""
 
 
 class CallGate:
@@ -27,7 +27,7 @@ class CallGate:
 
     @asynccontextmanager
     async def passed(self) -> AsyncIterator[None]:
-        """Hold the gate for one call, waiting while it is closed. Raise Busy (door_seconds_max) on timeout."""
+        """Hold the shared lock for one JSON-RPC call, first waiting for any snapshot or revert. Raise Busy on timeout."""
         if self._closed:
             with trio.move_on_after(GATE_TIMEOUT_SECONDS):
                 while self._closed:
@@ -43,7 +43,7 @@ class CallGate:
 
     @asynccontextmanager
     async def closed(self) -> AsyncIterator[None]:
-        """Block new calls and wait for running ones to finish. Raise Busy (door_seconds_max) on timeout. One caller at a time."""
+        """Block new JSON-RPC calls and wait for running ones to finish. Raise Busy on timeout. Not safe for concurrent callers."""
         assert not self._closed, "one at a time"
         self._closed = True
         try:

@@ -87,7 +87,7 @@ class ControlsBackend(Protocol):
         ...
 
     async def set_interval(self, interval_ms: int) -> None:
-        """Mine shard blocks at a fixed interval, even empty ones. An interval of 0 switches from interval mining to mining on request."""
+        """Mine a shard block every `interval_ms`, even if empty. 0 ends interval mining, after which blocks are mined on request."""
         ...
 
     async def drop_transaction(self, shard: int, transaction_hash: bytes) -> bool:
@@ -107,16 +107,16 @@ class ControlsBackend(Protocol):
     async def mine(self, chain: int, count: int, interval_s: int) -> int:
         """Mine and finalize `count` blocks now, and return the last height. Raise InvalidControl (TOO_MANY_BLOCKS) over the limit.
 
-        Shard block timestamps rise by at least one second, and by `interval_s` after the first block.
+        Each shard block's timestamp is at least a second after its parent's. Those mined by this call are `interval_s` or more apart.
         """
         ...
 
     async def jump_epoch(self) -> int:
-        """Mine beacon blocks through the first of the next epoch, and return that epoch. May raise InvalidControl (TOO_MANY_BLOCKS)."""
+        """Mine beacon blocks until the next epoch has begun, and return its number. May raise InvalidControl (TOO_MANY_BLOCKS)."""
         ...
 
     async def increase_time(self, seconds: int) -> int:
-        """Advance the timestamp clock. Return its lead over the system clock in seconds. May raise InvalidControl (BAD_TIME)."""
+        """Advance the block clock. Return its total offset from system time, in seconds. May raise InvalidControl (BAD_TIME)."""
         ...
 
     async def set_next_timestamp(self, shard: int | None, timestamp: int) -> None:

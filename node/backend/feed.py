@@ -18,11 +18,11 @@ from shard.transactions import Transaction
 class Feed:
     """Notifies listeners of new final heads and newly pooled transactions.
 
-    For a shard that is not hosted permanently, it reports every higher head that the node learns of, from any source.
+    For a shard that this node does not host permanently, a new head is the highest block known from a crosslink, gossip or a local copy.
     """
 
     def __init__(self, core: Core, kept: Iterable[int] | None = None) -> None:
-        """`kept` lists the shards that the node hosts permanently, apart from state sync. None means the shards that it hosts now."""
+        """`kept` lists the shards that the node hosts permanently (except while they state-sync). It defaults to those hosted now."""
         self._core = core
         self._kept = frozenset(core.shards if kept is None else kept)
         self._highest = [self._newest(shard).number for shard in range(core.context.parameters.shard_count)]

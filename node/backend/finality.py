@@ -18,7 +18,7 @@ from primitives.merkle import Branch, element_branch, field_branch
 from primitives.votes import Certificate
 
 CHANGES_MAX = 64
-"""Maximum number of committee changes that one finality proof may skip."""
+"""Maximum number of beacon committee changes that a light client can skip with one finality proof."""
 _CHAIN_PREFIX_BYTES = 5
 
 
@@ -33,7 +33,7 @@ class FinalityView:
     signers: tuple[bool, ...]
     """One flag per entry of `members`: True if that member signed."""
     shard: BlockRef | None
-    """The shard's latest block recorded in this beacon block's state. None if only a committee change is proven."""
+    """The latest block of the requested shard that this beacon block records. None if the proof covers only a committee change."""
     branch: Branch
     """Merkle branch from the shard block's hash to the beacon state root."""
     successor: SetProof | None
@@ -48,7 +48,7 @@ class FinalityReads:
         self._beacon = core.beacon.number
 
     async def find(self, shard: int, epoch: int | None) -> FinalityView | None:
-        """Return the latest final beacon block that the committee starting at `epoch` can vouch for, or None if there is none."""
+        """Return a proof of the latest final beacon block signed by a quorum of the committee that took office at `epoch`, or None."""
         head = self._core.beacon.tree.head
         newest = self._certificate(head.info.height)
         if newest is None:
@@ -70,7 +70,7 @@ class FinalityReads:
         return FinalityView(header, newest, known, signers, BlockRef(record.height, record.hash), branch, successor)
 
     async def _boundary(self, epoch: int, known: tuple[FrozenMember, ...]) -> FinalityView | None:
-        """Return the latest block at a committee change that a quorum of the `known` committee signed, or None."""
+        """Return a proof of the latest beacon block that both changes the committee and is signed by a quorum of `known`, or None."""
         found: tuple[Certificate, tuple[bool, ...], SetProof] | None = None
         began = epoch
         for _ in range(CHANGES_MAX):
@@ -106,9 +106,9 @@ class FinalityReads:
         return None if stored is None else SetProof.decode(stored).members.members
 
     def _signers(self, known: tuple[FrozenMember, ...], certificate: Certificate) -> tuple[bool, ...] | None:
-        """Return which `known` members signed.
+        """Return one flag per member of the `known` committee: True if that member signed the certificate.
 
-        Return None if anyone else signed too, or the signers hold at most two thirds of the stake.
+        Return None if a validator outside `known` signed too, or the signers hold at most two thirds of that committee's stake.
         """
         serving = self._members(certificate.instance.epoch)
         assert serving is not None, "each instance leaves a proof of its committee"

@@ -12,12 +12,15 @@ from node.core.effects import Now
 from primitives.parameters import Parameters
 
 STALL_VIEWS = 8
-"""Consecutive blockless views that count as a stall. With under a third of the leaders offline, the odds are one in thousands."""
+"""Number of consecutive consensus views without a block after which a chain counts as stalled.
+
+While fewer than a third of the leaders are offline, the chance that so many views fail in a row is one in thousands.
+"""
 NO_PEERS_TIMEOUT_MS = 10_000
 """Time without peers after which a node that needs them is unhealthy. It covers the slowest dial and handshake."""
 
 CLOCK_BEHIND_MS_MAX = 1_000
-"""Minimum lag of the local clock behind the newest block that is reported, because block timestamps are whole seconds."""
+"""Tolerated lag of the local clock behind the newest block's timestamp. Timestamps are whole seconds, so less means nothing."""
 
 
 def stall_timeout_ms(parameters: Parameters) -> int:
@@ -84,9 +87,9 @@ class HealthMonitor:
         return "no peers: this node is cut off; its log shows why dials fail"
 
     def _late_clock(self, now: Now) -> list[str]:
-        """Return a problem if the local clock is behind the newest final block. Skipped where developers can set timestamps.
+        """Report a problem if the local clock is behind the newest final block. Skipped on chains where developers can set timestamps.
 
-        Timestamps never decrease, so that block shows the time on other nodes, or on this one before its clock was set back.
+        Such a block means that other nodes' clocks are ahead of this one, or that this clock was set back after the block was built.
         """
         if self._core.context.parameters.developer_controls:
             return []

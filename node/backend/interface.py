@@ -68,7 +68,7 @@ class ShardBackend(Protocol):
         ...
 
     async def pending_nonce(self, address: bytes) -> int:
-        """Return the account's next nonce, counting its executable pooled transactions. May raise Busy (head_reads_max)."""
+        """Return the account's next nonce, counting its executable pooled transactions. Raise Busy if the head keeps changing."""
         ...
 
     async def pooled_transaction(self, hash: bytes) -> PooledTransaction | None:
@@ -119,7 +119,10 @@ class NetworkBackend(Protocol):
         ...
 
     def serves(self, shard: int) -> bool:
-        """Return whether clients are served from the local copy of a shard: it is permanent, or caught up and has a local validator."""
+        """Return whether JSON-RPC calls for a shard are served locally, rather than forwarded to a peer.
+
+        A permanently hosted shard is served locally. Any other must be caught up and have one of this node's validators on its committee.
+        """
         ...
 
     def always_hosts(self, shard: int) -> bool:
@@ -155,11 +158,11 @@ class NetworkBackend(Protocol):
         ...
 
     def arrived_at(self, source: int, destination: int, nonce: int) -> int | None:
-        """Return when this node had a cross-shard receipt's verified body, in Unix milliseconds. Return None if not seen or evicted."""
+        """Return when a cross-shard receipt reached this node and was verified, in Unix milliseconds, or None if that is not known."""
         ...
 
     def queued_at(self, transaction: bytes) -> int | None:
-        """Return when a transaction that sent messages entered this node's pool, in Unix milliseconds, or None if unknown."""
+        """Return when a transaction that sent cross-shard messages entered this node's pool, in Unix milliseconds, or None."""
         ...
 
     async def finality(self, shard: int, epoch: int | None) -> FinalityView | None:

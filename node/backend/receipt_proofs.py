@@ -54,7 +54,7 @@ class ReceiptProofs:
         return build_receipt_proof(sent, path.accumulator_before, path.following, blocks, finalization, handovers)
 
     def _recorded_at(self, receipt: OutgoingReceipt) -> int | None:
-        """Return the height of the beacon block with the first crosslink at or above the receipt's source block, or None."""
+        """Return the height of the first beacon block that crosslinked the receipt's source block or a descendant of it, or None."""
         start = crosslink_key(receipt.source, receipt.block_number)
         found = self._store.first_from(start, start[:_CHAIN_PREFIX_BYTES])
         return None if found is None else int.from_bytes(found[1][:8], "big")

@@ -82,7 +82,7 @@ class ShardReads:
         return found
 
     def _is_public(self, number: int) -> bool:
-        """Return whether a block number is at or below `latest`."""
+        """Return whether clients may see the block with this number, which means that it is at or below `latest`."""
         height: int = self._chain.tree.head.info.height
         return number <= height
 

@@ -89,7 +89,7 @@ class SupplyTerms:
 
     block: BlockRef
     crosslinks: tuple[BlockRef, ...]
-    """Each shard's latest crosslinked block. At that block its balances add up to its entry in `shards`."""
+    """Each shard's latest crosslinked block: the block at which the shard's account balances add up to its supply in `shards`."""
     shards: tuple[int, ...]
     """Recorded coin supply by shard."""
     in_flight: tuple[tuple[int, int, int], ...]
@@ -120,7 +120,7 @@ class ReceiptProgress:
     crosslink_timestamp: int | None
     """Timestamp of the crosslinking beacon block, in Unix seconds."""
     bundle_ms: int | None
-    """Time at which this node first had the receipt's verified body, in Unix milliseconds."""
+    """Time at which the cross-shard receipt reached this node and was verified, in Unix milliseconds."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -40,11 +40,11 @@ TIP_WEI = 10**9
 FEE_MULTIPLE = 2
 """An account-editing transaction offers this multiple of the next base fee."""
 OPERATION_BLOCKS_MAX = 32
-"""Maximum blocks mined to include an account edit. One suffices unless other transactions raise the base fee meanwhile."""
+"""Maximum blocks to mine while waiting for an account-editing transaction. One is enough unless the base fee rises meanwhile."""
 OPERATIONS_AT_ONCE_MAX = 200
-"""Account edits per batch when loading a state. Even a busy machine fits them into `OPERATION_BLOCKS_MAX` blocks."""
+"""Account-editing transactions per batch when loading a state dump. They fit in `OPERATION_BLOCKS_MAX` blocks even under load."""
 LOADING_FEE_MULTIPLE = 100
-"""Multiple of the next base fee offered when loading a state. It is high because the full blocks raise the base fee."""
+"""Multiple of the next base fee offered by transactions that load a state dump. They fill blocks, which drives the base fee up."""
 _EMPTY_CODE = keccak256(b"")
 
 
@@ -139,7 +139,7 @@ class Controls:
         return self._height(chain)
 
     def _begun(self, chain: int) -> int:
-        """Return the height of the newest block that is final or already being built, and so cannot reflect a new command."""
+        """Return the height of the newest block that is final or being built. A new command can affect only the blocks above it."""
         return max(self._height(chain), self._chain(chain).pacer.started_height)
 
     def _height(self, chain: int) -> int:
@@ -222,7 +222,7 @@ class Controls:
 
     @staticmethod
     async def _done(backend: ShardBackend, first: bytes, last: bytes) -> set[bytes]:
-        """Return the hashes of all successful transactions in the blocks from that of transaction `first` to that of `last`."""
+        """Return the hashes of the successful transactions in a range of blocks, whose ends contain transactions `first` and `last`."""
         ends = [await backend.receipt(name) for name in (first, last)]
         numbers = [receipt.transaction.block_number for receipt in ends if receipt is not None]
         found: set[bytes] = set()

@@ -39,7 +39,7 @@ class _SnapshotRequest:
 
 
 class SnapshotService:
-    """Takes and restores snapshots in its own task, so a cancelled caller cannot interrupt it. A failure halfway stops the node."""
+    """Takes and restores snapshots in a dedicated task, so cancelling a caller cannot interrupt one. Failing midway stops the node."""
 
     def __init__(
         self, snapshots: Snapshots, store: NodeStore, links: Mapping[int, Executor], loop: CoreLoop, call_gate: CallGate,

@@ -37,17 +37,15 @@ Work = Execute | Build | BuildBoth | Finalize | Truncate | ReadOutgoing
 
 
 BringStorage = Callable[[int, bytes, float], Awaitable[None]]
-"""A function (shard, parent hash, timeout in seconds) that waits for the contract storage that a block lacks."""
+"""A function (shard, parent hash, timeout in seconds) that waits for the storage of contracts that moved here from another shard."""
 STORAGE_TIMEOUT_SECONDS = 0.5
-"""Time that a block waits for missing storage before the executor may do other work. It is retried while it is still needed."""
+"""Maximum wait for a moved contract's storage that a block needs. The executor then does other work, and the block is retried."""
 
 
 class ExecutorClient(Protocol):
     """Anything that accepts executor requests: a real executor, or the simulator's stand-in."""
 
-    async def request(self, request: Request[Result]) -> Result:
-        """Run a request and return its result."""
-        ...
+    async def request(self, request: Request[Result]) -> Result: ...
 
 
 class BlockWork:
@@ -57,11 +55,11 @@ class BlockWork:
         self, executors: Mapping[int, ExecutorClient], observe: Callable[[str, Mapping[str, str], float], None],
         bring_storage: BringStorage | None = None,
     ) -> None:  # fmt: skip
-        """`bring_storage` waits for storage that a block lacks. Without it, the block is retried at once."""
+        """`bring_storage` waits for a moved contract's storage when a block needs it. If None, such a block is retried at once."""
         self._executors, self._observe, self._bring_storage = executors, observe, bring_storage
 
     async def event_of(self, effect: Work, number: int | None = None) -> Event:
-        """Perform an effect and return the resulting event. `number` identifies an execution so that it can be withdrawn."""
+        """Run an effect on its executor and return the resulting event. `number` is an id for cancelling a block's execution."""
         match effect:
             case Execute():
                 return await self._execute(effect, number)

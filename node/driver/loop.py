@@ -90,7 +90,7 @@ class CoreLoop:
         now: Callable[[], Now] = clocks,
         bring_storage: BringStorage | None = None,
     ) -> None:
-        """`persona` and `gate` inject faults on development networks. `bring_storage` waits for contract storage that a block lacks."""
+        """`persona` and `gate` inject faults on development networks. `bring_storage` waits for the storage of moved contracts."""
         self._now = now
         self._core, self._store, self._network, self._links, self._topics = core, store, network, links, topics
         self._names = {topic: name for name, topic in topics.items()}
@@ -103,7 +103,7 @@ class CoreLoop:
         self._send, self._receive = trio.open_memory_channel[Event | None](INBOX_EVENTS_MAX)
         self._extra: list[Effect] = []
         self._dropped: set[str] = set()
-        """Dropped peers whose disconnect event has not reached the core yet. Their queued gossip is stale and is discarded."""
+        """Peers that this node disconnected, until the core receives the disconnect event. Their queued gossip is discarded."""
         self._executing: dict[int, tuple[bytes, int]] = {}
         """(block root, execution number) of the latest execution started, by shard."""
         self._executed = 0

@@ -1,7 +1,7 @@
-"""Adds and drops shards at runtime, following the committee seats of the node's validators.
+"""Starts and stops hosting shards at runtime, as the node's validators join and leave shard committees.
 
 The latest final beacon block decides which shards to host (docs/reference/protocol/beacon.md#epochs-and-committees). A shard is dropped
-once its successors have taken over. A long shard with no local blocks is state-synced (docs/reference/protocol/beacon.md#sync-and-restart).
+once its next committee has taken over. A new shard with a long chain is state-synced (docs/reference/protocol/beacon.md#sync-and-restart).
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ from shard.pool import Pool
 from shard.results import HeadInfo
 
 POOL_TIMEOUT_SECONDS = 60.0
-"""Timeout for fetching a new shard's pooled transactions from peers. The shard cannot be dropped meanwhile."""
+"""Timeout for fetching a newly hosted shard's pending transactions from peers. The node cannot drop the shard during the fetch."""
 
 _LOG = logging.getLogger("shardnet.node")
 
@@ -53,9 +53,9 @@ class ShardRotation:
         state_sync: StateSync, *, kept: frozenset[int], replay_blocks_max: int | None, make_link: Callable[[int], Executor],
         make_pool: Callable[[], Pool], folder_of: Callable[[int], Path],
     ) -> None:  # fmt: skip
-        """`listeners` are notified of each change, before a dropped shard's executor stops. `links` is updated in place.
+        """`listeners` are notified of each added or dropped shard, before a dropped one's executor stops. `links` is updated in place.
 
-        `kept` shards are hosted regardless of seats. A chain longer than `replay_blocks_max` is state-synced; None disables that.
+        The shards in `kept` are always hosted. A chain longer than `replay_blocks_max` is state-synced; None disables state sync.
         """
         self._core, self._links, self._loop, self._now, self._listeners, self._state_sync = core, links, loop, now, listeners, state_sync
         self._kept, self._replay_blocks_max = kept, replay_blocks_max
@@ -134,7 +134,7 @@ class ShardRotation:
         await self._host(shard, head)
 
     async def _resync(self, shard: int) -> None:
-        """State-sync a hosted shard that is still at genesis locally while its chain is already long."""
+        """Switch a hosted shard to state sync, because this node has only its genesis block and the chain is too long to replay."""
         await self._release(shard, is_resync=True)
         await self._host(shard, await self._links[shard].request(Head()))
 

@@ -99,9 +99,9 @@ class StateSync:
         return state.shards[shard].height, state.shards[shard].hash
 
     async def _begin(self, shard: int, link: Executor) -> tuple[int, Summary]:
-        """Choose the parent of the latest crosslinked block as sync target. Return the crosslinked height and the parent's Summary.
+        """Start a state sync at the parent of the latest crosslinked block. Return the crosslinked height and the parent's `Summary`.
 
-        The crosslinked block itself is executed locally, so that its transactions are known.
+        Syncing stops one block short so that the node executes the crosslinked block itself, and thereby learns its transactions.
         """
         while True:
             height, root = self._newest(shard)
@@ -119,9 +119,9 @@ class StateSync:
             await trio.sleep(PAUSE_SECONDS)
 
     def _check_instance(self, shard: int, header: ShardHeader) -> None:
-        """Raise _NotServedError unless the header names the consensus instance that the beacon chain had open at its height.
+        """Raise _NotServedError unless the header names the committee epoch that the beacon chain assigned to the header's height.
 
-        The core resumes in that instance. No peer is penalized, because the latest openings may not be stored locally yet.
+        Consensus resumes with that committee after the sync. No peer is penalized, as this node may lack the latest committee changes.
         """
         openings = map(Opening.decode, self._core.context.scan(instance_key(shard)).values())
         epoch = max((opening.members.epoch for opening in openings if opening.base_height < header.number), default=0)
@@ -156,7 +156,7 @@ class StateSync:
         progress.nodes, progress.share = step.nodes, step.share
 
     async def _fetch_receipts(self, shard: int, link: Executor, summary: Summary) -> None:
-        """Fetch the shard's undelivered outgoing receipts, because the peers that have them may soon drop the shard."""
+        """Download the cross-shard receipts that the shard sent but are undelivered. The peers that have them may soon stop hosting it."""
         form = self._core.context.parameters.receipt_form
         for destination, sent in enumerate(summary.outgoing):
             state = self._core.beacon.final_state

@@ -1,7 +1,7 @@
 """Copies the storage of contracts that move to a hosted shard (docs/reference/protocol/receipts.md#contract-moves).
 
-Copying starts when a move is requested. Nodes are fetched by hash from the local executor of the source shard, or from peers that host
-either shard. A peer's report of a contract that has not left yet is unproven, so all such copies share one byte budget.
+Copying starts when a move is requested. Trie nodes are fetched by hash from the source shard's local executor, or from peers that host
+either shard. A peer's claim that a contract is about to move cannot be verified, so copies based on such claims share one byte budget.
 """
 
 from __future__ import annotations
@@ -28,19 +28,25 @@ from shard.results import CopyState, CopyStep, Leaving
 COPIES_MAX = 8
 """Maximum number of contracts copied to one shard at a time."""
 EARLY_COPIES_MAX = 4
-"""No prefetch starts while this many copies run. Peers can invent departing contracts, and arrived contracts need free slots."""
+"""Number of running storage copies at which no more start for contracts that are only about to move here.
+
+A peer can invent such moves, so the remaining slots are reserved for contracts that have really arrived.
+"""
 UNPROVEN_BYTES_MAX = 256 * 1024 * 1024
-"""Byte budget for copies based on a peer's unproven report. While it is exhausted, contracts are copied only after they arrive."""
+"""Byte budget for prefetching the storage of contracts that a peer claims will move here. Once spent, copying waits for the move."""
 UNPROVEN_BYTES_PER_DAY = 32 * 1024 * 1024
-"""Refill rate of the budget for unproven copies. An arrival refunds nothing, as it does not prove the storage reported earlier."""
+"""Daily refill of the byte budget for prefetching contract storage on a peer's unverified claim that the contract will move here.
+
+The bytes are not refunded when the contract does arrive, because the peer may still have lied about its storage.
+"""
 RECOPY_BLOCKS = 8
-"""Minimum age, in blocks, at which a prefetched copy is refreshed just before the contract leaves."""
+"""Age in blocks from which the prefetched storage of a contract is fetched again, just before the contract moves between shards."""
 LAST_BLOCKS = 2
-"""A prefetched copy is refreshed when at most this many blocks of the contract's notice period remain."""
+"""Number of blocks before a contract leaves its shard at which the target shard refreshes its prefetched copy of the storage."""
 POLL_PEERS_BLOCKS = 8
-"""Beacon blocks between polls of peers for contracts that are about to leave shards not hosted here."""
+"""Interval, in beacon blocks, for polling peers about contracts that will soon move out of shards that this node does not host."""
 REMEMBERED_MAX = 1024
-"""Maximum number of copied or refused contracts to remember. The oldest are evicted first."""
+"""Maximum number of moving contracts remembered as already prefetched, or as refused by the executor. The oldest is evicted."""
 
 _DAY_SECONDS = 86_400
 _LOG = logging.getLogger("shardnet.node")
@@ -55,7 +61,7 @@ class StorageSync:
         self, core: Core, links: Mapping[int, Executor], peers: PeerClient, observe: Callable[[str, Mapping[str, str], float], None],
         penalize: Callable[[str, Reason], None], ask_leaving: Callable[[int], Awaitable[tuple[Leaving, ...]]],
     ) -> None:  # fmt: skip
-        """`ask_leaving` fetches from a peer the contracts about to leave a shard. It returns nothing if no peer responds."""
+        """`ask_leaving` requests from a peer the contracts about to move out of a shard. Its result is empty if no peer responds."""
         self._core, self._links, self._peers, self._observe, self._penalize = core, links, peers, observe, penalize
         self._ask_leaving = ask_leaving
         self._turned = trio.Event()
@@ -66,7 +72,7 @@ class StorageSync:
         self._refused: dict[tuple[int, RequiredStorage], None] = {}
         self._nursery: trio.Nursery | None = None
         self._refilled_at = -math.inf
-        """Trio clock time at which the budget for unproven copies will be full again."""
+        """Trio clock time at which the byte budget for prefetching storage on peers' unverified claims will be full again."""
 
     def after_turn(self) -> None:
         """Wake the task that waits for the next core turn."""
@@ -90,7 +96,7 @@ class StorageSync:
                 await self._turned.wait()
 
     async def bring(self, shard: int, parent: bytes, seconds_max: float) -> None:
-        """Copy the storage that a child block of `parent` may need. Return when the copies end, or after `seconds_max`."""
+        """Copy the storage of moved contracts that the block after `parent` may need. Return when done, or after `seconds_max`."""
         with trio.move_on_after(seconds_max):
             try:
                 wanted = (await self._links[shard].request(work.StorageUnderWay(parent))).arrived
@@ -119,7 +125,7 @@ class StorageSync:
                 self._prefetch(tuple(one for one in told if one.storage.source == shard), height, is_proven=False)
 
     def _prefetch(self, leaving: tuple[Leaving, ...], height: int, *, is_proven: bool) -> None:
-        """Copy the storage of contracts that have not left yet: once when first seen, and again just before they leave."""
+        """Copy the storage of contracts that are about to move between shards: when first seen, and again just before the move."""
         for one in leaving:
             place = one.target, one.storage.contract
             last = self._copied.get(place)
@@ -130,7 +136,7 @@ class StorageSync:
                     _remember(self._copied, place, height)
 
     def _has_budget(self) -> bool:
-        """Return whether the budget for unproven copies has room. Count a limit hit if it does not."""
+        """Return whether bytes remain for prefetching storage on peers' unverified claims. If not, count that in the limit metric."""
         used = (self._refilled_at - trio.current_time()) * UNPROVEN_BYTES_PER_DAY / _DAY_SECONDS
         if max(used, 0) < UNPROVEN_BYTES_MAX:
             return True
@@ -141,11 +147,14 @@ class StorageSync:
         self._refilled_at = max(self._refilled_at, trio.current_time()) + size * _DAY_SECONDS / UNPROVEN_BYTES_PER_DAY
 
     def _has_begun(self, shard: int) -> bool:
-        """Return whether a shard has blocks locally. A shard that awaits state sync must stay empty until then."""
+        """Return whether this node has blocks of a shard beyond genesis. If not, its database must stay empty for a state sync."""
         return any(chain.number == shard and chain.tree.head.info.height for chain in self._core.chains)
 
     def _begin(self, shard: int, wanted: RequiredStorage, copies_max: int = COPIES_MAX, *, is_proven: bool = True) -> trio.Event | None:
-        """Start a copy unless it is running, and return its completion event. Return None if it was refused or `copies_max` are running."""
+        """Start copying a contract's storage to `shard`, or join the running copy. Return an event that is set when the copy ends.
+
+        Return None if the executor refused this storage before, or `copies_max` copies to the shard are already running.
+        """
         name = shard, wanted
         if name in self._under_way:
             return self._under_way[name]

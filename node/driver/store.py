@@ -92,5 +92,4 @@ class NodeStore:
         self._writing.release()
 
     def close(self) -> None:
-        """Close the database."""
         self._database.close()

@@ -21,11 +21,11 @@ Fetch = Callable[[Parts], Awaitable[tuple[str, bytes]]]
 
 
 class Step(Protocol):
-    """The executor's progress report after it has imported a response."""
+    """The executor's progress report on a trie download, returned each time it imports a peer's response."""
 
     @property
     def wanted(self) -> tuple[Parts, ...]:
-        """The parts to fetch next, grouped by request."""
+        """The trie nodes and code to fetch next, grouped by request."""
 
     @property
     def is_done(self) -> bool:
@@ -41,13 +41,13 @@ async def fetch_all(
     penalize: Callable[[str, Reason], None],
     on_step: Callable[[StepT], None],
 ) -> StepT | None:
-    """Fetch parts until the executor has the whole trie. Return its last step, or None if no peer has the rest.
+    """Download trie nodes and code until the executor has the whole trie. Return its last progress report, or None if peers lack data.
 
     Args:
-        take: passes the requested parts, their response and the number of free request slots to the executor.
-        fetch: fetches parts.
+        take: imports a response into the executor, given the requested hashes, the response and the number of free request slots.
+        fetch: requests trie nodes or code from a peer.
         penalize: called for a peer whose response is invalid.
-        on_step: called with every step but the last.
+        on_step: called with every progress report but the last.
 
     Raises:
         Unavailable: the executor exited and lost its progress.

@@ -6,7 +6,7 @@ and talks to it through `connection` and `wire`; `inline` uses threads instead. 
 Invariants:
 
 - Each request type belongs to one lane. A lane is a bounded queue that one thread serves in order.
-- Block work has priority: long client calls pause while it runs, and have a deadline (`gate`).
+- Building and executing blocks has priority: long client calls pause meanwhile, and have a deadline (`gate`).
 - No request touches the database while it is closed for a snapshot (`database_guard`).
 - A child process that exits is restarted. Requests that fail with ExecutorLost may be repeated.
 """

@@ -31,13 +31,13 @@ from shard.database import LevelDatabase
 NICE = 5
 """Niceness added to the executor process, so that consensus gets the CPU before block execution."""
 SWITCH_SECONDS = 0.001
-"""GIL switch interval. It is short so that block work never waits long behind client requests."""
+"""GIL switch interval. It is short so that block execution never waits long behind threads that serve clients."""
 STACK_BYTES = 64 * 1024 * 1024
-"""Stack size of each lane's thread. It is large because EVM calls nest 1024 deep."""
+"""Stack size of each worker thread. It is large because EVM calls nest 1024 deep."""
 PR_SET_PDEATHSIG = 1
 EXIT_BUG = 70
 FINISH_TIMEOUT_SECONDS = 3.0
-"""Time for the lanes to finish their current requests at shutdown. Unfinished work is abandoned."""
+"""Time for the worker threads to finish their current requests at shutdown. Unfinished work is abandoned."""
 
 
 class _Output:
@@ -57,14 +57,14 @@ class _Output:
 
 
 class _Worker:
-    """The request queue and worker thread of one lane."""
+    """A bounded queue for one class of executor requests (a `Lane`), and the thread that serves it."""
 
     def __init__(self, lane: Lane, service: Service, output: _Output) -> None:
         self._lane = lane
         self._service = service
         self._output = output
         self._waiting: dict[int, tuple[wire.RequestFrame, int]] = {}
-        """Queued requests by id, in arrival order, each with the value of `Service.times_held` at its arrival."""
+        """Queued requests by id, oldest first. Each notes how often the database had been closed on arrival, to detect stale calls."""
         self._current: int | None = None
         self._changed = threading.Condition()
         self._stopping = False
@@ -81,7 +81,7 @@ class _Worker:
             self._output.send(wire.failure(frame.id, Busy(queue_limit(self._lane))))
 
     def withdraw(self, request_id: int) -> None:
-        """Remove a request from the queue. If it is already running, interrupt it only if it is a client call."""
+        """Cancel a request by removing it from the queue. A running request is interrupted only if it is a slow client read."""
         with self._changed:
             if self._waiting.pop(request_id, None) is None and request_id == self._current and self._lane is Lane.CALL:
                 self._service.end_call()
@@ -107,7 +107,7 @@ class _Worker:
             self._output.send(self._respond(*asked))
 
     def _next(self) -> tuple[wire.RequestFrame, int] | None:
-        """Wait for the oldest queued request and remove it. Return None if the lane is stopping."""
+        """Wait for the oldest queued request and remove it. Return None if the worker is stopping."""
         with self._changed:
             self._changed.wait_for(lambda: self._stopping or self._waiting)
             if self._stopping:

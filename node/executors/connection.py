@@ -58,12 +58,12 @@ class Connection:
         self._buffer = bytearray()
         self._outbox, self._to_send = trio.open_memory_channel[_Pending | None](OUTBOX_FRAMES_MAX)
         self._withdrawals = bytearray()
-        """Withdrawal frames, at most one per request. They are sent before the next request, or alone when None is in the outbox."""
+        """Unsent frames that cancel requests. They go out before the next request; a None in the outbox flushes them without one."""
         self._ids = count(wire.OPENING_ID + 1)
         self._pending: dict[int, _Pending] = {}
 
     async def open(self, opening: wire.Opening) -> HeadInfo:
-        """Send the opening frame, wait until the child is ready, and return its head.
+        """Send the child process its startup settings, wait until it is ready, and return the shard's head block.
 
         Raises:
             StartupRefused: the child refused to start.
@@ -104,7 +104,7 @@ class Connection:
             nursery.cancel_scope.cancel()
 
     async def request(self, request: Request[Result]) -> Result:
-        """Send a request and return its result. Cancelling withdraws the request, unless it may have changed something.
+        """Send a request and return its result. Cancelling the caller also cancels a read in the child, but never a write.
 
         Raises:
             ExecutorLost: the child exited before responding.

@@ -28,8 +28,8 @@ class DatabaseGuard:
         """Hold shared access for one operation, waiting while the database is closed.
 
         Raises:
-            Busy: use_seconds_max.
-            Interrupted: executor_stopping: `generation` is given and differs from `times_ended`, so the operation is stale.
+            Busy: the database stayed closed for too long (use_seconds_max).
+            Interrupted: the database was closed after the caller read `generation` from `times_ended` (executor_stopping).
         """
         with self._changed:
             if not self._changed.wait_for(lambda: not self.is_ended or self._is_over(generation), ACCESS_TIMEOUT_SECONDS):

@@ -30,13 +30,13 @@ class Executor(ABC):
 
     @abstractmethod
     async def request(self, request: Request[Result]) -> Result:
-        """Run a request and return its result. Cancelling withdraws the request, unless its lane is `BLOCK` or `CONTROL`.
+        """Run a request and return its result. Cancelling the caller cancels a read, but not a write or a control request.
 
         Raises:
-            Busy: the lane's queue is full (`block_queue_max`, `own_queue_max`, `read_queue_max`, `call_queue_max`).
+            Busy: the queue for this kind of request is full (`block_queue_max`, `own_queue_max`, `read_queue_max`, `call_queue_max`).
             ExecutorLost: the executor exited before responding, or did not restart in time. The request may be repeated.
             RequestCrashed: a client's request hit a bug.
-            StorageFailed: block work could not be stored. This stops the node.
+            StorageFailed: a write to the shard's database failed. This stops the node.
             InvalidBlock, InvalidQuery, InvalidTransaction, Interrupted: see the request type.
         """
 

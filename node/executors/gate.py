@@ -1,4 +1,4 @@
-"""Gives block work priority in an executor: long client calls pause while it runs, and abort at their deadline."""
+"""Gives block building and execution priority in an executor: long client calls pause meanwhile, and abort at their deadline."""
 
 from __future__ import annotations
 
@@ -15,11 +15,11 @@ CALL_DEADLINE_MS = 5000
 EXECUTION_WITHDRAWN = "execution_withdrawn"
 """Reason for aborting a block's execution: the block is no longer needed, or the executor is stopping."""
 READ_PAUSE_MS_MAX = 100
-"""Maximum time that each chunk of a large read pauses for block work."""
+"""Maximum time that each chunk of a large read waits while a block is being built or executed."""
 
 
 class Gate:
-    """Pauses client calls while block work runs, and interrupts calls and block executions on request."""
+    """Pauses client calls while a block is built or executed, and interrupts calls and block executions on request."""
 
     def __init__(self, call_deadline_ms: int, monotonic: Callable[[], float]) -> None:
         """`monotonic` returns the time in seconds."""
@@ -40,14 +40,14 @@ class Gate:
             self._open.set()
 
     def pause(self) -> None:
-        """Wait briefly for running block work to finish. Called before each chunk of a large read."""
+        """Wait briefly if a block is being built or executed. Called before each chunk of a large read."""
         if not self._ended and not self._open.is_set():
             self._open.wait(READ_PAUSE_MS_MAX / 1000)
 
     def meter(self) -> Meter:
-        """Return the check that a new call runs periodically. It pauses for block work, and raises Interrupted to abort the call.
+        """Return a callback for a client call to invoke periodically. It blocks while a block is being built or executed.
 
-        The limit names are call_deadline_ms, call_withdrawn and, after `end`, executor_stopping.
+        It raises Interrupted on timeout (call_deadline_ms), cancellation (call_withdrawn) or after `end` (executor_stopping).
         """
         deadline = self._monotonic() + self._deadline
 
@@ -64,7 +64,7 @@ class Gate:
         return check
 
     def execution_meter(self, number: int) -> Meter:
-        """Return the check that block execution `number` runs periodically. It raises Interrupted once that execution is withdrawn."""
+        """Return a callback for the block execution with id `number` to invoke periodically. It raises Interrupted once cancelled."""
 
         def check() -> None:
             if number <= self._executions_withdrawn or self._ended:
@@ -77,15 +77,15 @@ class Gate:
         self._executions_withdrawn = max(self._executions_withdrawn, number)
 
     def withdraw(self) -> None:
-        """Abort the running call at its next check, and any call that starts before `admit`."""
+        """Abort the running client call at its next periodic check. New calls are aborted too, until `admit` is called."""
         self._withdrawn = True
 
     def admit(self) -> None:
-        """Clear an earlier withdrawal, so that the next call can run."""
+        """Clear the cancellation flag that `withdraw` set, so that the next client call can run."""
         self._withdrawn = False
 
     def end(self) -> None:
-        """Abort all calls and all withdrawable block executions, from now until `begin`."""
+        """Abort all client calls and all cancellable block executions, including new ones, until `begin` is called."""
         self._ended = True
         self._open.set()
 

@@ -31,7 +31,7 @@ from shard.views import AccountView, BalancePage, BlockSelector, small
 
 Fields = ParamSpec("Fields")
 ACCOUNTS_PER_PART = 16
-"""Number of accounts read between pauses for block work."""
+"""Number of accounts that a bulk read fetches before it yields to block building and execution."""
 
 
 class Handlers:
@@ -50,17 +50,15 @@ class Handlers:
 
     @property
     def types(self) -> set[object]:
-        """The request types that have a handler."""
         return set(self._by_type)
 
     def answer(self, request: Request[Result]) -> Result:
-        """Call the handler for a request and return its result."""
         result: Result = self._by_type[type(request)](*astuple(request))
         return result
 
 
 def add_block_work(handlers: Handlers, executor: ShardExecutor, gate: Gate) -> None:
-    """Register the handlers for block work and for the node's own reads."""
+    """Register the handlers for requests that write (such as building and executing blocks) and for the node's own reads."""
 
     def execute(block: bytes, reference: bytes, coinbase: bytes, available: work.Receipts | None, number: int | None) -> BlockResult:
         proven = None if available is None else _decoded(available)
@@ -77,7 +75,7 @@ def add_block_work(handlers: Handlers, executor: ShardExecutor, gate: Gate) -> N
     joining, copies = ShardJoin(executor), StorageCopies(executor)
 
     def settle() -> None:
-        """Do nothing. The response alone shows that earlier block work has finished."""
+        """Do nothing. Writes run in order, so the response shows that all earlier ones have finished."""
 
     on = handlers.on
     on(work.Fill)(executor.fill)

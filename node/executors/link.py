@@ -48,7 +48,7 @@ class ExecutorLink(Executor):
         self._up = trio.Event()
         self._may_open = trio.Event()
         self._may_open.set()
-        """Unset while the database is closed for a snapshot, so that a restarted process cannot open it."""
+        """An event that is not set while the database is closed for a snapshot. A restarting process waits for it before opening."""
         self._stopping = False
         self._scope: trio.CancelScope | None = None
         self._ended = trio.Event()
@@ -82,7 +82,7 @@ class ExecutorLink(Executor):
         await self._ended.wait()
 
     async def hold(self) -> None:
-        """Close the database until `resume`. A process that has exited counts as having closed it."""
+        """Close the shard's database until `resume`. If the process has exited, the database is already closed, so this succeeds."""
         self._may_open = trio.Event()
         with suppress(ExecutorLost):
             await super().hold()

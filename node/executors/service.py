@@ -1,4 +1,4 @@
-"""Synchronous request dispatch for one shard's executor. The caller provides one thread per lane."""
+"""Synchronous request dispatch for one shard's executor. The caller provides one thread per class of requests (`Lane`)."""
 
 from __future__ import annotations
 
@@ -51,13 +51,12 @@ class Service:
     def perform(self, request: Request[Result], generation: int) -> Result:
         """Run a request and return its result. `generation` is the value of `times_held` when the request arrived.
 
-        Closing the database aborts every client call that arrived earlier, running or queued. Which ones had started is arbitrary, and
-        calls
-        about state that may have been reverted must not delay newer ones.
+        A slow client read is aborted if the database was closed for a snapshot or revert after it arrived, even if it was only queued.
+        It may concern reverted state, and must not delay newer reads.
 
         Raises:
             InvalidBlock, InvalidTransaction, InvalidQuery, Interrupted: see the request type.
-            Busy: use_seconds_max: the database stayed closed for too long.
+            Busy: the database stayed closed for too long (use_seconds_max).
         """
         if request.lane is Lane.CONTROL:
             return self._handlers.answer(request)
@@ -68,7 +67,7 @@ class Service:
             return self._handlers.answer(request)
 
     def work_ahead(self) -> bool:
-        """Do a short slice of work on the pending block while the block lane is idle. Return whether more work remains."""
+        """Use idle time to execute a few queued transactions of the block being built. Return False if there was nothing to do."""
         if self._guard.is_ended:
             return False
         try:
@@ -91,7 +90,7 @@ class Service:
         return self._executor.head()
 
     def begin_call(self) -> None:
-        """Mark the start of a new client call, clearing any withdrawal of the previous one."""
+        """Mark the start of a new client call, so that a cancellation of the previous call does not abort it."""
         self._gate.admit()
 
     def end_call(self) -> None:

@@ -75,7 +75,7 @@ class ResponseFrame(msgspec.Struct, frozen=True, array_like=True):
 
 WITHDRAW = "withdraw"
 OPENING_ID = 0
-"""Id of the response to the `Opening` frame."""
+"""Request id carried by the executor's response to its first frame, which holds the startup settings."""
 
 encode = msgspec.msgpack.Encoder().encode
 decode_opening = msgspec.msgpack.Decoder(Opening).decode

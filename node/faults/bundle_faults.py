@@ -17,15 +17,15 @@ import msgspec
 from primitives.receipts import Bundle, ReceiptForm
 
 FAULTS_MAX = 8
-"""Maximum number of bundle faults active on a node. Further ones are rejected."""
+"""Maximum number of injected cross-shard message faults active on a node. Further ones are rejected."""
 FAULT_SECONDS_MAX = 4000.0
 FAULT_DELAY_MS_MAX = 60_000
 HELD_BUNDLES_MAX = 64
-"""Maximum number of bundles held back by all faults together. Further ones are dropped, counted and refetched like lost ones."""
+"""Maximum number of receipt batches that injected faults hold back. Further ones are dropped and counted, and fetched again later."""
 CORRUPTED_SENT_MAX = 3
-"""Maximum number of corrupted bundles sent to peers per fault. Further ones are withheld.
+"""Maximum number of corrupted receipt batches that one injected fault sends to peers. Further ones are withheld.
 
-Each costs the sender ten penalty points (`p2p.scoring`). Below five, no honest peer drops it for longer than the fault lasts.
+Peers give this node ten penalty points for each and disconnect it at fifty (`p2p.scoring`), which would outlast the fault.
 """
 NONCE_MAX = 2**63 - 1
 _RECEIPT_ID = re.compile("0x[0-9a-f]{64}")
@@ -35,28 +35,28 @@ class FaultKind(StrEnum):
     """The way in which a fault tampers with a bundle of receipts."""
 
     HOLD = "hold"
-    """Deliver the bundle when the fault ends."""
+    """Deliver the batch of cross-shard receipts only when the fault ends."""
     DROP = "drop"
-    """Discard the bundle."""
+    """Discard the batch of cross-shard receipts."""
     DUPLICATE = "duplicate"
-    """Deliver the bundle twice."""
+    """Deliver the batch of cross-shard receipts twice."""
     REORDER = "reorder"
-    """Deliver the bundle after the next one."""
+    """Deliver the batch of cross-shard receipts after the next batch."""
     DELAY = "delay"
-    """Deliver the bundle after a delay, or when the fault ends if that is sooner."""
+    """Deliver the batch of cross-shard receipts after a delay, or when the fault ends if that is sooner."""
     CORRUPT = "corrupt"
-    """Change the amount of the bundle's first receipt."""
+    """Change the amount of the first cross-shard receipt in the batch."""
 
 
 class FaultSite(StrEnum):
-    """The point on a bundle's path at which a fault affected it."""
+    """The point at which an injected fault intercepted a batch of cross-shard receipts."""
 
     OWN = "own"
-    """Between the local executor of the source shard and the core."""
+    """The receipts were intercepted between the source shard's local executor and this node's core."""
     PUSH = "push"
-    """On publication to gossip."""
+    """The receipts were intercepted as they were published to gossip."""
     ANSWER = "answer"
-    """In a response to a peer's request."""
+    """The receipts were intercepted in a response to a peer's request."""
 
 
 class BundleFault(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
@@ -69,7 +69,7 @@ class BundleFault(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     """Duration of the fault in seconds. 0 ends an active fault."""
     first_nonce: Annotated[int, msgspec.Meta(ge=0, le=NONCE_MAX)] = 0
     last_nonce: Annotated[int, msgspec.Meta(ge=0, le=NONCE_MAX)] = NONCE_MAX
-    """The fault affects bundles that contain a nonce from `first_nonce` to `last_nonce`, inclusive."""
+    """The fault affects receipt batches that contain a nonce from `first_nonce` to `last_nonce`, inclusive."""
     receipt: str = ""
     """Restricts the fault to the bundle with this receipt id (0x and 64 lower-case hex digits). Empty matches any bundle."""
     delay_ms: Annotated[int, msgspec.Meta(ge=0, le=FAULT_DELAY_MS_MAX)] = 0
@@ -112,11 +112,11 @@ class ActiveFault:
     until: float
     """Expiry time in seconds, on the caller's monotonic clock."""
     margin_seconds: float = 0.0
-    """Grace period after the requested duration, in seconds. It is included in `until`."""
+    """Extra seconds that the fault lasts beyond its requested duration unless it is ended explicitly. Included in `until`."""
     met: dict[FaultSite, int] = field(default_factory=dict)
-    """Number of bundles affected, by site."""
+    """Number of receipt batches that the fault has affected, by the point at which it intercepted them."""
     told: int = 0
-    """Number of attempts to send a corrupted bundle to peers."""
+    """Number of attempts to send a corrupted batch of receipts to peers."""
 
 
 @dataclass(slots=True)
@@ -139,9 +139,9 @@ class BundleFaults:
         self._waiting: list[_Waiting] = []
 
     def begin(self, fault: BundleFault, now: float, margin_seconds: float = 0.0) -> bool:
-        """Start a fault, replacing one of the same kind and channel. A duration of 0 only ends that one. Return False at the limit.
+        """Start a fault, replacing any of the same kind on the same channel. Return False if too many faults are active.
 
-        Unless it is ended explicitly, the fault lasts `margin_seconds` beyond its duration.
+        A duration of 0 only ends the existing fault. Unless ended that way, a fault lasts `margin_seconds` beyond its duration.
         """
         for old in [one for one in self._active if _key(one.fault) == _key(fault)]:
             self._end(old, now)
@@ -183,9 +183,9 @@ class BundleFaults:
         return ()
 
     def answer(self, bundle: Bundle, now: float) -> tuple[Bundle | None, float]:
-        """Apply faults to a bundle that a peer requested. Return the bundle to send, or None, and the delay in seconds.
+        """Apply faults to a batch of receipts that a peer requested. Return (the batch to send or None, the delay in seconds).
 
-        Nothing is held for a peer, because it retries. A response has a single bundle, so it cannot be duplicated or reordered.
+        A HOLD fault drops the batch, because the peer will retry. DUPLICATE and REORDER do nothing, as a response has only one batch.
         """
         active = self._find(bundle, now)
         if active is None or active.fault.kind in (FaultKind.DUPLICATE, FaultKind.REORDER):
@@ -199,7 +199,7 @@ class BundleFaults:
         return None, 0.0
 
     def may_push(self, bundle: Bundle, now: float) -> bool:
-        """Return whether a bundle that came from `own` may be gossiped. Only corrupted bundles are limited."""
+        """Return whether a batch of receipts from the local executor may be gossiped. False once too many corrupted ones were sent."""
         active = self._find(bundle, now)
         if active is None or active.fault.kind is not FaultKind.CORRUPT:
             return True
@@ -207,13 +207,13 @@ class BundleFaults:
         return self._may_send_corrupted(active)
 
     def due(self, now: float) -> list[Bundle]:
-        """Remove and return the held bundles whose release time has come, earliest first."""
+        """Remove and return the held-back receipt batches whose release time has come, earliest first."""
         found = sorted((one for one in self._waiting if one.due <= now), key=lambda one: one.due)
         self._waiting = [one for one in self._waiting if one.due > now]
         return [one.bundle for one in found]
 
     def next_due(self) -> float:
-        """Return the release time of the next held bundle, or infinity if none is held."""
+        """Return the release time of the next held-back receipt batch, or infinity if there is none."""
         return min((one.due for one in self._waiting), default=float("inf"))
 
     def _find(self, bundle: Bundle, now: float) -> ActiveFault | None:

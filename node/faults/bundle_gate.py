@@ -35,7 +35,7 @@ class BundleGate:
         return passed
 
     def may_push(self, bundle: Bundle) -> bool:
-        """Return whether a bundle may be gossiped under the active faults."""
+        """Return whether a batch of cross-shard receipts may be gossiped under the active faults."""
         return self._faults.may_push(bundle, trio.current_time())
 
     async def answer(self, bundle: Bundle) -> Bundle | None:
@@ -54,7 +54,7 @@ class BundleGate:
         return told
 
     async def run(self, release: Callable[[Bundle], Awaitable[None]]) -> None:
-        """Pass each held bundle to `release` when it is due, until cancelled."""
+        """Pass each held-back batch of cross-shard receipts to `release` when its delay ends, until cancelled."""
         while True:
             self._changed = trio.Event()
             for bundle in self._faults.due(trio.current_time()):

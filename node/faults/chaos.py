@@ -40,21 +40,17 @@ class ChaosCommand(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     """Extra delay for all outgoing gossip, in milliseconds. None leaves the delay unchanged."""
     delay_seconds: Annotated[float, msgspec.Meta(ge=0, le=SECONDS_MAX)] = 0.0
     bundles: Annotated[tuple[BundleFault, ...], msgspec.Meta(max_length=FAULTS_MAX)] = ()
-    """Faults for receipt bundles. If there are any, the command's ban and delay are ignored."""
+    """Faults to inject into cross-shard receipts. If there are any, the command's peer ban and gossip delay are ignored."""
     margin_seconds: Annotated[float, msgspec.Meta(ge=0, le=MARGIN_SECONDS_MAX)] = 0.0
-    """Grace period after which the faults expire by themselves, in case the command's sender fails to end them."""
+    """Extra seconds beyond their duration after which the faults expire, in case the sender never sends the command to end them."""
 
 
 class Refuser(Protocol):
     """The part of the network that can ban peers."""
 
-    def ban(self, peer: PeerId, seconds: float) -> bool:
-        """Ban a peer for `seconds` from now."""
-        ...
+    def ban(self, peer: PeerId, seconds: float) -> bool: ...
 
-    def pardon(self, peer: PeerId) -> None:
-        """Lift a peer's ban."""
-        ...
+    def pardon(self, peer: PeerId) -> None: ...
 
 
 class Delayer(Protocol):

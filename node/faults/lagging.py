@@ -1,4 +1,4 @@
-"""Delays incoming gossip for a persona that lags on purpose."""
+"""Delays incoming gossip for a validator that lags on purpose (fault injection)."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ DELAYED_GOSSIP_BYTES_MAX = 32 * 1024 * 1024
 
 
 class DelayedGossip:
-    """Holds back incoming gossip and delivers each message after its delay. Its limits are separate from those of outgoing delays."""
+    """Holds back incoming gossip and delivers each message after its delay. Delayed outgoing gossip has a separate queue and limits."""
 
     def __init__(self, hear: Callable[[GossipReceived], None], observe: Callable[[str, Mapping[str, str], float], None]) -> None:
         self._hear, self._observe = hear, observe

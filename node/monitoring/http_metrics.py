@@ -30,11 +30,14 @@ BACKLOG_MAX = 32
 """Connections that the kernel queues until the server accepts them."""
 HEAD_BYTES_MAX = 8 * 1024
 HEAD_TIMEOUT_SECONDS = 5.0
-"""Time allowed to receive a request, from connecting for the first and from its first byte for others (`metrics_head_seconds_max`)."""
+"""Time allowed to receive an HTTP request's headers (`metrics_head_seconds_max`).
+
+It counts from connecting for a connection's first request, and from the request's first byte for later ones.
+"""
 CALLS_RATE = Rate(20, 300)
-"""Requests per second and burst per non-local client; more get HTTP 429 (`metrics_calls_rate`). An explorer page needs about 40."""
+"""Requests per second and burst per remote client; more get HTTP 429 (`metrics_calls_rate`). An explorer page makes about 40 requests."""
 REFUSALS_RATE = Rate(5, 50)
-"""Allowed rate of 429 responses per client. Beyond it, its connection and any new ones are closed (`metrics_refusals_rate`)."""
+"""Limit (per second, burst) on HTTP 429 responses to one client. Beyond it, the client is disconnected (`metrics_refusals_rate`)."""
 LOCAL_CONNECTIONS = 8
 """Connections, out of `CONNECTIONS_MAX`, that are reserved for local clients."""
 IDLE_TIMEOUT_SECONDS = 60.0

@@ -24,7 +24,7 @@ from primitives.errors import UserError
 from primitives.log_events import LogEvent
 
 QUEUE_LINES_MAX = 10_000
-"""Capacity of the log queue. Lines that fit neither in the queue nor on the disk are dropped and counted."""
+"""Capacity of the log queue, in lines. A line is dropped and counted if the queue is full or the write to disk fails."""
 BATCH_LINES_MAX = 256
 """Maximum number of log lines per write."""
 TEXT_CHARACTERS_MAX = 64 * 1024
@@ -43,10 +43,10 @@ _RESERVED_KEYS = frozenset({"time", "level", "logger", "event", "exception"})
 _EXACT_INTEGER_LIMIT = 10**15
 """Integers of this size or more are logged as strings, because some JSON parsers would round them."""
 _SHORT_LIST_CHARACTERS_MAX = 1002
-"""A JSON line with a longer list also has `message`, as in earlier releases."""
+"""If a list field prints longer than this, its JSON log line also gets a `message` key, for compatibility with earlier releases."""
 _ESCAPED_LINE_BREAKS = {ord(character): repr(character)[1:-1] for character in "\n\r\v\f\x1c\x1d\x1e\x85\u2028\u2029"}
 _TEXT_LABELS = frozenset({"error", "genesis_root", "hash", "host", "message", "path", "peer", "peer_id", "reason", "why"})
-"""Observation labels that stay strings even if they consist of digits."""
+"""Metric labels that are logged as strings even if they consist of digits."""
 _WARNINGS = (
     "blocks_rejected", "builds_failed", "crosslinks_refused", "equivocations", "forks_seen", "peers_of_other_networks", "supply_differs",
     "transaction_dropped",
@@ -105,7 +105,10 @@ def _is_exact_integer(value: object) -> bool:
 
 
 def _needs_message(value: object) -> bool:
-    """Return whether a JSON line with this field value must also have `message`. Earlier releases wrote it there, and programs read it."""
+    """Return whether this field value requires a `message` key in its JSON log line.
+
+    Earlier releases logged text with spaces, and long lists, only under `message`. Existing log parsers still look there.
+    """
     if isinstance(value, str):
         return " " in value or "\n" in value
     return isinstance(value, list) and len(str(value)) > _SHORT_LIST_CHARACTERS_MAX
@@ -118,9 +121,7 @@ class Sink(Protocol):
         """Write complete lines. Raise OSError if not all of them were written."""
         ...
 
-    def close(self) -> None:
-        """Release the destination after the last line."""
-        ...
+    def close(self) -> None: ...
 
 
 class StreamSink:
@@ -133,8 +134,7 @@ class StreamSink:
         while data:
             data = data[os.write(self._descriptor, data) :]
 
-    def close(self) -> None:
-        """Leave the descriptor open."""
+    def close(self) -> None: ...
 
 
 class RotatingFile:

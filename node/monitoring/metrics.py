@@ -28,7 +28,7 @@ _SECONDS = (0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.0, 4.0, 8.0, 16.0, 
 
 @dataclass(frozen=True, slots=True)
 class CounterField:
-    """Definition of a Prometheus counter: the observation that increments it, and the observation's labels that it keeps."""
+    """Definition of a Prometheus counter: its name, the reported event that increments it, and which of the event's labels it keeps."""
 
     observation: str
     name: str
@@ -142,9 +142,9 @@ COUNTERS = (
 )
 VIEW_OUTCOMES = ("notarized", "nullified", "finalized")
 LIMIT_OBSERVATIONS = ("simplex_limit_hits_total", "p2p_limit_hits", "transaction_dropped")
-"""Observations that count toward `shardnet_limit_hits`, by their `limit` label."""
+"""Names of the reported events that increment `shardnet_limit_hits`. Each event's `limit` label says which limit was hit."""
 STATES = frozenset({"simplex_view", "p2p_peers"})
-"""Observations without a metric of their own, because a gauge reads the same state at each scrape."""
+"""Names of reported events that update no metric, because a gauge reads the same value directly at each scrape."""
 
 
 class NodeMetrics:
@@ -231,18 +231,15 @@ class NodeMetrics:
         self.pending_receipts.note(state)
 
     def request(self, method: str, outcome: str) -> None:
-        """Count a finished JSON-RPC call."""
         counter = self._calls_by_labels.get((method, outcome))
         if counter is None:
             counter = self._calls_by_labels[method, outcome] = self._calls.labels(method, outcome)
         counter.inc()
 
     def limit_hit(self, limit: str) -> None:
-        """Count a hit of the named limit."""
         self._counters["limit_hits"][1].labels(limit).inc()
 
     def connections(self, open_now: int) -> None:
-        """Record the number of open JSON-RPC connections."""
         self._connections = open_now
 
     def render(self) -> bytes:

@@ -8,7 +8,7 @@ from itertools import permutations
 from consensus.beacon.state import BeaconState
 
 MARKS_MAX = 1024
-"""Maximum number of timestamps kept per channel. Beyond it, newer receipts share the last timestamp."""
+"""Maximum number of timestamps kept per channel to track the age of undelivered receipts. Further receipts reuse the newest one."""
 
 
 class PendingReceipts:

@@ -3,8 +3,8 @@
 A node announces only its port; its host is taken from the connection. So no node can direct others to a third party by claiming its
 address, and none needs to know its own public address.
 
-The same check filters shared and received addresses, so sharing never earns a penalty. A remote peer cannot make this node dial
-loopback or private addresses.
+A node shares only addresses that pass the check that it applies to received ones, so peers never penalize it for them. A remote peer
+cannot make this node dial loopback or private addresses.
 """
 
 from __future__ import annotations
@@ -40,9 +40,7 @@ class Reach(IntEnum):
 class Connections(Protocol):
     """The network operations that the address book needs. `p2p.adapter.host.Network` implements them."""
 
-    def peers(self) -> list[PeerId]:
-        """Return the connected peers."""
-        ...
+    def peers(self) -> list[PeerId]: ...
 
     def address_of(self, peer: PeerId) -> str | None:
         """Return a peer's IP address, or None if it is not connected."""
@@ -100,7 +98,8 @@ class AddressBook:
     def learn(self, source: PeerId, answer: KnownPeers, now_seconds: float) -> bool:
         """Dial the new addresses in a peer's response while there are free slots. Return whether any was added.
 
-        Skip invalid addresses, and those with a narrower reach than the responding peer's. Raise InvalidEncoding if all are invalid.
+        Skip addresses more local than the peer's own, such as a private one from a public peer. Skip invalid ones too, and raise
+        InvalidEncoding if all are invalid.
         """
         addresses = self._usable(answer)
         if answer.peers and not addresses:
@@ -167,7 +166,7 @@ def _is_unusable(address: _IpAddress) -> bool:
 
 
 def _reach_of(host: str | None) -> Reach:
-    """Return the reach of a host's IP address. An unknown host counts as public."""
+    """Return whether a host's IP address is loopback, private or public. An unknown host counts as public."""
     address = None if host is None else _ip(host)
     if address is None or address.is_global:
         return Reach.WORLD

@@ -30,15 +30,15 @@ CALLS_PER_REQUEST_MAX = 100
 FORWARDED_MAX = 64
 """Maximum number of forwarded requests in flight."""
 FORWARDED_PER_PEER_MAX = 8
-"""Maximum number of forwarded requests in flight per peer. It is half the network's limit, leaving room for block requests."""
+"""Maximum forwarded JSON-RPC requests in flight per peer: half of the p2p layer's per-peer limit, to leave room for block requests."""
 SERVED_MAX = 64
 """Maximum number of requests forwarded by peers that this node serves at once."""
 SERVED_PER_PEER_MAX = 8
 PEERS_TRIED_MAX = 3
 HISTORIES_TRIED_MAX = 8
-"""Maximum number of further peers to try when the first one lacks the requested history."""
+"""Maximum number of further peers to try when the first one has pruned the old blocks or state that a forwarded call needs."""
 RESPONSE_TIMEOUT_SECONDS = 10.0
-"""Timeout for a peer's response. It covers the peer's time limit for a batch, plus five seconds for a last simulated call."""
+"""Timeout for a forwarded JSON-RPC batch: the peer's time limit for a batch, plus five seconds for an `eth_call` still running then."""
 MESSAGE_CHARACTERS_MAX = 4096
 """Length at which a peer's error message is truncated."""
 RESPONSE_NESTING_MAX = 2048
@@ -50,9 +50,7 @@ Observe = Callable[[str, Mapping[str, str], float], None]
 class PeerNetwork(Protocol):
     """The network operations that forwarding needs. `p2p.adapter.host.Network` implements them."""
 
-    def peers(self) -> list[PeerId]:
-        """Return the connected peers."""
-        ...
+    def peers(self) -> list[PeerId]: ...
 
     async def request(self, peer: PeerId, payload: bytes, timeout_s: float) -> bytes:
         """Send a request to a peer and return its response. Raise RequestFailed on failure."""
@@ -94,7 +92,7 @@ class Forwarder:
         self._last: dict[int, PeerId] = {}
         """The peer that last responded, by shard. It is preferred, so that consecutive calls see consistent state."""
         self._oldest: dict[int, PeerId] = {}
-        """The peer that last served history that another peer lacked, by shard."""
+        """For each shard, the peer that last had old data that another peer lacked. It is the first fallback for such calls."""
 
     async def call(self, shard: int, name: str, calls: Sequence[Sequence[object]]) -> list[object]:
         results: list[object] = []
@@ -118,7 +116,7 @@ class Forwarder:
         return results
 
     async def _forward(self, shard: int, name: str, body: bytes, count: int) -> tuple[list[object], bool]:
-        """Send a batch to peers until one serves it. Return the results, and whether a failed peer had received the batch before."""
+        """Send a JSON-RPC batch to peers until one serves it. Return the results, and whether the batch was resent after a failure."""
         peers = self._hosts(shard)
         if not peers:
             raise Unhosted(f"shard {shard} is not hosted by this node, nor by a peer of it: ask a node that hosts it, or try again")
@@ -205,7 +203,10 @@ def _lacks(result: object) -> bool:
 
 
 def _accepted(arguments: Sequence[object], result: object) -> object:
-    """Turn "already known" for a resent transaction into its hash. The peer that failed to respond may have gossiped it."""
+    """Replace an "already known" error for a resent transaction with the transaction's hash.
+
+    The first peer may have accepted and gossiped the transaction before it failed to respond, so the submission did succeed.
+    """
     raw = arguments[0]
     if not isinstance(result, RpcError) or result.message != "already known" or not isinstance(raw, str):
         return result

@@ -52,7 +52,10 @@ class Server:
         hear: Callable[[str, Certificate], None] = lambda peer, certificate: None,
         gate: BundleGate | None = None,
     ) -> None:
-        """`book` enables peer exchange, and `answer_rpc` forwarded JSON-RPC. `hear` receives pushed certificates. `gate` injects faults."""
+        """`book` serves peer addresses and `answer_rpc` serves forwarded JSON-RPC calls.
+
+        `hear` receives the certificates that peers send directly. `gate` injects faults into responses with cross-shard receipts.
+        """
         self._core = core
         self._store = store
         self._links = links
@@ -130,7 +133,10 @@ class Server:
         return Blocks(tuple(found), ()).encode() if found else b""
 
     async def _range(self, chain: int, first: int, count: int) -> bytes:
-        """Return the encoded response with blocks from height `first`, ending at the last one within the limits that has a finalization."""
+        """Return an encoded response with up to `count` final blocks from height `first`.
+
+        The range is trimmed to fit the size limit and to end at a block with a finalization certificate, which proves the whole range.
+        """
         followed = self._core.chain(chain)
         if followed is None or not 1 <= first <= followed.tree.head.info.height:
             return b""
@@ -155,7 +161,7 @@ class Server:
         return Blocks(tuple(blocks[:certified]), (finalization,)).encode()
 
     def _sent(self, source: int, destination: int) -> int:
-        """Return the number of crosslinked receipts from a hosted source to a destination. It bounds the nonces that a peer may request."""
+        """Return how many receipts from shard `source` to `destination` are crosslinked. Peers may request only nonces below that."""
         chain = self._core.chain(source)
         if chain is None or destination > self._core.context.parameters.shard_count:
             return 0

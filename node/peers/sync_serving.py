@@ -22,7 +22,7 @@ class SyncServer:
     def __init__(self, core: Core) -> None:
         self._core = core
         self._reading: defaultdict[int, trio.CapacityLimiter] = defaultdict(lambda: trio.CapacityLimiter(1))
-        """Per-shard limiter that allows one state read at a time, so the node's own reads never queue behind more than one."""
+        """Allows one state read for peers at a time per shard. The node's own reads share that executor queue and must not wait long."""
 
     async def answer(self, request: AncestryOf | StateOf | Pooled, link: Executor) -> bytes:
         """Return the encoded response to a sync request for a hosted shard, or empty bytes if the data is unavailable."""

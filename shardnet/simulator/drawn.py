@@ -12,11 +12,11 @@ from shardnet.simulator.world import NODES_PER_NEWCOMER, QUICK_ECONOMY, Simulati
 REAL_EVERY_SEEDS = 250
 """One in this many seeds runs with real BLS signatures and the reference EVM."""
 EPOCHS = (60, 60, 12, 8)
-"""Epoch lengths to choose from, in beacon blocks. The short ones end within a run."""
+"""Epoch lengths to choose from, in beacon blocks. The short ones make a simulation cross an epoch boundary."""
 CHANGES_SHARE = 0.5
-"""Probability that a network with short epochs changes its committee for epoch 1."""
+"""Probability that a random network with short epochs (and five or more nodes) has a different validator set in epoch 1."""
 SAMPLED_SHARE = 0.8
-"""Probability that a short-epoch network without a scripted committee change uses sampled committees and the newest rules."""
+"""Probability that a random network samples its committees, given short epochs, a fixed validator set and at most one bad node."""
 
 
 @dataclass(frozen=True, slots=True)

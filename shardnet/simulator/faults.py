@@ -23,7 +23,7 @@ class Faults:
     duplicates: float = 0.0
     """Fraction of gossip messages that arrive twice."""
     crashes: int = 0
-    """Number of node crashes, which lose unsynced writes. Half happen in the middle of a turn, the others at any time."""
+    """Number of node crashes, which lose unsynced writes. Half strike while a node applies its core's effects, the rest at any time."""
     down_ms: tuple[int, int] = (2000, 15_000)
     """Range of a crashed node's downtime."""
     partitions: int = 0

@@ -125,7 +125,7 @@ class SimulatedNode:
         self._inbox: list[fx.Event] = []
         """Network events received since the inbox was last drained."""
         self._turns: deque[Callable[[], list[fx.Effect]]] = deque()
-        """Turns that wait while an earlier turn's records are being synced."""
+        """Batches of work for the core that are queued while an earlier batch's writes are being synced to the simulated disk."""
         self._is_busy = False
         self._tick_ms: int | None = None
         self.follows_seats = False
@@ -180,14 +180,13 @@ class SimulatedNode:
             database.crash(self.world.rng.randint(0, database.unsynced))
 
     def arm_crash(self, effects_kept: int | None, down_ms: int) -> None:
-        """Make the node crash in its next turn with a durable write, and stay down for `down_ms`.
+        """Schedule a crash for the next time that the node's core requests a synced write. The node stays down for `down_ms`.
 
-        The crash comes after `effects_kept` of that turn's effects, or before the write is synced if that is None.
+        If `effects_kept` is None, it crashes before the sync. Otherwise it first applies that many of the accompanying effects.
         """
         self._armed_crash = (effects_kept, down_ms)
 
     def disarm_crash(self) -> None:
-        """Cancel a crash that `arm_crash` has scheduled."""
         self._armed_crash = None
 
     def _clocks(self) -> fx.Now:

@@ -14,7 +14,7 @@ from primitives.hashing import sha256
 from primitives.operations import deposit_message
 
 TAG_CACHE_SIZE = 4096
-"""Number of stand-in signatures cached. Every node verifies each one, both alone and in certificates."""
+"""Number of fake (hash-based) signatures cached. Caching pays because every node verifies each, alone and in certificates."""
 
 
 @functools.lru_cache(TAG_CACHE_SIZE)
@@ -72,7 +72,7 @@ def _deposit(key: bls.SecretKey, shard: int, owner: bytes) -> tuple[bytes, bytes
 
 
 class FastKeys:
-    """Stand-in keys with empty proofs of possession. Newcomers get real keys, because the rules verify deposits with real BLS."""
+    """Fast fake validator keys. Validators that join after genesis get real BLS keys, because deposits are always verified with BLS."""
 
     def __init__(self, seeds: Sequence[bytes], newcomers: Sequence[bytes] = ()) -> None:
         self._newcomers = {len(seeds) + place: bls.derive_secret_key(seed) for place, seed in enumerate(newcomers)}

@@ -43,7 +43,7 @@ def send_instruction(world: Environment[SimulatedNode], node: SimulatedNode) -> 
 
 
 def _can_leave(state: StakedState, index: int, personas: Container[int]) -> bool:
-    """Return whether, without this validator, a quorum would survive all misbehaving validators plus one that is offline."""
+    """Return whether the other validators would keep a quorum even if all misbehaving ones and one more stopped voting."""
     weights = {member.index: member.stake for member in state.epoch_sets[-1].members if member.index != index}
     seats = {i: 1 for i in weights if state.validators[i].seated and not state.validators[i].leaving}
     for votes in ({i: weights[i] for i in seats}, seats):

@@ -46,9 +46,7 @@ class SimulatedStore:
         self.database = CrashingDatabase()
 
     def read(self, key: bytes) -> bytes | None:
-        """Return the record stored under `key`, or None."""
         return self.database.get(key)
 
     def scan(self, prefix: bytes) -> Mapping[bytes, bytes]:
-        """Return all records whose key starts with `prefix`."""
         return dict(self.database.iterate(prefix, prefix_end(prefix)))

@@ -16,7 +16,7 @@ TRANSITION_CACHE_SIZE = 256
 
 
 class TransitionCache:
-    """Caches the beacon transition by state root and block root. This is safe because all nodes verify signatures alike."""
+    """Caches beacon state transitions by state and block root. Nodes can share it because all would accept the same signatures."""
 
     def __init__(self) -> None:
         self._known: OrderedDict[tuple[bytes, bytes], BeaconState | InvalidBlock] = OrderedDict()

@@ -48,7 +48,7 @@ VIEW_TIMEOUT_MS = 60_000
 EPOCH_LENGTH = 12
 """Epoch length in beacon blocks, short enough that every run spans several epochs."""
 QUICK_ECONOMY = EconomyRules(reweigh=1, growth=4, unbonding=3, voting=2, bond_min=10 * COIN)
-"""Economy rules with short delays, so that validators enter, leave, earn and decide within a few epochs."""
+"""Staking rules with short delays, so that validators join, exit, earn rewards and vote on proposals within a few epochs."""
 NODES_PER_NEWCOMER = 4
 SETTLE_TIMEOUT_MS = 240_000
 """Simulated time allowed for all messages to be delivered after the faults have ended."""
@@ -143,7 +143,7 @@ class World:
             accounts=genesis_accounts([*self.users, *self.owners.values()]),
         )
         self.uses_stand_in, self._executors = executors == "stand-in", executors
-        """Whether stand-in executors run. Gossip then skips the wire encoding."""
+        """True if nodes run the fast executor model that has no EVM. Gossip messages are then passed without being serialized."""
         self.transition: Transition = TransitionCache() if self.uses_stand_in else process_block
         self._block_cache = BlockCache(self.genesis) if self.uses_stand_in else None
         self._transactions: dict[bytes, tuple[Transaction, bytes]] = {}
@@ -214,7 +214,7 @@ class World:
         """Process events until `done` is true for all honest nodes at once. Return False on a timeout or a violation."""
         honest = self.honest
         last = honest[0]
-        """The node that was last found not done. While that lasts, the others need no check."""
+        """The node for which `done` was last false. It is checked first, and the others only once it is done."""
 
         def all_done() -> bool:
             nonlocal last
@@ -338,7 +338,7 @@ class World:
             action()
 
     def submit_staking(self, shard: int, owner: User, wei: int, data: bytes) -> None:
-        """Submit an owner's first transaction, a call to the Staking contract."""
+        """Submit a call to the Staking contract from `owner`. It uses nonce 0, so it must be the account's first transaction."""
         raw = sign(owner, self.genesis.parameters, shard, STAKING, wei, data, gas=STAKING_GAS)
         self._submit_until_final(shard, owner.address, raw, self.now_ms)
 
@@ -417,7 +417,9 @@ def run(
 
 
 def play(world: World, views: int, replay: str) -> SimulationReport:
-    """Run a planned world with faults for two thirds of `views` beacon views, then without, until all messages are delivered.
+    """Run a simulation after `World.plan`, until all cross-shard messages are delivered. Return its report.
+
+    Faults are active for the first two thirds of `views` beacon views.
 
     Raises:
         AssertionError: a node hit a bug. The exception's notes give `replay`, the command that reproduces the run.

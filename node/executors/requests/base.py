@@ -16,25 +16,25 @@ class Lane(StrEnum):
     """A class of executor requests that has its own queue and worker thread."""
 
     BLOCK = "block"
-    """The lane for all requests that write. They run in arrival order."""
+    """The queue for all executor requests that write. They run in arrival order."""
     OWN = "own"
-    """The lane for quick reads by the node and its peers, so that they never queue behind clients."""
+    """The queue for quick reads by the node and its peers. It is separate so that they never wait behind clients."""
     READ = "read"
-    """The lane for quick client reads."""
+    """The queue for quick client reads."""
     CONTROL = "control"
-    """The lane for closing and reopening the database and withdrawing block work. It never queues behind other work."""
+    """The queue for closing and reopening the database and cancelling block executions, which must not wait behind other work."""
     CALL = "call"
-    """The lane for client reads that may take seconds. They pause during block work and have a deadline."""
+    """The queue for client reads that may take seconds. They pause while a block is built or executed, and have a deadline."""
 
 
 CLIENTS = frozenset({Lane.READ, Lane.CALL})
-"""The lanes open to untrusted clients. A bug there fails one request instead of crashing the executor."""
+"""The request queues that serve untrusted clients. A bug in such a request fails only that request, not the executor."""
 QUEUE_MAX = {Lane.BLOCK: 256, Lane.OWN: 256, Lane.READ: 256, Lane.CONTROL: 4, Lane.CALL: 8}
-"""Queue capacity of each lane, not counting the running request. Further requests fail as busy."""
+"""Capacity of each of an executor's request queues, not counting the running request. Further requests fail as busy."""
 
 
 def queue_limit(lane: Lane) -> str:
-    """Return the limit name that errors and metrics use for a lane's full queue."""
+    """Return the name under which errors and metrics report that this request queue is full."""
     return f"{lane}_queue_max"
 
 
@@ -76,7 +76,7 @@ class ClientRead(Request[Result_co], frozen=True):
 
 
 class BackendRead(Request[Result_co], frozen=True):
-    """A quick client read that must go through a dedicated method of `node.backend`, which adds visibility or batching rules."""
+    """A quick client read that JSON-RPC may not send directly. `node.backend` wraps it to batch it, or to hide blocks above `latest`."""
 
     lane = Lane.READ
 

@@ -46,7 +46,7 @@ class ReceiptPath(ClientCall[OutgoingPath | None], frozen=True):
 
     receipt_id: bytes
     count: int
-    """The channel's receipt count at which the list of following ids ends."""
+    """Number of receipts sent on the channel that the proof covers. The returned ids stop before this nonce."""
 
 
 class Call(ClientCall[CallOutcome], frozen=True):

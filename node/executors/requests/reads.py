@@ -10,18 +10,18 @@ from shard.views import AccountView, BalancePage, Big, BlockSelector, BlockView,
 
 
 class Load(ClientRead[ShardLoad], frozen=True):
-    """Request for the shard's load and contract affinity, as measured over final blocks."""
+    """Request for the shard's load report over final blocks: its totals, its busiest contracts, and which contracts interact most."""
 
 
 class RecordedLoad(ClientRead[RecordedPage], frozen=True):
-    """Request for a page of the load records of final blocks."""
+    """Request for the per-block load measurements of up to `count` final blocks, starting at height `first`."""
 
     first: int
     count: int
 
 
 class LeavingStorage(ClientRead[tuple[Leaving, ...]], frozen=True):
-    """Request for the contracts that are about to leave the shard."""
+    """Request for the contracts that are about to move from this shard to another."""
 
 
 class Header(ClientRead[bytes | None], frozen=True):

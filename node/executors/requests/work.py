@@ -19,7 +19,7 @@ def encode_receipts(available: Mapping[int, tuple[CrossShardReceipt, ...]]) -> R
 
 
 class Fill(BlockWork[FillProgress], frozen=True):
-    """Request to execute transactions in the pending block, without pausing client calls. May fail with InvalidBlock (WRONG_PARENT)."""
+    """Request to add transactions to the block being built, without sealing it. May fail with InvalidBlock (WRONG_PARENT)."""
 
     pauses_calls = False
 
@@ -31,7 +31,7 @@ class Fill(BlockWork[FillProgress], frozen=True):
 
 
 class Build(BlockWork[BuiltBlock], frozen=True):
-    """Request to execute transactions in the pending block and then seal it."""
+    """Request to execute more transactions in the block being built, and then seal that block."""
 
     parent_hash: bytes
     context: BuildContext
@@ -54,7 +54,7 @@ class Execute(BlockWork[BlockResult], frozen=True):
     """SSZ of `primitives.blocks.ShardReference`."""
     coinbase: bytes
     available: Receipts | None
-    """The proven inbound receipts to check the block against, or None to skip that check."""
+    """The verified inbound cross-shard receipts, which the block's deliveries must match. None skips that check."""
     number: int | None
     """Increasing id by which `WithdrawExecutions` can abort this execution. None if it cannot be withdrawn."""
 
@@ -78,14 +78,14 @@ class SetFinalized(BlockWork[None], frozen=True):
 
 
 class PruneOutgoing(BlockWork[None], frozen=True):
-    """Request to delete the bodies of outgoing receipts that their destination has delivered."""
+    """Request to delete the stored cross-shard receipts that the destination shard has already delivered."""
 
     destination: int
     below_nonce: int
 
 
 class Settle(BlockWork[None], frozen=True):
-    """A no-op request that acts as a barrier: its response shows that all earlier block work has finished."""
+    """A no-op request that acts as a barrier: writes run in order, so its response shows that all earlier ones have finished."""
 
 
 class WithdrawExecutions(Control[None], frozen=True):
@@ -139,7 +139,7 @@ class UserTransactions(OwnRead[tuple[tuple[bytes, bytes], ...]], frozen=True):
 
 
 class OutgoingBundle(OwnRead[bytes | None], frozen=True):
-    """Request for an SSZ-encoded bundle of canonical receipts to one destination. The result is None if the first is unknown."""
+    """Request for up to `count` cross-shard receipts sent to one destination, as an SSZ `Bundle`. None if `first_nonce` is unknown."""
 
     destination: int
     first_nonce: int
@@ -147,14 +147,17 @@ class OutgoingBundle(OwnRead[bytes | None], frozen=True):
 
 
 class Ancestry(OwnRead[tuple[tuple[bytes, ...], bytes]], frozen=True):
-    """Request for the headers of a final block and its ancestors, newest first, and its parent's Summary. Empty if unknown."""
+    """Request for the headers of a final block and its ancestors, newest first, plus the `Summary` (value totals) of its parent.
+
+    Both are empty if the block is unknown.
+    """
 
     block_hash: bytes
     count: int
 
 
 class StateParts(OwnRead[bytes], frozen=True):
-    """Request for trie nodes and code by hash, each followed by its descendants, to serve state sync."""
+    """Request for trie nodes and code by hash, for a peer's state sync. Each node in the result is followed by its descendants."""
 
     wanted: tuple[tuple[int, bytes], ...]
     bytes_max: int
@@ -180,7 +183,7 @@ class CopyStorage(BlockWork[CopyStep], frozen=True):
     nodes: bytes
     requests: int
     begins: bool
-    """True to forget the outstanding requests of an earlier attempt."""
+    """True on the first request of a storage copy. The executor then forgets which nodes an earlier attempt was waiting for."""
 
 
 class BeginJoining(BlockWork[None], frozen=True):
@@ -200,11 +203,11 @@ class Join(BlockWork[JoinStep], frozen=True):
 
 
 class EndJoining(BlockWork[HeadInfo | None], frozen=True):
-    """Request to finish a state sync and start the chain at its target block. A result of None means: repeat the request."""
+    """Request to finish a state sync and make the synced block the head. Returns None while still summing balances: send it again."""
 
 
 class KeepOutgoing(BlockWork[None], frozen=True):
-    """Request to store outgoing receipts that were sent before the state sync's target block."""
+    """Request to store downloaded cross-shard receipts that the shard sent in blocks that a state sync skipped."""
 
     page: bytes
     """SSZ of `primitives.receipts.Bundle`."""

@@ -1,4 +1,4 @@
-"""Personas that are late, or lie about heights and receipts."""
+"""Misbehaving validators that delay gossip, lie about their chain heights, or withhold and forge cross-shard receipts."""
 
 from __future__ import annotations
 

@@ -18,24 +18,20 @@ from p2p.topics import Topic
 from primitives.votes import Vote, VoteKind, vote_signing_root
 
 LEAKED_SHARE = 0.3
-"""Fraction of withheld messages that still go to half of the nodes, on networks that can target recipients."""
+"""Fraction of a misbehaving validator's withheld messages that still reach half of the nodes, if it can choose recipients."""
 _Item = TypeVar("_Item")
 
 
 class RandomSource(Protocol):
     """A source of randomness with the methods of `random.Random`."""
 
-    def random(self) -> float:
-        """Return a random float in [0, 1)."""
+    def random(self) -> float: ...
 
-    def randint(self, a: int, b: int, /) -> int:
-        """Return a random integer from `a` to `b`, inclusive."""
+    def randint(self, a: int, b: int, /) -> int: ...
 
-    def choice(self, seq: Sequence[_Item], /) -> _Item:
-        """Return a random item of `seq`."""
+    def choice(self, seq: Sequence[_Item], /) -> _Item: ...
 
-    def sample(self, population: Sequence[_Item], k: int, /) -> list[_Item]:
-        """Return `k` distinct random items of `population`."""
+    def sample(self, population: Sequence[_Item], k: int, /) -> list[_Item]: ...
 
 
 @dataclass(frozen=True, slots=True)
@@ -88,7 +84,7 @@ class Persona:
         return self._scheme.can_sign(vote.validator)
 
     def vote(self, like: Vote, kind: VoteKind, root: bytes) -> Vote:
-        """Sign a new vote with the same validator, instance and view as `like`."""
+        """Sign a vote of `kind` for `root`, copying the validator, consensus instance and view from the vote `like`."""
         message = vote_signing_root(self._genesis.parameters.fork_version, self._genesis.root, like.instance, like.view, kind, root)
         return Vote(like.instance, like.view, kind, root, like.validator, self._scheme.sign(like.validator, message))
 

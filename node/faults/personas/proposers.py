@@ -23,10 +23,13 @@ BOTH_TO_ALL_SHARE = 0.3
 
 
 class EquivocatingProposer(Persona):
-    """A persona that proposes two valid blocks in one view, each to half of the nodes or both to all. Real gossip delivers both to all."""
+    """A misbehaving validator that proposes two valid blocks in one view.
+
+    In the simulator it may send each block to a different half of the nodes. On a real network, gossip delivers both to everyone.
+    """
 
     def alter(self, effect: Effect) -> Iterator[Action]:
-        """Build a second shard block beside each honest one, without user transactions and with its parent's timestamp."""
+        """Build a conflicting shard block along with each honest one. It has no user transactions and reuses the parent's timestamp."""
         if isinstance(effect, Build) and effect.is_sealed:
             yield self._seconds.build(replace(effect, context=structs.replace(effect.context, timestamp=0), candidates=()), effect)
         else:

@@ -1,4 +1,4 @@
-"""Alternative shard blocks that a persona builds beside its core's honest ones."""
+"""Conflicting shard blocks that a misbehaving validator builds in addition to its honest ones."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ class SecondBlocks:
         self._blocks: OrderedDict[tuple[int, bytes, int], tuple[BuiltBlock, Certificate | None]] = OrderedDict()
 
     def build(self, extra: Build, honest: Build, parent: Certificate | None = None) -> BuildBoth:
-        """Return the action that builds `honest` and the alternative `extra`. `parent` certifies the latter's parent, if that differs."""
+        """Return an action that builds both blocks, `honest` and `extra`. If their parents differ, `parent` certifies that of `extra`."""
         return BuildBoth(extra, functools.partial(self._keep, honest, parent), honest)
 
     def _keep(self, honest: Build, parent: Certificate | None, built: BuiltBlock) -> None:

@@ -1,4 +1,4 @@
-"""Personas that replace their honest block and vote consistently for the replacement, so they leave no slashable evidence."""
+"""Misbehaving validators that propose a bad block instead of the honest one. They never vote for both, so cannot be slashed."""
 
 from __future__ import annotations
 
@@ -23,14 +23,14 @@ from primitives.votes import Certificate, Instance, Proposal, Vote, VoteKind
 SUBSTITUTES_MAX = 2048
 """Maximum number of substituted proposals to remember, so that later votes match them."""
 INSTANCES_MAX = 128
-"""Maximum number of consensus instances for which a persona remembers its first view."""
+"""Maximum number of consensus instances for which a misbehaving validator remembers the first view that it voted in."""
 
 
 class Substitute(Persona):
-    """Base class for personas that replace their own proposals and their votes for them.
+    """Base class for misbehaving validators that propose, and vote for, another block than their honest core built.
 
-    After a restart the persona has forgotten its earlier votes. So it withholds each instance's first notarize vote, and older ones: they
-    may be for an honest block that it had replaced.
+    A restart loses the record of these swaps, so resending the core's vote for the honest block could be a slashable double vote. Notarize
+    votes are therefore withheld up to the first view voted in since startup, in each consensus instance.
     """
 
     def __init__(self, core: Core, chance: RandomSource, *, can_choose: bool = False) -> None:
@@ -38,7 +38,7 @@ class Substitute(Persona):
         self._roots: OrderedDict[tuple[Instance, int], Root | None] = OrderedDict()
         """Root of each substituted proposal by (instance, view). None if the proposal was withheld."""
         self._before: OrderedDict[Instance, int] = OrderedDict()
-        """The view up to which notarize votes are withheld, by instance. Views in `_roots` are exempt."""
+        """The highest view whose notarize vote is withheld, by consensus instance, unless `_roots` has a substitute block for it."""
 
     def substitute(self, proposal: Proposal) -> Proposal | None:
         """Return the proposal to send instead of this node's honest one, or None to send nothing."""
@@ -82,7 +82,7 @@ class InvalidRootProposer(Substitute):
     """A persona that proposes blocks with a wrong state root."""
 
     def substitute(self, proposal: Proposal) -> Proposal | None:
-        """Return the proposal with a wrong state root. Withhold a block too large to gossip, since peers would fetch the honest one."""
+        """Return the proposal with a wrong state root, or None if it carries no block body: peers would then fetch the honest block."""
         if not proposal.block:
             return None
         wrong = sha256(b"wrong")
@@ -97,7 +97,7 @@ class InvalidRootProposer(Substitute):
 
 
 class ForkBuilder(Substitute):
-    """A persona that builds shard blocks on their grandparent, as if the parent had been nullified."""
+    """A misbehaving validator that forks a shard: it builds on the head's parent, as if consensus had skipped the head's view."""
 
     def alter(self, effect: Effect) -> Iterator[Action]:
         if isinstance(effect, Build) and effect.is_sealed and (base := self._grandparent(effect)) is not None:

@@ -14,7 +14,7 @@ from primitives.votes import Certificate, Vote, VoteKind
 
 
 class DoubleVoter(Persona):
-    """A persona that contradicts each of its votes: it also votes for a nonexistent block, and finalizes views that it nullifies."""
+    """A misbehaving validator that pairs each vote with a conflicting one for a made-up block. A nullify vote gets a finalize vote."""
 
     def say(self, honest: Publish, batch: ConsensusBatch) -> Iterator[Action]:
         yield honest

@@ -24,11 +24,11 @@ class Agreement:
     def __init__(self, report: Callable[[str], None], value: Value, corrupted: Container[int] = ()) -> None:
         self._report, self._value, self._corrupted = report, value, corrupted
         self.forks = 0
-        """Number of conflicting final blocks seen on corrupted shards."""
+        """Number of conflicting final blocks seen on shards whose committee a test has deliberately corrupted."""
         self.blocks: dict[tuple[int, int], bytes] = {}
-        """Final block roots by (chain, height). A forced handover removes those above the new base."""
+        """Final block roots by (chain, height). Blocks are removed if the beacon chain forces a committee change that reverts them."""
         self.voided: set[bytes] = set()
-        """Shard blocks that were final until a forced handover reverted them."""
+        """Roots of shard blocks that were final until the beacon chain forced a committee change that reverted them."""
         self.seen: dict[tuple[int, int], int] = {}
         """Highest height checked so far, by (node, chain)."""
         self._heads: dict[int, dict[int, object]] = {}
@@ -120,7 +120,7 @@ class Agreement:
             self._report(f"node {node.index} executed block {head.info.height} of chain {number} to another result")
 
     def _after_close(self, node: SimulatedNode, chain: int, head: int) -> None:
-        """Check a decrease of a node's final height. Only a shard's forced handover may cause one, and only down to the new base."""
+        """Check a drop in a node's final height. It is legal only in a shard's forced committee change, down to the restart block."""
         state = node.core.beacon.final_state
         if chain in self._corrupted:
             return

@@ -21,7 +21,7 @@ class Conduct:
         self._votes: dict[int, dict[tuple[Instance, int, int], list[Vote]]] = {}
         """Misbehaving validators' votes that each node has received since it started, by (instance, view, validator)."""
         self._caught: dict[int, set[int]] = {}
-        """Validators that each node caught equivocating in a turn whose records are not on disk yet."""
+        """Validators that each node has just caught equivocating, until the node has written the evidence to disk."""
         self.guilty: set[int] = set()
         """Validators whose equivocation an honest node has seen and persisted."""
 
@@ -59,7 +59,7 @@ class Conduct:
         self._caught.pop(node.index, None)
 
     def after_final(self, node: SimulatedNode) -> None:
-        """Check a node's new final beacon state: no honest validator is slashed, and the node is not ready for a shard that it lacks."""
+        """Check a node's new final beacon state: no honest validator is slashed, and the node has each shard that it declared ready."""
         state = node.core.beacon.final_state
         for index, record in enumerate(state.validators):
             if record.slashed_at and index not in self._personas:

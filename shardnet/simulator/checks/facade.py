@@ -62,7 +62,7 @@ class Checks:
         self.agreement.on_release(node, shard)
 
     def after_events(self, node: SimulatedNode, events: Iterable[fx.Event]) -> None:
-        """Record the votes among the events that a node's core just handled. Their effects are not on disk yet."""
+        """Record the consensus votes that a node just received, to detect equivocation. Called before the node writes to disk."""
         if not self.personas or node.index in self.personas:
             return
         for event in events:
@@ -86,5 +86,5 @@ class Checks:
 
     @property
     def voided(self) -> set[bytes]:
-        """Shard blocks that were final until a forced handover reverted them."""
+        """Roots of shard blocks that were final until the beacon chain forced a committee change that reverted them."""
         return self.agreement.voided

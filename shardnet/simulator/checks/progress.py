@@ -24,11 +24,11 @@ class Progress:
     def __init__(self, report: Callable[[str], None], corrupted: Container[int] = ()) -> None:
         self._report, self._corrupted = report, corrupted
         self._from: dict[Instance, int] | None = None
-        """The view that each instance had reached when the faults ended. None until then."""
+        """The view that each consensus instance had reached when fault injection ended. None while faults are still active."""
         self._turns = 0
 
     def heal(self, nodes: Iterable[SimulatedNode]) -> None:
-        """Record each instance's view at the end of the faults, and start the liveness check from there."""
+        """Start the liveness check when fault injection ends, counting from the view that each consensus instance has reached."""
         self._from = {}
         for node in nodes:
             for chain in node.core.chains if node.is_alive else ():

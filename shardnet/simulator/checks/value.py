@@ -48,7 +48,7 @@ class Value:
                 self._report(f"accounts of shard {shard} hold {held} wei at height {record.height}, by the beacon chain {record.supply}")
 
     def _check_stakes(self, node: SimulatedNode, state: StakedState) -> None:
-        """Check that the staking records add up to their supply terms, and that every delegation share belongs to a shard."""
+        """Check that staking records match the totals in the supply invariant, and that each validator's per-shard shares add up."""
         if any(open_ledger(state, node.core.context.parameters).surplus()):
             self._report(f"stakes, requests and results do not add up to their terms at beacon height {state.height}")
         for index, v in enumerate(state.validators):

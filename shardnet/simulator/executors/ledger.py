@@ -28,7 +28,7 @@ from shardnet.simulator.contracts import FORWARDER, REFUSER
 
 TRANSFER_GAS, OUTBOX_GAS, CALL_GAS, CREDIT_GAS = 21_000, 80_000, 50_000, 21_000
 CALL_PRICE_SHARE = 8
-"""A cross-shard call does not run if its gas price is below the base fee divided by this."""
+"""A cross-shard call runs only if its gas price is at least `base_fee / CALL_PRICE_SHARE` on the destination shard."""
 NOBODY = b"\0" * 20
 
 
@@ -41,7 +41,7 @@ class State:
     summary: Summary
     root: bytes
     awaited: Mapping[bytes, PendingCallback]
-    """Pending callbacks, by the id of their call."""
+    """Callbacks that wait for the result of a cross-shard call, by the call's id."""
 
 
 def genesis_state(accounts: Mapping[bytes, tuple[int, int]], summary: Summary) -> State:
@@ -73,12 +73,11 @@ class Ledger:
     awaited: dict[bytes, PendingCallback] = field(default_factory=dict)
     """Callbacks registered in this block, by the id of their call."""
     closed: set[bytes] = field(default_factory=set)
-    """Ids of the calls whose result arrived in this block."""
+    """Ids of the cross-shard calls whose result arrived in this block."""
     burned: int = 0
     gas_used: int = 0
 
     def account(self, address: bytes) -> tuple[int, int]:
-        """Return an account's current (nonce, wei)."""
         return self.changed.get(address) or self.before.accounts.get(address, (0, 0))
 
     def pay(self, address: bytes, wei: int) -> None:
@@ -90,7 +89,7 @@ class Ledger:
     # -- inbound receipts
 
     def deliver(self, receipt: CrossShardReceipt) -> None:
-        """Apply an inbound receipt: credit it, run its call, or settle its result."""
+        """Apply an inbound cross-shard receipt, which is a transfer, a contract call, or the result of an earlier outgoing call."""
         self.taken.append(receipt)
         if receipt.kind == ReceiptKind.RESULT:
             self.settle(receipt)
@@ -122,7 +121,7 @@ class Ledger:
             self.refund(receipt, receipt.fee - cost, success=True)
 
     def settle(self, receipt: CrossShardReceipt) -> None:
-        """Credit the value of a call's result, and charge for the callback if one is pending."""
+        """Apply the result of an outgoing cross-shard call: refund the returned wei, minus the gas cost of any callback."""
         self.gas_used += CREDIT_GAS
         outcome = Outcome.decode(receipt.data, self.parameters.callback_data_max)
         awaited = self.before.awaited.get(outcome.call_id) if outcome is not None else None
@@ -137,7 +136,7 @@ class Ledger:
         self.pay(awaited.refund_to, receipt.amount + receipt.fee + awaited.escrow - cost)
 
     def refund(self, receipt: CrossShardReceipt, wei: int, *, success: bool = False) -> None:
-        """Return a receipt's remaining wei to its source shard: as a result if a callback is expected, otherwise as a credit if nonzero."""
+        """Send a cross-shard call's unspent wei back to its source shard: with the call's result if it has a callback, else alone."""
         if receipt.kind == ReceiptKind.CALL_WITH_CALLBACK:
             data = Outcome(receipt.identity(self.parameters.receipt_form), success, b"").encode()
             gas_limit = callback_gas_in(receipt.data)
@@ -183,7 +182,10 @@ class Ledger:
             self.pay(sender, -transaction.value)
 
     def _stake(self, transaction: Transaction, sender: bytes, nonce: int) -> bool:
-        """Model a call to Staking, and return False if it reverts. Each call is sent as its own order, and settlements are not paid out."""
+        """Model a call to the Staking contract, and return False if it reverts.
+
+        Each call sends its own message to the beacon chain, without batching. Funds that the beacon chain returns are never paid out.
+        """
         selector, types = STAKING_CONTRACT.methods["deposit"]
         if transaction.data[:4] == selector:
             key, proof, commission, fee_address = abi_decode(types, transaction.data[4:])

@@ -1,6 +1,6 @@
 """A fast, deterministic stand-in for a shard's executor: the same interface, real headers and bodies, but no EVM and no trie.
 
-Each block is executed once per simulation, but every node validates its header. Runs with the real executor show that nodes execute alike.
+Nodes share one execution of each block and only validate its header. So only the real executor can show that their results agree.
 """
 
 from __future__ import annotations
@@ -116,7 +116,7 @@ class StandInDisk:
         self.blocks = {first.result.hash: first}
         self.chain = [first.result.hash]
         self.channels: dict[tuple[int, int], tuple[CrossShardReceipt, bytes]] = {}
-        """Canonical outgoing receipts, each with the channel's accumulator before it, by (destination, nonce)."""
+        """Sent cross-shard receipts by (destination, nonce). Each is paired with its channel's running hash before that receipt."""
         self.finalized = 0
         self._unsynced: list[bytes] = []
 
