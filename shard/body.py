@@ -1,6 +1,7 @@
 """Check that a shard block's body matches its header.
 
-Validators vote on the header alone, so a peer that relays a block could alter its body. A bad body must not condemn the header.
+Validators vote on the header alone, so a peer that relays a block could alter its body. A mismatch therefore does not prove that the header
+is invalid.
 """
 
 from __future__ import annotations

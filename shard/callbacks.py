@@ -1,4 +1,4 @@
-"""Outbox's storage layout for pending and failed callbacks (docs/reference/protocol/receipts.md#callbacks)."""
+"""Storage layout in Outbox of the pending and failed callbacks of cross-shard calls (docs/reference/protocol/receipts.md#callbacks)."""
 
 from __future__ import annotations
 
@@ -53,7 +53,7 @@ def closed_words(call_id: bytes) -> dict[int, int]:
 
 
 def result_count_words(read: ReadWord, sender: bytes) -> dict[int, int]:
-    """Return the Outbox storage write that counts one more result for `sender`. Version 1 of the rules keeps no such count."""
+    """Return the Outbox storage write that increments the number of call results that `sender` has received (rules version 2 on)."""
     slot = int.from_bytes(keccak256(OUTBOX_CONTRACT.slots["callers"].to_bytes(32, "big") + sender.rjust(32, b"\0")), "big")
     return {slot: read(OUTBOX, slot) + (1 << 64)}
 

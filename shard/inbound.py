@@ -1,7 +1,7 @@
 """Selection and ordering of a block's inbound cross-shard receipts (docs/reference/protocol/shards.md#inbound-order).
 
-For the mandatory receipts, a proposer chooses only which sources to mark as missing. So no receipt can be censored, and a silent or
-flooding source cannot block another.
+The protocol prescribes which receipts a block must deliver, taking the source chains in turn. The proposer can only mark a source as
+missing if it lacks that source's next receipt. So no receipt can be censored, and a silent or flooding source cannot block another.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ from primitives.receipts import CALL_KINDS, RECEIPT_FIXED_BYTES, ChannelTotals, 
 CREDIT_GAS = 21_000
 """Gas counted for a cross-shard receipt that runs no code: a credit, an unknown kind, or a call or callback that is skipped."""
 MOVE_GAS = 100_000
-"""Gas counted for delivering a contract move, which takes up to 10 ms. `receipt_gas_max` applies if that is lower."""
+"""Gas counted for delivering a contract that moves between shards, which takes up to 10 ms. It is capped at `receipt_gas_max`."""
 PRICE_FLOOR_QUOTIENT = 8
 """A cross-shard call or callback does not run if its gas price is below the base fee divided by this number."""
 
@@ -32,7 +32,7 @@ Inbound calls are mandatory and have no timeout, so gas must bound their time (d
 
 
 def is_call(receipt: CrossShardReceipt) -> bool:
-    """Return whether a receipt may run code: a call, or a result, whose callback gets at most the receipt's gas limit."""
+    """Return whether delivering a cross-shard receipt may run code. A call does, and so does a call's result, which runs a callback."""
     return receipt.kind in CALL_KINDS or receipt.kind == ReceiptKind.RESULT
 
 
@@ -44,10 +44,11 @@ def counted_gas(receipt: CrossShardReceipt, receipt_gas_max: int) -> int:
 
 
 def is_covered(taken: ChannelTotals, receipt: CrossShardReceipt, recorded: ChannelTotals) -> bool:
-    """Return whether the value that the beacon chain recorded for a channel covers `receipt`, on top of the receipts already `taken`.
+    """Return whether the total value that the beacon chain recorded for a channel covers `receipt`, on top of the receipts already `taken`.
 
-    The accumulator commits to the receipts but not to their sum, so a corrupted source can record another sum than they carry. An uncovered
-    receipt is never delivered, or the beacon chain would reject all later crosslinks of the receiving shard.
+    The channel's hash accumulator commits to the receipts but not to their sum, so a malicious source shard can record less than they
+    carry. A receipt beyond the recorded total is never delivered, because the beacon chain would then reject all later crosslinks of this
+    shard.
     """
     return _covers(recorded, taken.count + 1, taken.value + receipt.amount + receipt.fee)
 
@@ -157,15 +158,15 @@ def check_inbound(
     shard: int,
     available: Mapping[int, Sequence[CrossShardReceipt]],
 ) -> dict[int, int]:
-    """Check that a block's inbound receipts are genuine and in the required order, given its `missing` bit field.
+    """Check that a block's inbound cross-shard receipts are genuine and in the required order. Final blocks need no such check.
 
-    A source marked as missing is skipped after its last receipt in this block. A receipt is genuine if it is in `available`, or if it and
-    its successors in this block fold to the recorded accumulator. Blocks known to be final need no such check. `shard` is the block's
-    chain, and the other arguments are those of `choose_inbound`.
+    `missing` has a bit for each source chain whose next receipt the proposer lacked. Such a source is skipped after its last receipt in
+    this block. A receipt is genuine if it is in `available`, or if hashing it and the block's later receipts from its source gives the
+    accumulator that the beacon chain recorded. `shard` is the block's chain, and the other arguments are those of `choose_inbound`.
 
     Returns:
-        By source, the nonce of the first receipt that this node needs in order to decide. Empty if the block is valid. Otherwise the block
-            is undecided, not invalid: fetch those bundles and check again.
+        An empty dict if the block is valid. Otherwise this node lacks receipts that it needs to decide, and the dict has the first such
+            nonce by source. Fetch those receipts and check again.
 
     Raises:
         InvalidBlock: BAD_INBOUND.
@@ -206,7 +207,7 @@ def check_inbound(
 
 
 class _Progress:
-    """Count and value of the receipts delivered from each source, by a block so far and by its ancestors."""
+    """Running count and value of the cross-shard receipts delivered from each source chain, from genesis into the current block."""
 
     def __init__(self, nonces: list[int], values: list[int]) -> None:
         self.nonces, self.values = nonces, values
@@ -216,7 +217,7 @@ class _Progress:
         return cls([totals.count for totals in taken], [totals.value for totals in taken])
 
     def take(self, receipt: CrossShardReceipt, recorded: ChannelTotals, budget: InboundBudget) -> bool:
-        """Count a source's next receipt. Return False, changing nothing, if it exceeds the budget or the value recorded for its channel."""
+        """Add a receipt to the delivered totals. Return False instead if it exceeds `budget` or its source's `recorded` totals."""
         source = receipt.source
         count, value = self.nonces[source] + 1, self.values[source] + receipt.amount + receipt.fee
         if not _covers(recorded, count, value) or not budget.take(receipt):
@@ -254,7 +255,7 @@ def _in_order(
 def _beyond(
     taken: Sequence[ChannelTotals], required: Sequence[CrossShardReceipt], parameters: Parameters
 ) -> tuple[_Progress, InboundBudget]:
-    """Return the progress and budget after the mandatory receipts. Optional calls may use all of the remaining inbound gas."""
+    """Return the delivered totals and the budget left after a block's mandatory receipts. Further calls may use all of the gas left."""
     progress, budget = _Progress.of(taken), InboundBudget.of(parameters)
     for receipt in required:
         budget.take(receipt)

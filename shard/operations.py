@@ -25,7 +25,7 @@ from shard.contracts import ACCOUNTS, BEACON_ROOTS, BLOCK_HASHES, DEVELOPER, INB
 CODE_BYTES_MAX = 24_576
 """Size limit of a contract's code (EIP-170)."""
 GAS_LIMIT_MIN = 100_000
-"""Lowest block gas limit that a developer can set. An operation that raises it again still fits."""
+"""Lowest block gas limit that a developer can set. It leaves room for the transaction that raises the limit again."""
 BASE_FEE_MAX = 2**64 - 1
 """Highest base fee that a developer can set, in wei per gas."""
 NONCE_MAX = 2**64 - 2
@@ -60,7 +60,7 @@ class BlockField(IntEnum):
 
 
 ONCE = (BlockField.BASE_FEE, BlockField.PREV_RANDAO)
-"""Header overrides that apply to one block only. A block with nothing but developer operations passes them on to the next."""
+"""Header overrides that last for one block. If that block has only developer operations, they apply to the next block as well."""
 _FORMS = {
     OperationKind.BALANCE: ("address", "uint256"),
     OperationKind.NONCE: ("address", "uint64"),

@@ -21,12 +21,12 @@ class BuildContext(msgspec.Struct, frozen=True):
     coinbase: bytes
     """The proposer's registered address."""
     epoch: int
-    """Epoch of the consensus instance in which the block is proposed."""
+    """The shard's consensus epoch in which the block is proposed."""
     view: int
     proposer: int
     """Validator index of the block's proposer."""
     timestamp: int
-    """Unix time in seconds at which the block is due. The parent's timestamp is used if it is later."""
+    """Unix time in seconds at which the block is scheduled. The header gets the later of this and the parent's timestamp."""
     available: dict[int, tuple[bytes, ...]]
     """The SSZ-encoded inbound receipts that this node has, by source, starting at the first undelivered one."""
     work_ms_max: int | None = None
@@ -64,7 +64,7 @@ class BlockResult(msgspec.Struct, frozen=True):
     transaction_hashes: tuple[bytes, ...]
     """Hashes of the block's user transactions, in order."""
     senders: dict[bytes, tuple[int, Big]]
-    """New (nonce, balance) of each account that sent a transaction in the block, or whose nonce rose or balance fell otherwise."""
+    """New (nonce, balance) of each externally owned account whose nonce rose or whose balance fell in the block."""
     execution_ms: int
     supply: Big
     """Sum of all balances after the block, in wei: the genesis supply plus every block's balance change."""
@@ -115,7 +115,7 @@ class EndedMove(msgspec.Struct, frozen=True):
 
 
 class FinalizedBlock(msgspec.Struct, frozen=True):
-    """Report of a block that became canonical, for the node's pool, relay and metrics."""
+    """Report of a block that became canonical, for the node's transaction pool, cross-shard receipt relay and metrics."""
 
     hash: bytes
     number: int
@@ -134,9 +134,9 @@ class FinalizedBlock(msgspec.Struct, frozen=True):
     gas: tuple[int, int, int] = (0, 0, 0)
     """Gas used by local user transactions, by cross-shard credits, and by cross-shard calls."""
     crossing: tuple[int, int] = (0, 0)
-    """Number of transactions that sent cross-shard messages, and how many of them were calls from one contract to another."""
+    """Two counts of the block's transactions: those that sent a cross-shard message, and those in which a contract called another shard."""
     load_dropped: tuple[int, int] = (0, 0)
-    """Number of load statistics entries dropped for lack of space, and of transactions missing from the block's load record."""
+    """Two counts of lost load statistics: table entries evicted for lack of space, and transactions left out of the block's record."""
     moves: tuple[EndedMove, ...] = ()
 
 
@@ -155,7 +155,7 @@ class JoinStep(msgspec.Struct, frozen=True):
     """Progress of downloading a shard's state from peers."""
 
     wanted: tuple[tuple[tuple[int, bytes], ...], ...]
-    """The next requests to send to peers, each a tuple of `shard.sync.nodes.Part`."""
+    """The next requests to send to peers. Each lists trie nodes or code as (kind, hash) pairs."""
     nodes: int
     """Number of trie nodes and code entries received so far."""
     share: float
@@ -171,14 +171,14 @@ class CopyState(StrEnum):
     DONE = "done"
     """The contract's code and storage are fully downloaded."""
     REFUSED = "refused"
-    """The contract's code or storage is too large or invalid, so it can never open on this shard."""
+    """The contract's code or storage is too large or invalid, so the contract can never be activated on this shard."""
 
 
 class CopyStep(msgspec.Struct, frozen=True):
     """Progress of downloading the storage of a contract that is moving to this shard."""
 
     wanted: tuple[tuple[tuple[int, bytes], ...], ...]
-    """The next requests to send to peers, each a tuple of `shard.sync.nodes.Part`."""
+    """The next requests to send to peers. Each lists trie nodes or code as (kind, hash) pairs."""
     nodes: int
     state: CopyState
 

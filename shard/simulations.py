@@ -29,7 +29,7 @@ class BlockToSimulate(msgspec.Struct, frozen=True):
     number: int
     timestamp: int
     coinbase: bytes | None = None
-    """Fee recipient of the block. None keeps the previous block's, as it does for `gas_limit`."""
+    """Fee recipient of the block. If this or `gas_limit` is None, the previous block's value is used."""
     gas_limit: int | None = None
     base_fee: Big | None = None
     """Base fee in wei per gas. None means the EIP-1559 value if validation is on, and 0 otherwise."""

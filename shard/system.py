@@ -81,7 +81,7 @@ def _staking(parameters: Parameters) -> tuple[GenesisAccount, ...]:
 
 
 def blocks_of_moves(parameters: Parameters) -> tuple[int, int]:
-    """Return two delays in blocks: from a move request to the contract's departure, and the minimum between two moves of a contract."""
+    """Return two delays in blocks: from a contract's request to change shards until it may leave, and between two such moves."""
     return parameters.epoch_length, 10 * parameters.epoch_length
 
 
@@ -104,7 +104,7 @@ def _replay(parameters: Parameters) -> tuple[GenesisAccount, ...]:
 
 
 def without_order(settlement: bytes) -> bytes:
-    """Rewrite the call data of `Staking.settleOrder` so that no staking order is sent to the beacon chain."""
+    """Zero `taken` in the call data of `Staking.settleOrder`, so that pending staking requests are not sent to the beacon chain."""
     return settlement[:4] + bytes(32) + settlement[36:]
 
 
@@ -121,13 +121,13 @@ def call_with_callback(
 
 
 def encode_terms(terms: ChannelTerms) -> int:
-    """Pack a channel's terms into Outbox's storage word. The base fee is capped at 128 bits, which no honest shard reaches."""
+    """Pack a destination chain's base fee and closed flags into one Outbox storage word. The fee is capped at 128 bits."""
     refusing = (CLOSED if terms.closed & CHANNEL_CLOSED else 0) | (RETURN_CLOSED if terms.closed & RETURN_CHANNEL_CLOSED else 0)
     return min(terms.base_fee, 2**128 - 1) | refusing
 
 
 def changed_terms(read: ReadWord, terms: Sequence[ChannelTerms], shard: int) -> bytes | None:
-    """Return the call data of `Outbox.begin` that updates the changed channel terms, or None if none changed."""
+    """Return the `Outbox.begin` call data that updates other chains' base fees and closed flags, or None if none has changed."""
     first = OUTBOX_CONTRACT.slots["terms"]
     changed = {
         destination: word
@@ -138,7 +138,7 @@ def changed_terms(read: ReadWord, terms: Sequence[ChannelTerms], shard: int) -> 
 
 
 def read_terms(read: ReadWord, shard_count: int) -> tuple[ChannelTerms, ...]:
-    """Return the terms of each outgoing channel, indexed by destination, from Outbox's storage."""
+    """Return each destination chain's base fee and closed flags from Outbox's storage, indexed by chain."""
     words = (read(OUTBOX, OUTBOX_CONTRACT.slots["terms"] + destination) for destination in range(shard_count + 1))
     return tuple(
         ChannelTerms(word & (2**128 - 1), CHANNEL_CLOSED * bool(word & CLOSED) | RETURN_CHANNEL_CLOSED * bool(word & RETURN_CLOSED))
@@ -147,7 +147,7 @@ def read_terms(read: ReadWord, shard_count: int) -> tuple[ChannelTerms, ...]:
 
 
 def advance_call(totals: Mapping[int, ChannelTotals]) -> bytes:
-    """Return the call data of `Inbox.advance`, which stores the new totals of the sources that a block delivered from."""
+    """Return the call data of `Inbox.advance`, which stores the count, value and accumulator of the receipts delivered from each source."""
     sources = sorted(totals)
     return INBOX_CONTRACT.encode_call(
         "advance",

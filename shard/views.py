@@ -54,7 +54,7 @@ class TransactionView(msgspec.Struct, frozen=True):
     raw: bytes
     """The signed transaction, or for a cross-shard receipt its type byte and ABI encoding."""
     sender: bytes
-    """The transaction's signer. For a cross-shard call, the sender's alias address, and for a credit, the original sender."""
+    """The transaction's signer. For a cross-shard transfer, its sender, and for a cross-shard call, an alias derived from its sender."""
     block_number: int
     block_hash: bytes
     index: int
@@ -270,7 +270,7 @@ class BalancePage(msgspec.Struct, frozen=True):
 
 
 class OutgoingPath(msgspec.Struct, frozen=True):
-    """A sent cross-shard receipt with the data that links it to a later accumulator of its channel, for an inclusion proof."""
+    """Inclusion proof of a sent cross-shard receipt: the data needed to recompute a later hash accumulator of its channel."""
 
     receipt: bytes
     """The SSZ-encoded CrossShardReceipt."""

@@ -28,9 +28,9 @@ MOVER = Address(0x5A06.to_bytes(20, "big"))
 ACCOUNTS = Address(0x5A07.to_bytes(20, "big"))
 """System account through which the Mover contract changes the code, storage and balance of other accounts."""
 CLOSED = 1 << 255
-"""Flag in a channel's terms in Outbox: the channel rejects `transfer`, `send` and `sendWithCallback`."""
+"""Bit that Outbox stores for a destination chain to reject `transfer`, `send` and `sendWithCallback` to that chain."""
 RETURN_CLOSED = 1 << 254
-"""Flag in a channel's terms in Outbox: the channel rejects `sendWithCallback`, because the return channel is closed."""
+"""Bit that Outbox stores for a destination chain to reject `sendWithCallback`, because no result could come back from that chain."""
 
 BEACON_ROOTS = Address(bytes.fromhex("000f3df6d732807ef1319fb7b8bb8522d0beac02"))
 BEACON_ROOTS_CODE = bytes.fromhex(
@@ -46,7 +46,7 @@ BLOCK_HASHES_CODE = bytes.fromhex(
 """Runtime code of the block hash history contract, from EIP-2935."""
 
 OUTBOX_CONTRACT = artefact("outbox")
-"""The Outbox contract. Its ABI and storage layout hold for all versions of the rules, and its code is that of the newest."""
+"""The compiled Outbox contract for the newest protocol rules. Its ABI and storage layout are also valid for older versions."""
 OUTBOX_CODES = {1: artefact("outbox_v1").code, 2: OUTBOX_CONTRACT.code}
 """Runtime code of Outbox for each version of the rules."""
 INBOX_CONTRACT = artefact("inbox")

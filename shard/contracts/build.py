@@ -1,4 +1,4 @@
-"""Compile the system contracts, the contracts for users and those of the examples.
+"""Compile the Vyper sources of the system contracts, of the contracts that users can deploy, and of the documentation's examples.
 
 `python -m shard.contracts.build` writes the JSON artefacts, and `--check` compares them with the sources. The compiler is taken from
 SHARDNET_VYPER, then from .venv-vyper (created by `make setup-checks`), then from the PATH.
@@ -19,13 +19,13 @@ from typing import Any
 HERE = Path(__file__).parent
 CONTRACTS = ("outbox", "outbox_v1", "inbox", "staking", "mover")
 READY_MADE = ("token", "nft")
-"""Token contracts for users to deploy. Both build on peer.vy."""
+"""Names of the bundled token contracts that users can deploy. Both import the Vyper module peer.vy."""
 KIT = HERE / "kit"
 KIT_CONTRACTS = (
     "beacon_light", "bridged", "dao", "deal", "fund", "gateway", "holders", "lock", "lockbox", "market", "meter", "nft", "payments", "pool",
     "rollup", "split", "vault",
 )  # fmt: skip
-"""Contracts of the kit, for users to deploy. They import the modules peer.vy, purse.vy, shares.vy and trie.vy."""
+"""Names of the bundled contracts in shard/contracts/kit, which users can deploy. peer.vy, purse.vy, shares.vy and trie.vy are libraries."""
 EXAMPLES = HERE.parents[1] / "docs" / "examples"
 EXAMPLE_CONTRACTS = (("swap", "pool"), ("swap", "token"), ("callback", "orders"), ("moving", "shop"))
 """Folder and name of each example contract under docs/examples."""
@@ -60,7 +60,7 @@ def compile_for_users(compiler: str, place: Path, name: str) -> str:
 
 
 def _search_path(folder: Path) -> tuple[Path, ...]:
-    """Return the folders searched for imported Vyper modules. Kit contracts also import from shard/contracts."""
+    """Return the folders in which Vyper looks for imports. Contracts in shard/contracts/kit may also import from its parent folder."""
     return (HERE, folder) if folder == KIT else (folder,)
 
 

@@ -19,9 +19,9 @@ except ImportError:  # the fork for platforms on which plyvel has no wheel
 
 BLOCK_CACHE_BYTES = 2 * 1024 * 1024
 WRITE_BUFFER_BYTES = 8 * 1024 * 1024
-"""Size of a LevelDB memtable, of which up to two exist. With 2 MiB, compaction took half as long as executing the blocks."""
+"""Size of a LevelDB memtable (up to two exist). Less is costly: at 2 MiB, compaction took half as long as block execution."""
 OPEN_FILES_MAX = 1000
-"""Number of table files that LevelDB memory-maps, which needs no descriptors. Reads are ten times slower if the state has more files."""
+"""Limit on LevelDB's open table files, which are memory-mapped and use no descriptors. A database with more files reads 10x slower."""
 BLOOM_BITS_PER_KEY = 10
 REMEDY = "remove it, and the node syncs it again"
 
@@ -109,7 +109,8 @@ class LevelDatabase:
     def write_batch(self, items: Iterable[Item], sync: bool) -> None:
         """Write all items atomically, or raise `StorageFailed`.
 
-        After a failure, every write fails until the database is reopened: anything logged after a torn record would be lost with it.
+        After a failure, every write fails until the database is reopened. The failed write may have left a partial record in the
+        write-ahead log, and recovery would discard everything after that record.
         """
         if self._failure is not None:
             raise self._failure

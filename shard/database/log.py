@@ -1,12 +1,14 @@
-"""Validation of a LevelDB write-ahead log. A torn tail is normal after a crash, and any other unreadable record is damage.
+"""Validation of a LevelDB write-ahead log. A half-written last record is normal after a crash, and any other unreadable record is damage.
 
-LevelDB silently drops some unreadable records, even with all checks on: it takes a wrong length in the last 32 KiB for an interrupted
-write. `LevelDatabase` follows every batch with an empty one, so a completely written batch has a readable record after it.
+LevelDB cannot always tell the two apart: even with all checks on, it takes a damaged length field in the last 32 KiB for an interrupted
+write, and silently drops the record. So `LevelDatabase` follows every batch with an empty one. If a readable record follows an unreadable
+one, the unreadable one was written completely and damaged later.
 
 A log is a sequence of 32 KiB blocks. A record has a checksum (4 bytes), a length (2), a type (1) and the payload. It never crosses a block
 boundary, and fewer than 7 bytes at the end of a block stay unused.
 
-Anyone can send call data that looks like records. So a payload is never parsed as records, and each byte is checksummed only a few times.
+Payloads contain users' call data, which can imitate log records. So a payload is never parsed as records, and each byte is checksummed only
+a few times.
 """
 
 from __future__ import annotations
@@ -18,7 +20,7 @@ HEADER_BYTES = 7
 TYPES = range(1, 5)
 """Valid record types: a full record, or the first, middle or last fragment of one."""
 _SHORT_RECORD = re.compile(rb"(?s)(?=.{4}[\x00-\x0c]\x00[\x01-\x04])")
-"""Pattern for the header of an empty batch's record (12 bytes) or a fragment of it. One such record follows every batch."""
+"""Regex that finds the header of a log record of at most 12 bytes, such as the empty batch that is written after every real batch."""
 
 
 def _table() -> tuple[int, ...]:

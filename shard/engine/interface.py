@@ -30,7 +30,7 @@ ANCESTORS_MAX = 256
 
 
 ReplayFunction = Callable[[int, int, bytes, bytes, bytes, Meter | None], bytes]
-"""Signature of `shard.rollup.replay.replay`. Engines take that function as an argument, because it runs an engine itself."""
+"""Signature of the function that re-executes a rollup block. It is passed to engines, as it uses an engine itself (an import cycle)."""
 
 
 class BadWitness(ValueError):
@@ -58,13 +58,13 @@ class BlockContext:
     """Base fee in wei per gas."""
     parent_hash: bytes
     reference: ShardReference
-    """Data from the referenced beacon block: prev_randao, its root, the channel terms and the totals of deliverable receipts."""
+    """Inputs from the referenced beacon block: its root, prev_randao, other chains' base fees and status, and inbound receipt totals."""
     block_hash: Callable[[int], bytes | None]
     """Function that returns the hash of a recent ancestor by block number, or None if it is out of range."""
     supply: int | None = None
-    """The shard's recorded supply after the parent block, in wei. No more than this may leave the shard. None disables the check."""
+    """Wei that the shard holds after the parent block by the beacon chain's accounting. No more may leave it. None disables the check."""
     is_whole: Callable[[bytes, bytes], bool] = lambda storage_root, code_hash: True
-    """Function that reports whether this node has the full storage and code of an arriving contract, by storage root and code hash."""
+    """Function of (storage root, code hash) that reports whether this node has fully downloaded a contract that is moving to this shard."""
 
 
 class Log(msgspec.Struct, frozen=True, gc=False):
@@ -83,7 +83,7 @@ class TransactionOutcome(msgspec.Struct, frozen=True, gc=False):
     hash: bytes
     type: int
     sender: bytes
-    """The transaction's signer. For a cross-shard call, the sender's alias address, and for a credit, the original sender."""
+    """The transaction's signer. For a cross-shard transfer, its sender, and for a cross-shard call, an alias derived from its sender."""
     to: bytes | None
     status: int
     gas_used: int
@@ -122,9 +122,9 @@ class ExecutionResult:
     gas_used: int
     summary: Summary
     requests_hash: bytes
-    """The header's `requests_hash`, which commits to `summary`."""
+    """The header's `requests_hash`. On a shard it is the hash of `summary`, the totals of its cross-shard receipts, burned wei and fees."""
     taken_in: int
-    """Wei minted for this block's inbound receipts."""
+    """Wei that arrived with this block's inbound cross-shard receipts, and was minted on this shard."""
     sent: int
     """Wei that left the shard in this block's cross-shard receipts."""
     burned: int
@@ -138,9 +138,10 @@ class ExecutionResult:
     accounts: Mapping[bytes, AccountState]
     """New state of every account that this block wrote. A deleted account appears as empty."""
     debited: frozenset[bytes]
-    """Accounts able to send transactions whose nonce changed or whose balance fell in this block.
+    """Externally owned accounts whose nonce changed or whose balance fell in this block.
 
-    They need not have sent one: EIP-7702 authorizations raise the nonce, and delegated code can run CREATE or spend the balance.
+    This can happen without a transaction from the account: an EIP-7702 authorization raises its nonce, and delegated code can run CREATE or
+    spend its balance.
     """
     writes: Mapping[bytes, bytes]
     """New trie nodes and code to store, keyed by their keccak."""
@@ -223,7 +224,7 @@ class Engine(Protocol):
         """Build the genesis state from the system contracts and those of `accounts` that belong on this shard."""
 
     def begin(self, parent_state_root: bytes, context: BlockContext) -> BlockExecution:
-        """Start executing a block. This runs the system calls of EIP-4788 and EIP-2935, and updates the channel terms in Outbox."""
+        """Start executing a block. Run the EIP-4788 and EIP-2935 system calls, and store other chains' base fees and status in Outbox."""
 
     def call(self, state_root: bytes, context: BlockContext, request: CallRequest, meter: Meter | None = None) -> CallOutcome:
         """Simulate a message call or contract creation without storing anything.
@@ -273,7 +274,7 @@ class Engine(Protocol):
         """
 
     def terms(self, state_root: bytes) -> tuple[ChannelTerms, ...]:
-        """Return the terms of each outgoing channel, indexed by destination, as Outbox holds them at `state_root`."""
+        """Return each destination chain's base fee and closed flags, as the Outbox contract stores them at `state_root`."""
 
     def account(self, state_root: bytes, address: bytes) -> AccountState:
         """Return an account's state. An account that does not exist appears as empty."""
@@ -288,7 +289,7 @@ class Engine(Protocol):
         """Return an account and the given storage slots with their Merkle proofs. `meter` is called before each slot."""
 
     def summary(self, state_root: bytes) -> Summary:
-        """Return the shard's Summary (channel totals, burned wei and fees) from the storage of Outbox and Inbox."""
+        """Return the shard's totals of sent and delivered cross-shard receipts, burned wei and fees, as Outbox and Inbox store them."""
 
     def take_evictions(self) -> int:
         """Return how many contracts were evicted from the translation cache since the last call."""

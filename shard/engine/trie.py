@@ -49,7 +49,7 @@ def shared_length(a: Nibbles, b: Nibbles) -> int:
 def split_node(encoded: bytes) -> list[bytes]:
     """Split a trie node's RLP into its 2 or 17 items. Strings lose their length prefix, and embedded nodes stay encoded.
 
-    A rollup challenger supplies arbitrary nodes, so no input may take longer to parse than a genuine node.
+    Nodes in a rollup fraud proof are untrusted, so no input may take longer to parse than a genuine node.
     """
     first = encoded[0]
     assert first >= _LIST, "a node is a list"
@@ -103,7 +103,7 @@ _Any = _Short | _Branch | _Stored | None
 
 
 class MissingNodeError(AssertionError):
-    """A required trie node or contract code is not stored. Outside a rollup challenge, this means that the database lost data."""
+    """A required trie node or contract code is not stored: the database lost data, or a rollup fraud proof's witness is incomplete."""
 
 
 class Trie:

@@ -18,17 +18,17 @@ from shard.transactions.model import TRANSACTION_GAS
 SSZ_OFFSET_BYTES = 4
 """Size of the offset that SSZ stores for each variable-size element of a list."""
 TRANSACTION_TIMEOUT_MS = 125
-"""Wall-clock timeout for one transaction during block building. Half of `build_budget_ms` applies if that is longer."""
+"""Wall-clock timeout for one transaction during block building. It is raised to half of `build_budget_ms` if that is longer."""
 CPU_SHARE_DIVISOR = 2
-"""A timed-out transaction counts as too slow only if its CPU time reached the timeout divided by this. Otherwise the machine was busy."""
+"""A timed-out transaction is banned as too slow only if it used at least timeout / this of CPU time. Less means the machine was busy."""
 CPU_READ_INTERVAL_MS = 1
 """Interval between readings of the thread's CPU time. It is not read before every transaction, because that is a system call."""
 LIGHT_GAS = 100_000
-"""Gas limit up to which a transaction cannot time out: even the slowest code runs out of gas, and pays, long before."""
+"""Gas limit up to which a transaction is assumed not to time out: even the slowest code uses up this much gas long before the timeout."""
 OVERRUNS_MAX = 2
-"""Number of timeouts in one block after which only light transactions are accepted, because nobody pays for the discarded work."""
+"""Number of transaction timeouts after which a block accepts only gas limits up to `LIGHT_GAS`. Timed-out work pays no fee."""
 OPENING_BYTES = 36
-"""Length of the call data that `Mover.open` reads. Any further bytes make no difference."""
+"""Call data length of `Mover.open`, which activates a moved contract. Calls that differ only after these bytes are the same call."""
 TOO_SLOW_MESSAGE = "execution too slow for this network"
 
 _TRANSIENT_REASONS = {
@@ -42,9 +42,9 @@ class OpenBlock:
 
     If one of a sender's transactions is skipped, so are the later ones, whose nonces would not fit.
 
-    After a transaction times out, those with more than `LIGHT_GAS` wait for all others and then run by rising gas limit, until
-    `OVERRUNS_MAX` have timed out. After yet another timeout, only plain transfers are accepted. So endless loops cannot crowd out other
-    users, whatever they pay and whatever their gas limits are.
+    Each timeout restricts the block, so that endless loops cannot crowd out other users, whatever their fees and gas limits. After the
+    first, transactions with a gas limit above `LIGHT_GAS` run last, lowest limit first. After `OVERRUNS_MAX` timeouts, they are skipped.
+    After one more, only plain transfers are accepted.
     """
 
     def __init__(
@@ -88,13 +88,13 @@ class OpenBlock:
         self._heavy: list[tuple[int, bytes, bytes]] = []
         """Transactions deferred for their high gas limit, as (gas limit, signed bytes, sender)."""
         self._gas_max: int | None = None
-        """Gas limit above which transactions are deferred. None if none are."""
+        """Transactions with a higher gas limit than this are postponed, because an earlier one timed out. None postpones nothing."""
         self._overruns = 0
         self._end = 0.0
-        """Monotonic time at which building must stop. Infinite until the block is due."""
+        """Monotonic time at which block building must stop. Infinite until the last call of `work` before the block is sealed."""
         self._skipped_senders: set[bytes] = set()
         self._calls_missing_storage: set[bytes] = set()
-        """Mover calls that failed because storage is not downloaded yet. Nobody pays for the attempt, so each is tried only once."""
+        """Data of the calls to the Mover contract that failed for lack of downloaded storage. They pay no fee, so they are not retried."""
 
     @property
     def waiting(self) -> int:
@@ -120,9 +120,10 @@ class OpenBlock:
         return refused
 
     def work(self, budget_ms: float, *, leave: int = 0, is_last: bool = False) -> None:
-        """Execute queued transactions until only `leave` remain, the block is full or `budget_ms` has passed.
+        """Execute queued transactions until only `leave` of them remain, the block is full or `budget_ms` has passed.
 
-        A running transaction may finish after the budget. The exception is the final call (`is_last`) once a transaction has timed out.
+        A transaction that is running when the budget ends may normally finish. It is interrupted only if this is the block's final call
+        (`is_last`) and an earlier transaction of the block has timed out.
         """
         now = self._monotonic()
         began, end = self._cpu_time(), now + budget_ms / 1000
@@ -195,7 +196,7 @@ class OpenBlock:
     def _check_time(self) -> None:
         """Raise `Interrupted` if the current transaction has timed out.
 
-        During a rollup replay, which gas bounds, extend the deadline instead.
+        If it is re-executing a challenged rollup block, extend the deadline instead: gas already limits how long that takes.
         """
         now = self._monotonic()
         if now >= self._deadline:

@@ -39,11 +39,11 @@ BLOCKS_PAGE_MAX = 128
 """Limit on the number of blocks that one call of `ShardExecutor.blocks` returns."""
 BLOCKS_PAGE_BYTES_MAX = 16 * 1024 * 1024
 MANY_CANDIDATES = 512
-"""Batch size from which `ShardExecutor.fill` leaves half of the candidates for `ShardExecutor.work_ahead`."""
+"""If `ShardExecutor.fill` gets at least this many transactions, it executes half, and leaves the rest queued for idle time."""
 AHEAD_MS = 5
-"""Time slice of one `ShardExecutor.work_ahead` call, after which other work gets a turn."""
+"""Time for which one `ShardExecutor.work_ahead` call executes queued transactions, before other requests get a turn."""
 AHEAD_MS_MAX = 250
-"""Time after the last `ShardExecutor.fill` at which working ahead stops, because the node may have abandoned the block."""
+"""Queued transactions are executed in idle time for this long after the last `ShardExecutor.fill`. Later, the block may be abandoned."""
 
 
 @dataclass(slots=True)
@@ -132,13 +132,13 @@ class ShardExecutor:
         return HeadInfo(self.latest.result, self.finalized_number, genesis.result.header, self._genesis.supply)
 
     def supply_after(self, summary: Summary) -> int | None:
-        """Return the shard's recorded supply in wei after the block with this Summary, or None under version 1 of the rules."""
+        """Return the wei that the shard holds according to a block's `summary`. Return None if the network's rules do not check supply."""
         return supply_after(small(self._genesis.supply), summary, self.parameters)
 
     def begin_at(self, blocks: Sequence[StoredBlock]) -> None:
-        """Start an empty chain at `blocks[0]`, whose state was synced from peers.
+        """Make `blocks[0]`, whose state was synced from peers, the head of a chain that has only its genesis block.
 
-        The other entries are its ancestors' headers, newest first.
+        The other entries of `blocks` are its ancestors, newest first, with headers but no transactions.
         """
         assert self.latest.result.number == 0, "only a shard without blocks begins anew"
         self.store.put_base(blocks)
@@ -146,7 +146,7 @@ class ShardExecutor:
         self.set_finalized(blocks[0].result.number)
 
     def ancestry(self, block_hash: bytes, count: int) -> tuple[tuple[bytes, ...], bytes]:
-        """Return up to `count` headers, from a canonical block backwards, and the encoded Summary of that block's parent."""
+        """Return up to `count` headers from `block_hash` backwards, and the encoded cross-shard totals (`Summary`) of its parent."""
         headers: list[bytes] = []
         summary = b""
         block = self.store.block(block_hash)
@@ -163,16 +163,16 @@ class ShardExecutor:
         return None if block is None else block.result
 
     def fill(self, parent_hash: bytes, context: BuildContext, candidates: Sequence[tuple[bytes, bytes]], budget_ms: float) -> FillProgress:
-        """Execute candidate transactions in the open block. If the parent or context has changed, start a new block first.
+        """Execute candidate transactions in the block being built. If the parent or context has changed, start a new block first.
 
-        Only one block is open at a time, and nothing is stored until `build` seals it.
+        Only one block is built at a time, and nothing is stored until `build` seals it.
 
         Args:
             parent_hash: hash of a block executed here.
             context: the block's inputs from outside the shard.
             candidates: (signed bytes, sender) pairs, to try in order after those already queued.
-            budget_ms: wall-clock budget. The rest stays queued for the next call or `work_ahead`. Part of a large batch always does, so
-                that there is work while the response travels.
+            budget_ms: wall-clock budget. Untried candidates stay queued for the next call or `work_ahead`. Half of a large batch always
+                stays queued, so that the executor has work while it waits for the node's next request.
 
         Raises:
             InvalidBlock: WRONG_PARENT, if the parent was never executed here.
@@ -184,7 +184,7 @@ class ShardExecutor:
         return FillProgress(block.waiting, block.is_full, block.worked_ms, *block.take_rejected())
 
     def build(self, parent_hash: bytes, context: BuildContext, candidates: Sequence[tuple[bytes, bytes]], budget_ms: float) -> BuiltBlock:
-        """Execute the last candidates as `fill` does, then seal the block, store it and return it."""
+        """Execute a last batch of candidate transactions as `fill` does, then seal the block, store it and return it."""
         draft = self._draft_of(parent_hash, context)
         self._work_on(draft, candidates, budget_ms, is_last=True)
         self._draft = None
@@ -245,7 +245,7 @@ class ShardExecutor:
     def _deliver_more(
         self, execution: BlockExecution, receipts: Iterator[CrossShardReceipt], work_ms_max: int | None
     ) -> Iterator[CrossShardReceipt]:
-        """Deliver and yield optional inbound receipts, for up to half of the build budget. A delivery that times out is reverted."""
+        """Deliver and yield optional cross-shard receipts for up to half the build time. One still running then is reverted."""
         budget_ms = self.parameters.build_budget_ms if work_ms_max is None else work_ms_max
         deadline = self._monotonic() + budget_ms / 2 / 1000
 
@@ -339,9 +339,10 @@ class ShardExecutor:
         return tuple(blocks)
 
     def truncate(self, block_hash: bytes) -> tuple[FinalizedBlock, ...]:
-        """Durably roll the canonical chain back to `block_hash`, after a forced close of an epoch. Return the undone blocks, highest first.
+        """Durably roll the canonical chain back to `block_hash`. Return the undone blocks, highest first.
 
-        They stay stored as non-canonical blocks, so that their transactions can still be read.
+        This is needed when the beacon chain ends the shard's epoch by force. The undone blocks stay stored as non-canonical blocks, so that
+        their transactions can still be read.
 
         Raises:
             AssertionError: the block is not canonical, or lies below a crosslinked block.
@@ -364,7 +365,7 @@ class ShardExecutor:
         return tuple(finalized_of(gone) for gone in undone)
 
     def set_finalized(self, height: int) -> None:
-        """Advance the `finalized` tag to a crosslinked height, even one that is not canonical here yet. Lower heights are ignored."""
+        """Raise the `finalized` block tag to a crosslinked height, even if this node's chain has not reached it yet. Never lower it."""
         if height > self.finalized_number:
             self.store.set_finalized_height(height)
             self.finalized_number = height
@@ -395,9 +396,9 @@ class ShardExecutor:
         return () if block is None else tuple((t.raw, t.sender) for t in self.store.transactions(block_hash))[block.received :]
 
     def outgoing(self, destination: int, first_nonce: int, count: int) -> Bundle | None:
-        """Return a bundle of the canonical receipts sent to chain `destination`, from `first_nonce`, or None if that one is not stored.
+        """Return a batch of consecutive cross-shard receipts sent to chain `destination`, starting at `first_nonce`.
 
-        The bundle holds at most `count` receipts, and at most `BUNDLE_RECEIPTS_MAX`.
+        It holds at most `count` receipts, and at most `BUNDLE_RECEIPTS_MAX`. Return None if the first receipt is not stored.
         """
         found = self.store.channel(destination, first_nonce, first_nonce + min(count, BUNDLE_RECEIPTS_MAX))
         if not found:

@@ -71,8 +71,9 @@ def places(
 ) -> list[tuple[int, tuple[int, ...]]]:
     """Return (height, transaction indices) of the transactions that may match all constraints, from height `first` to `last`.
 
-    Each constraint is an index kind and a set of alternative values, and there must be at least one. All are read in turns until one is
-    exhausted, and that rarest one drives the search. So a topic that occurs in every block costs no more than the address beside it.
+    Each constraint is an index kind and a set of accepted values, and there must be at least one constraint. Their index entries are read
+    in turns until one constraint has no more. Only the matches of that rarest constraint are checked against the others. So filtering by a
+    very common topic and a rare address costs about as much as the address alone.
     """
     readers = [_Reader(database, kind, values, first, last, meter) for kind, values in constraints]
     rarest = next(reader for reader in itertools.cycle(readers) if reader.read_part())

@@ -13,7 +13,7 @@ from shard.placement.record import RecordedPage
 from shard.results import FinalizedBlock
 
 RECOUNTED_BLOCKS = 256
-"""Number of recent blocks whose load is counted again after startup or a rollback."""
+"""Number of recent blocks from which a shard's gas and call statistics are rebuilt after startup or a rollback."""
 PAGE_BLOCKS_MAX, PAGE_BYTES_MAX = 256, 512 * 1024
 """Limits on the blocks and bytes in one page of load records. The page's last block may exceed the byte limit."""
 

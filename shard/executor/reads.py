@@ -37,7 +37,7 @@ UNINDEXED_BLOCKS_MAX = 16
 LOG_RESULTS_MAX = 10_000
 """Limit on the logs returned by a query over several blocks. A single block is exempt: it cannot be narrowed, and gas bounds it."""
 LOG_BYTES_MAX = 8 * 1024 * 1024
-"""Limit on the bytes of log data and topics returned by a query over several blocks. One block of 60 million gas holds less."""
+"""Limit on the log data and topics returned by a query over several blocks. It exceeds what one block of 60 million gas can emit."""
 
 
 class ShardReader:
@@ -209,10 +209,10 @@ class ShardReader:
         return () if block is None else tuple(_outgoing_view(sent) for sent in self._store.block_outgoing(block.result.hash))
 
     def outgoing_path(self, receipt_id: bytes, count: int, meter: Meter) -> OutgoingPath | None:
-        """Return a sent cross-shard receipt and the ids that follow it among the first `count` receipts of its channel.
+        """Return a sent cross-shard receipt and the ids of the later receipts to the same destination, for an inclusion proof.
 
-        Return None if the receipt is unknown, or if the channel has fewer than `count` canonical receipts. `meter` is called for each
-        block.
+        The ids cover the nonces below `count`. Return None if the receipt is unknown, or if canonical blocks have sent fewer than `count`
+        receipts to that destination. `meter` is called for each block.
         """
         sent = self._store.locate_outgoing(receipt_id)
         if sent is None:

@@ -40,7 +40,7 @@ def child_header(parent: ShardHeader, terms: HeaderTerms, *, timestamp: int, ext
 
 
 def supply_after(genesis_supply: int, summary: Summary, parameters: Parameters) -> int | None:
-    """Return the shard's recorded supply in wei, which limits what can leave it. Return None under version 1 of the rules."""
+    """Return the wei that the shard holds according to `summary`, which is the most it may send out. None if the rules have no limit."""
     return genesis_supply + summary.net if parameters.rules.checks_block_supply else None
 
 

@@ -27,7 +27,7 @@ from shard.results import BlockResult, FinalizedBlock
 FORK_RETENTION_HEIGHTS = 64
 """Number of heights below the canonical head for which non-canonical blocks are retained."""
 LOAD_RETENTION_HEIGHTS = 1_024
-"""Number of recent canonical blocks whose load records are retained: 17 epochs at full speed, and at most 140 MB."""
+"""Number of recent canonical blocks whose gas and call statistics are kept. That is 17 epochs at full block rate, and at most 140 MB."""
 RECENT_BLOCKS_MAX = 16
 """Capacity of the cache of decoded block records."""
 NEW_BLOCKS_MAX = 2
@@ -210,7 +210,7 @@ class BlockStore:
     def latest(self) -> StoredBlock:
         """Return the newest canonical block.
 
-        Raise `StartupRefused` if it is missing, as earlier releases could leave it after a power cut.
+        Raise `StartupRefused` if its record is missing. With earlier releases, a power cut could cause that.
         """
         block_hash = self.database.get(schema.LATEST_KEY)
         assert block_hash is not None, "a store has a newest block from its first batch on"

@@ -16,7 +16,7 @@ from shard.transactions import Transaction
 
 
 def check_body_and_size(header: ShardHeader, block: ShardBlock, size: int, parameters: Parameters) -> None:
-    """Check the body against its header and the size limit. Only a mismatch is BAD_BODY: any other reason condemns the header too."""
+    """Raise `InvalidBlock` if the body does not match its header (BAD_BODY), or is too large, which makes the header invalid too."""
     check_body(header, block, parameters.receipt_form)
     # The proposer does not choose the inbound receipts, but `inbound_bytes_max` keeps them well below this limit.
     if size > parameters.block_bytes_max:
@@ -27,7 +27,7 @@ def check_inbound_proven(
     height: int, before: Summary, reference: ShardReference, block: ShardBlock, missing: int,
     available: Mapping[int, tuple[CrossShardReceipt, ...]], parameters: Parameters, shard: int,
 ) -> None:  # fmt: skip
-    """Raise `InvalidBlock` unless the block's inbound receipts are in order and proven, by `available` or by the block itself."""
+    """Raise `InvalidBlock` unless the block's cross-shard receipts are in the required order and verifiably sent by their sources."""
     undecided = check_inbound(
         height, before.incoming, reference.inbound, block.inbound, missing, parameters, shard=shard, available=available
     )

@@ -1,6 +1,6 @@
 """The parts of contract moves between shards that live outside the EVM (docs/reference/protocol/receipts.md#contract-moves).
 
-From the request on, nodes of the target shard copy code and storage by hash (shard/sync/storage.py). `records.required_storage` lists what
-they need. A block that opens a moved contract can be executed only once all of it is stored. Until then `execute` raises STORAGE_MISSING
-and the node retries later, and a proposer leaves the transaction in the pool.
+Once a move is requested, nodes of the target shard download the contract's code and storage (shard/sync/storage.py), as listed by
+`records.required_storage`. A transaction then *opens* the contract, which makes it callable on the target shard. Until the download is
+complete, a block with that transaction fails with STORAGE_MISSING and is retried later, and a proposer leaves the transaction in the pool.
 """

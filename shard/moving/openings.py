@@ -1,6 +1,7 @@
-"""Limits how often a proposer tries to open a contract that moved here from another shard.
+"""Limits how often a proposer includes the transaction that activates ("opens") a contract that moved here from another shard.
 
-A corrupted shard may give the storage to one validator only. Nobody else could validate its blocks, so it would lose every turn.
+A malicious source shard may give the contract's storage to one validator only. No other validator could then execute a block that opens the
+contract. Without a limit, that validator would keep proposing such blocks, and none of its proposals would succeed.
 """
 
 from __future__ import annotations
@@ -10,22 +11,22 @@ from collections.abc import Callable
 from shard.results import BlockResult
 
 PAUSE_BLOCKS = 16
-"""Number of blocks that a proposer waits before it retries opening a moved contract, if its first block did not become final."""
+"""Number of blocks that a proposer waits before it tries again to activate a moved contract, if its last try did not become final."""
 
 
 class OpeningThrottle:
-    """Throttles one executor's attempts to open moved contracts. The executor builds one block at a time."""
+    """Limits how often this node's proposed blocks activate a contract that moved to this shard. Supports one unsealed block at a time."""
 
     def __init__(self, is_whole: Callable[[bytes, bytes], bool]) -> None:
         """`is_whole(storage_root, code_hash)` returns whether a contract's storage and code are completely stored here."""
         self._is_whole = is_whole
         self._opening: set[bytes] = set()
-        """Storage roots of the contracts that the block being built opens."""
+        """Storage roots of the moved contracts that the block being built activates."""
         self._proposed: dict[bytes, BlockResult] = {}
-        """This node's last proposed block that opened each storage root, until that block is final."""
+        """By storage root, this node's last proposed block that activated a moved contract. Removed once that block is final."""
 
     def begin(self, height: int) -> Callable[[bytes, bytes], bool]:
-        """Start a new block at `height`. Return a predicate for whether it may open a contract, given storage root and code hash."""
+        """Start a new block. Return a function of (storage root, code hash) that says whether the block may activate a moved contract."""
         self._opening = set()
         self._proposed = {root: block for root, block in self._proposed.items() if height < block.number + PAUSE_BLOCKS}
 
@@ -38,9 +39,9 @@ class OpeningThrottle:
         return may_open
 
     def seal(self, block: BlockResult) -> None:
-        """Record that the block being built was proposed, which pauses further attempts to open the same storage."""
+        """Record that `block` was proposed. The moved contracts that it activates are not tried again for `PAUSE_BLOCKS` blocks."""
         self._proposed |= dict.fromkeys(self._opening, block)
 
     def accept(self, block_hash: bytes) -> None:
-        """Lift the pause on the storage that a now final block opened. Other nodes evidently have that storage."""
+        """Stop throttling the moved contracts that a block activated. The block is final, so other validators have their storage too."""
         self._proposed = {root: block for root, block in self._proposed.items() if block.hash != block_hash}

@@ -15,7 +15,7 @@ from shard.contracts import MOVER, MOVER_CONTRACT
 ReadWord = Callable[[bytes, int], int]
 """A function that returns the storage word at (account, slot)."""
 PENDING_MOVES_MAX = 256
-"""Maximum number of pending moves that are read, newest first. Older ones wait until some of these have finished."""
+"""Limit on the pending contract moves read from Mover's storage, newest first. Older ones are seen once some of these have finished."""
 GROUP_MAX, ASSETS_MAX = 8, 8
 
 
@@ -23,14 +23,14 @@ class Stage(IntEnum):
     """The stage of a contract move, as one shard sees it."""
 
     REQUESTED = 1
-    """The move was requested. The contracts can leave once the notice period is over."""
+    """The move to another shard was requested. The contracts can leave after a waiting period of one epoch."""
     LEFT = 2
     ACCEPTED = 3
-    """The target shard has accepted the contracts, so their tokens can follow."""
+    """The target shard has accepted the moving contracts, so the tokens that they hold can be sent after them."""
     ARRIVED = 4
-    """The contracts have arrived here, and wait for their storage, their tokens, and a transaction that opens them."""
+    """The contracts have reached this shard but cannot be called yet. That needs their storage, their tokens and a `Mover.open` call."""
     RETURNED = 5
-    """The contracts came back because the target did not open them in time. They wait to be opened here."""
+    """The contracts came back because they were not activated on the target shard in time. They need a `Mover.open` call here."""
     OPENED = 6
     CANCELLED = 7
 
@@ -54,16 +54,16 @@ class Move(msgspec.Struct, frozen=True):
     shard: int
     """The other shard of the move: its target or its source."""
     due: int
-    """First block in which the contracts can leave, or be sent back."""
+    """On the source shard, the first block in which the contracts can leave. On the target, the first in which they can be sent back."""
     group: tuple[bytes, ...]
     assets: tuple[bytes, ...]
-    """Token contracts listed for the move on the source shard. Empty on the target."""
+    """Addresses of the tokens whose balances follow the moving contracts. Known only on the source shard, and empty on the target."""
     contracts: tuple[MovedContract, ...]
     """The accounts of the contracts that have arrived on this shard."""
 
 
 class RequiredStorage(msgspec.Struct, frozen=True):
-    """The storage and code that a shard needs before a moved contract can open. Peers send this record too, so lengths are validated."""
+    """Identifies the storage and code to download for a contract that moves between shards. Peers send it too, so lengths are validated."""
 
     contract: Annotated[bytes, msgspec.Meta(min_length=20, max_length=20)]
     code_hash: Annotated[bytes, msgspec.Meta(min_length=32, max_length=32)]
@@ -78,9 +78,9 @@ def pending_moves(read: ReadWord) -> tuple[Move, ...]:
 
 
 def required_storage(read: ReadWord, *, is_complete: bool = False) -> tuple[RequiredStorage, ...]:
-    """Return the storage and code needed by contracts that have arrived but are not open yet, whether already downloaded or not.
+    """Return the storage roots and code hashes of contracts that moved to this shard but are not activated yet, even if already downloaded.
 
-    With `is_complete`, read all moves rather than only the newest, because a block may open any of them.
+    Only the newest `PENDING_MOVES_MAX` moves are read, unless `is_complete` is set. Set it to execute a block, which may activate any move.
     """
     ids = islice(_ids(read), None if is_complete else PENDING_MOVES_MAX)
     arrived = (_read_move(read, move_id) for move_id in ids if stage_of(read, move_id) == Stage.ARRIVED)

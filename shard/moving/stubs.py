@@ -1,7 +1,8 @@
 """Stub code that replaces a contract while it is moving, or after it has moved to another shard.
 
-The stub reverts with `Moving(uint32 shard)` or `Moved(uint32 shard)`, so the engines need no rule for closed contracts. Only for Mover does
-it forward calls, in the contract's name. The original code is appended for as long as the contract may come back.
+The stub reverts with `Moving(uint32 shard)` or `Moved(uint32 shard)`, so the engines need no special rule for such contracts. The exception
+is a call from the Mover contract: the stub forwards it, so that Mover can act as the contract. The original code is appended to the stub
+for as long as the contract may come back.
 """
 
 from __future__ import annotations

@@ -16,9 +16,9 @@ from shard.placement.names import address_of, is_users_name, name_of, shard_of, 
 from shard.placement.prices import SWITCH_GAS, Limits
 
 HORIZON = 8
-"""Number of epochs within which a move must save twice its cost."""
+"""A contract move is suggested only if it saves twice its gas cost within this many epochs."""
 OVERLOAD, SHARE_MAX = 3, 1.1
-"""Gas above `SHARE_MAX` times the shards' mean load is penalized by the factor `OVERLOAD`."""
+"""A shard is overloaded above `SHARE_MAX` times the mean load of all shards. Each gas above that adds a penalty of `OVERLOAD` gas."""
 ROOM = 0.5
 """Fraction of the gas limit below which a shard never counts as overloaded."""
 SLOT_GAS = 24_200
@@ -28,11 +28,11 @@ SLOTS_MIN, USES_PER_SLOT = 40, 3
 MOVES_MAX, GROUP_MAX = 8, 8
 """Maximum number of moves suggested at once, and of contracts per move."""
 GROUPS_MAX = 256
-"""Maximum number of contract groups considered. Those with the most expensive cross-shard edges come first."""
+"""Maximum number of contract groups considered for a move. Those whose cross-shard traffic costs the most gas are chosen."""
 EDGE_COUNT_MIN = 5
-"""Minimum interactions per epoch for two contracts to count as related. Rarer ones are treated as chance."""
+"""Minimum interactions per epoch for two contracts to count as related. Fewer are treated as coincidence."""
 EDGES_MAX, ALONE_MAX = 2_048, 64
-"""Number of the most expensive edges considered, and of the busiest contracts considered for moving alone."""
+"""Limits on the input of the placement search: pairs of interacting contracts (costliest first), and contracts tried singly (busiest)."""
 
 Places = dict[bytes, int]
 
@@ -124,7 +124,7 @@ def graph_of(loads: Mapping[int, ShardLoad], shards: int, limits: Limits, everyw
 
 
 def bundles(graph: Graph, limit: float) -> list[list[bytes]]:
-    """Group related contracts, merging along the most expensive edges first. No merge takes a group above `limit` gas."""
+    """Group contracts that should share a shard, first the pairs that cost most when apart. Merged groups stay within `limit` gas."""
     strength = {name: sum(near.values()) for name, near in graph.near.items()}
     root, weight, size = {name: name for name in graph.gas}, dict(graph.gas), dict.fromkeys(graph.gas, 1)
 
@@ -162,7 +162,7 @@ class _Search:
         self._crossing = graph.crossing
 
     def _cut_cost(self, group: list[bytes]) -> float:
-        """Return the cost of the group's edges that cross shards, in gas per epoch."""
+        """Return the gas per epoch that the group's contracts cost by interacting with contracts or users on other shards."""
         near, now = self._graph.near, self._now
         return sum(price for name in group for other, price in near.get(name, {}).items() if now[other] != now[name])
 
@@ -190,7 +190,7 @@ class _Search:
         return found
 
     def _targets(self, group: list[bytes]) -> set[int]:
-        """Return a group's candidate shards: where most of its neighbours are, where most of its own gas is, and the least loaded one."""
+        """Return the shards to try for a contract group: that of its main partners, that of most of its gas, and the least loaded one."""
         pull, own, inside = [0.0] * self._graph.shards, [0] * self._graph.shards, set(group)
         for name in group:
             own[self._now[name]] += 1 + self._graph.gas[name]
@@ -201,7 +201,7 @@ class _Search:
         return {max(shards, key=pull.__getitem__), max(shards, key=own.__getitem__), min(shards, key=self._loads.__getitem__)}
 
     def _gain(self, leaving: list[bytes], target: int) -> float:
-        """Return the gas per epoch saved by moving these contracts to `target`."""
+        """Return the gas per epoch saved by moving the contracts in `leaving` to shard `target`."""
         gain, coming, inside = 0.0, 0, set(leaving)
         left = dict.fromkeys(range(self._graph.shards), 0)
         for name in leaving:
@@ -220,7 +220,7 @@ class _Search:
         return gain + sum(self._over(self._loads[home]) - self._over(self._loads[home] - gas) for home, gas in left.items() if gas)
 
     def _cut(self, names: list[bytes]) -> int:
-        """Return the number of transactions that cross shards because of these contracts."""
+        """Return the number of transactions per epoch that cross shards to or from the contracts in `names`."""
         inside, found = set(names), 0
         for name in names:
             for other, count in self._graph.crossings.get(name, {}).items():

@@ -16,9 +16,9 @@ class Bottleneck(NamedTuple):
     limit: str
     """Name of the limit: "gas", "inbound" (receipts from other shards) or "calls" (calls from other shards)."""
     used: float
-    """Average gas per block that counts against the limit."""
+    """Average gas per block that counts against the block limit that the shard comes closest to."""
     most: int
-    """The limit's value, in gas per block."""
+    """Value of the block limit that the shard comes closest to, in gas per block."""
 
     @property
     def share(self) -> float:

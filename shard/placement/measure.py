@@ -18,14 +18,14 @@ from shard.placement.record import BlockLoad, Run
 KEEP_TENTHS = 7
 """Tenths of each count that remain after one epoch's decay."""
 EDGES_MAX, CONTRACTS_MAX, USERS_MAX = 49_152, 16_384, 32_768
-"""Maximum sizes of the tables of edges, contracts and users. Together they take at most 16 MB."""
+"""Capacities of the load statistics tables for contract pairs, contracts and users. Together they take at most 16 MB."""
 SHARE_LEFT = 0.75
-"""Fraction of a full table that survives eviction. The entries with the least gas are evicted."""
+"""Fraction of its capacity to which a full load statistics table is cut. The entries with the least gas are evicted."""
 MESSAGES_REMEMBERED = 64
 """Number of recent messages per direction whose timestamps are stored, to measure latency."""
 COUNT_END = 2**63
 CONTRACTS_REPORTED, EDGES_REPORTED = 512, 512
-"""Maximum number of contracts and of edges in one load report."""
+"""Maximum number of contracts, and of pairs of interacting contracts, in one shard's load report."""
 
 _FIELD = 40
 _MASK = (1 << _FIELD) - 1
@@ -33,7 +33,7 @@ _USE, _USE_BY_USER = 1 << _FIELD, 1 << _FIELD | 1
 
 
 def _packed(gas: int, first: int, second: int) -> int:
-    """Pack three counts into one integer, which takes a third of the memory."""
+    """Pack three counts into one integer, which takes a third of the memory of three separate ones."""
     return gas << 2 * _FIELD | first << _FIELD | second
 
 
@@ -54,7 +54,7 @@ class ContractLoad(msgspec.Struct, frozen=True, array_like=True):
     uses: int
     """Number of calls to the contract from any caller."""
     people: int
-    """Number of calls to the contract that were transactions of the shard's own users."""
+    """Number of transactions that users on the same shard sent directly to the contract."""
 
 
 class Edge(msgspec.Struct, frozen=True, array_like=True):
@@ -64,7 +64,7 @@ class Edge(msgspec.Struct, frozen=True, array_like=True):
     b: bytes
     calls: int
     gas: int
-    """Gas used by the calls along this edge. Cross-shard calls count with their gas limits."""
+    """Gas used by the calls between the two contracts. For a cross-shard call, its gas limit is counted instead."""
     changes: int
     """Number of times that a user's consecutive transactions went from one of the two contracts to the other."""
 
@@ -77,7 +77,7 @@ class Totals(msgspec.Struct, array_like=True):
     credits_gas: float = 0
     calls_gas: float = 0
     counted: float = 0
-    """Gas that inbound cross-shard calls counted against their block limit."""
+    """Gas that calls from other shards counted against the per-block limit for such calls, `inbound_call_gas_max`."""
     transactions: float = 0
     crossing: float = 0
     split: float = 0
@@ -95,7 +95,7 @@ class ShardLoad(msgspec.Struct, frozen=True, array_like=True):
     contracts: tuple[ContractLoad, ...]
     """The contracts that used the most gas."""
     edges: tuple[Edge, ...]
-    """The edges that cost the most if their ends are on different shards."""
+    """The pairs of interacting contracts that cost the most gas when they are on different shards."""
     sent: tuple[tuple[int, int, int], ...]
     """Recently sent messages, as (destination, nonce, block time in Unix seconds)."""
     came: tuple[tuple[int, int, int], ...]
@@ -127,11 +127,11 @@ class LoadMeter:
         self.totals, self.height, self.first = Totals(), 0, 0
         self._epoch: int | None = None
         self._epochs_before, self._epoch_part = 0.0, 0.0
-        """Decayed weight of the finished epochs, and the elapsed fraction of the current one."""
+        """Number of finished epochs, with older ones weighted less, and the elapsed fraction of the current epoch. Used for averaging."""
         self._contracts: dict[bytes, int] = {}
         """Packed (gas, calls, calls by users) for each contract address."""
         self._edges: dict[bytes, int] = {}
-        """Packed (gas, calls, user switches) for each pair of contract names."""
+        """For each pair of contracts, packed into one integer: gas, calls, and times that a user went from one to the other."""
         self._last: dict[int, bytes] = {}
         """The contract that each user called last, keyed by a prefix of the user's address."""
         self._sent: deque[tuple[int, int, int]] = deque(maxlen=MESSAGES_REMEMBERED)
@@ -163,7 +163,7 @@ class LoadMeter:
         self._evict()
 
     def _add_runs(self, block: BlockLoad) -> None:
-        """Add a block's contract calls to the tables. Sum them per block first, because its transactions mostly use the same contracts."""
+        """Add a block's contract calls to the load statistics. They are summed per block first, since most go to the same contracts."""
         prefix = name_of(self.shard, b"")
         names = [prefix + address for address in block.addresses]
         uses, pairs, last = dict[int, int](), dict[tuple[int, int], int](), self._last

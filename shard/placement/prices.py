@@ -1,4 +1,7 @@
-"""The gas costs of cross-shard traffic. Gas with a block limit of its own is scaled by that limit (docs/guide/placement.md)."""
+"""The gas costs of cross-shard traffic, for comparing placements of contracts (docs/guide/placement.md).
+
+Calls from other shards may use only a part of each block. Their gas is scarcer, so it is weighted by block gas limit / call gas limit.
+"""
 
 from __future__ import annotations
 

@@ -12,7 +12,7 @@ from shard.inbound import counted_gas, is_call
 from shard.placement.names import is_system_address
 
 STEPS_MAX = 4_096
-"""Maximum number of contract transactions, inner calls and messages itemized per block. The block's totals include the rest."""
+"""Limit on the transactions, inner calls and messages listed one by one in a block's load record. The rest count only in its totals."""
 
 CallStep = tuple[int, int, int, int]
 """Calls between two contracts in one transaction: (caller, callee, number of calls, gas)."""
@@ -54,7 +54,7 @@ class BlockLoad(msgspec.Struct, frozen=True, array_like=True, gc=False):
     """The block's timestamp, in Unix seconds."""
     gas: Gas
     counted: int
-    """Gas that the block's inbound cross-shard calls count against their limit."""
+    """Gas that this block's calls from other shards count against the per-block limit for such calls, `inbound_call_gas_max`."""
     transactions: int
     """Number of user transactions in the block."""
     crossing: int
@@ -64,7 +64,7 @@ class BlockLoad(msgspec.Struct, frozen=True, array_like=True, gc=False):
     addresses: tuple[bytes, ...]
     runs: tuple[Run, ...]
     left_out: int
-    """Number of transactions that exceeded `STEPS_MAX`, and so appear only in the totals."""
+    """Number of transactions that count only in the block's totals, because the record had already reached `STEPS_MAX` entries."""
 
 
 class RecordedPage(msgspec.Struct, frozen=True, array_like=True):

@@ -18,14 +18,14 @@ from shard.placement.prices import CALL_SENT, CALL_TAKEN, CREDIT_SENT, CREDIT_TA
 from shard.placement.record import BlockLoad, Run
 
 USER = b""
-"""The placeholder for the user as the caller of a transaction's first contract."""
+"""Stands in for a contract name as the caller in a recorded call, when the caller is the user who sent the transaction."""
 USERS_MAX = 65_536
 """Maximum number of users whose current shard is tracked. An evicted user is treated as new."""
 
 Call = tuple[bytes, bytes, int, int]
 """A recorded call: (caller or `USER`, callee, number of calls, gas)."""
 Places = Mapping[bytes, int]
-"""The new shard of each moved contract, by its current name."""
+"""A trial placement: the new shard of each moved contract, keyed by its current shard number and address."""
 
 
 class Transaction(NamedTuple):
@@ -45,7 +45,7 @@ class RecordedLoad(NamedTuple):
     transactions: tuple[Transaction, ...]
     """The user transactions that ran a contract, in time order."""
     others: tuple[int, ...]
-    """Gas that the replay does not reassign, by shard."""
+    """Gas per shard that stays the same wherever contracts are placed, such as that of plain transfers."""
     total: int
     """Total number of user transactions."""
     crossing: int

@@ -15,7 +15,7 @@ Price = tuple[int, int]
 """A transaction's max fee and tip, in wei per gas."""
 
 MOVED_MAX = 4096
-"""Number of changed accounts after which the eviction order is updated."""
+"""Number of senders with changed transactions at which the pool's lazily maintained eviction heap is brought up to date."""
 
 
 class Entry:
@@ -32,7 +32,7 @@ class Entry:
         self.cost = cost
         self.price: Price = (transaction.max_fee_per_gas, transaction.max_priority_fee_per_gas)
         self.run_price: Price = self.price
-        """Lowest price among this and the sender's earlier executable transactions, since it cannot execute before them."""
+        """Price used for eviction: the lowest among this transaction and its sender's earlier ones, which must execute first."""
         self.queued_since_ms = pooled.arrived_ms
 
 
@@ -70,14 +70,14 @@ class Ranks:
     __slots__ = ("_moved", "_protected", "_tails", "expiry", "head_fees", "queued")
 
     def __init__(self, protected: int) -> None:
-        """`protected` is `PoolLimits.transactions_per_sender_protected`."""
+        """Create empty heaps. Each sender's first `protected` executable transactions are evicted last."""
         self._protected = protected
         self.head_fees: KeyedHeap[Entry] = KeyedHeap()
         """Each sender's first executable transaction, highest max fee first."""
         self._tails: KeyedHeap[Entry] = KeyedHeap()
-        """Each sender's last executable transaction, in eviction order: unprotected first, then lowest run price, then newest."""
+        """Each sender's last executable transaction, in eviction order: unprotected ones first, then the cheapest, then the newest."""
         self._moved: dict[Account, None] = {}
-        """Accounts whose entry in `_tails` is stale. Updates are deferred, because runs grow constantly and only a full pool evicts."""
+        """Senders whose entry in the eviction heap is stale. It is updated lazily, because only a full pool needs it."""
         self.queued: KeyedHeap[Entry] = KeyedHeap()
         """Transactions behind a nonce gap, lowest price first, then newest. They are evicted before any executable one."""
         self.expiry: KeyedHeap[Entry] = KeyedHeap()
@@ -143,7 +143,7 @@ class Ranks:
         self.refresh(account)
 
     def reprice_run(self, account: Account, nonce: int) -> None:
-        """Recompute `Entry.run_price` from `nonce` onward, stopping at the first one that is unchanged."""
+        """Recompute the eviction price (`Entry.run_price`) of a sender's transactions from `nonce` on, until one is unchanged."""
         for later in range(nonce, account.end):
             entry = account.entries[later]
             price = min(entry.price, account.entries[later - 1].run_price) if later > account.nonce else entry.price

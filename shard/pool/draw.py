@@ -1,4 +1,4 @@
-"""Selection of pool transactions for one block, which stays current while more transactions arrive."""
+"""Selection of pool transactions for one block. Transactions that arrive while the block is being built are considered too."""
 
 from __future__ import annotations
 
@@ -13,14 +13,14 @@ from shard.pool.model import PoolTransaction
 TAKEN_BYTES_MAX = 2 * 1024 * 1024
 """Size limit of the transactions that one `Draw.take` returns. More would not fit in a block."""
 COMPARED_MIN = 1024
-"""Minimum number of senders that one `Draw.take` adds to the comparison."""
+"""Minimum number of further senders whose transactions each `Draw.take` ranks by tip. A large pool is not ranked all at once."""
 
 
 class Draw:
-    """Selects executable transactions for a block by effective tip, then by arrival. Each sender's come once, in nonce order.
+    """Selects executable transactions for a block by effective tip, then by arrival. Each sender's transactions come in nonce order.
 
-    The pool may have far more senders than a block has room for. So each `take` adds only some senders to the comparison: as many as the
-    transactions requested, but at least `COMPARED_MIN`. Senders with the highest max fees are added first.
+    The pool may have far more senders than a block has room for, so they are not all ranked at once. Each `take` ranks as many further
+    senders as transactions were requested, but at least `COMPARED_MIN`, starting with the highest max fees. No transaction comes twice.
     """
 
     def __init__(
@@ -59,7 +59,7 @@ class Draw:
         return bool(self._ready)
 
     def _compare(self, count: int) -> None:
-        """Add `count` more senders to the comparison, and continue until a transaction is ready."""
+        """Rank the next transactions of `count` more senders by tip. Rank further senders while there is no transaction to select."""
         heads = self._heads
         while heads and (count > 0 or not self._ready):
             (negative_fee, _), entry = heapq.heappop(heads)

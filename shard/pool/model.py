@@ -19,7 +19,7 @@ class PoolLimits:
     transactions_max: int = 65_536
     transactions_per_sender_max: int = 2_048
     transactions_per_sender_protected: int = 16
-    """Each sender's first this many executable transactions are evicted only after other senders' later ones, whatever those pay."""
+    """Number of executable transactions per sender that are evicted last: any sender's transactions beyond it go first, at any fee."""
     bytes_max: int = 64 * 1024 * 1024
     """Limit of the total encoded size. A decoded transaction takes several times as much memory."""
     queued_lifetime_ms: int = 3 * 3_600_000
@@ -27,7 +27,7 @@ class PoolLimits:
     price_bump_percent: int = 10
     """Percentage by which a replacement must raise both the max fee and the tip."""
     too_slow_hashes_max: int = 4_096
-    """Number of hashes cached of transactions that exceeded the build budget on their own."""
+    """Number of transaction hashes remembered as too slow to execute, so that the pool rejects those transactions if they are resent."""
 
 
 class DropReason(Enum):

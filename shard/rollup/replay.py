@@ -1,6 +1,6 @@
 """Stateless execution of a rollup block, from the trie nodes and code in a witness (docs/reference/protocol/receipts.md#replay).
 
-The caller also chooses the parent, and so can supply a state that no rollup ever had. Execution must finish in time for any witness.
+A challenger supplies both the witness and the parent block, so the state may be crafted. Execution time must be bounded for any witness.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ from shard.transactions.rlp import items, outer_list, text
 READ_BYTES_MAX = 90_000
 """Limit on the size of a rollup block plus all the state that it reads.
 
-With one more trie node or contract, a challenge still fits in a transaction. So any violation of this limit can be proven.
+A witness that exceeds it by one trie node or contract still fits in a transaction. So a challenger can always prove a violation.
 """
 WITNESS_BYTES_MAX = 128 * 1024
 NODES_MAX = 4096
@@ -39,7 +39,7 @@ _SYSTEM = (OUTBOX, INBOX, BEACON_ROOTS, BLOCK_HASHES)
 
 
 class InvalidRollupBlock(ValueError):
-    """A posted rollup block is invalid, so its output is zero."""
+    """A rollup block that was posted to the shard is invalid. Re-executing it gives 32 zero bytes instead of an output hash."""
 
 
 class ReplayedBlock(NamedTuple):

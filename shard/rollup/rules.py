@@ -1,4 +1,4 @@
-"""A rollup's parameters and genesis, the format of its posted blocks, and the outputs that commit to them."""
+"""A rollup's parameters and genesis, the format in which its blocks are posted to a shard, and the commitments to their results."""
 
 from __future__ import annotations
 
@@ -21,13 +21,13 @@ CONTRACT, ROLLUP = 0, 1
 BLOCK_BYTES_MAX = 16_384
 """Size limit of one posted rollup block."""
 BASE_FEE_INITIAL = 250_000_000
-"""A rollup's initial base fee in wei per gas. It roughly covers posting a transfer when the shard's base fee is 1 gwei."""
+"""A rollup's initial base fee in wei per gas. A transfer then pays about what posting it costs on a shard with a 1 gwei base fee."""
 CALL_PRICE = 2**128 - 1
 """Gas price in wei for calls from a rollup to its shard. It is unaffordable on purpose, because only transfers are supported."""
 DATA_MAX = 1024
 """Limit on the call data of a call from the shard into the rollup, in bytes."""
 EXTRA = ExtraData(BLOCK_VERSION, 0, 0, 0, 0)
-"""The extra data of every rollup header. A rollup has no consensus views and no missing sources."""
+"""The `extra_data` of every rollup header. Its consensus fields are all zero, because a rollup runs no consensus."""
 
 
 def parameters_of(chain_id: int, gas_limit: int) -> Parameters:
@@ -48,10 +48,10 @@ def genesis_of(parameters: Parameters, accounts: tuple[GenesisAccount, ...]) -> 
 
 
 def reference_of(parent_hash: bytes, queue: ChannelTotals = EMPTY_CHANNEL) -> ShardReference:
-    """Return the stand-in for a beacon reference in the child of `parent_hash`. For execution, it depends on the parent alone.
+    """Return the substitute for beacon block data that the rollup block after `parent_hash` executes with. Rollups have no beacon chain.
 
-    Its terms allow transfers to the shard but make calls unaffordable, because a call would pay an address that its sender may not own.
-    `queue` holds the totals of the deposits that the child may deliver. Execution does not read it.
+    It allows transfers to the shard but makes calls unaffordable, because a call would pay an address that its sender may not own. `queue`
+    holds the totals of the deposits that the block may deliver. Execution does not read it, and so depends on `parent_hash` alone.
     """
     terms = (ChannelTerms(CALL_PRICE, RETURN_CHANNEL_CLOSED), ChannelTerms(0, 0), ChannelTerms(0, 1))
     return ShardReference(ZERO_ROOT, 0, 0, parent_hash, terms, (queue, EMPTY_CHANNEL, EMPTY_CHANNEL))

@@ -67,7 +67,7 @@ class ShardJoin:
         self._state.reset_requests()
 
     def _check_form(self, headers: Sequence[ShardHeader], summary: Summary) -> None:
-        """Validate the headers and Summary. The beacon chain checked only the crosslinked block, and its ancestors may be corrupt."""
+        """Check the bounds of downloaded headers and of `summary`. The beacon chain checks only crosslinked blocks, not their ancestors."""
         if {len(summary.outgoing), len(summary.incoming)} != {self._executor.parameters.shard_count + 1}:
             raise InvalidBlock(BlockReason.BAD_BODY, "a Summary has as many channels as there are chains")
         for header in headers:
@@ -79,9 +79,10 @@ class ShardJoin:
             headers[0].extra()
 
     def step(self, asked: Sequence[Part], nodes: bytes, requests: int) -> JoinStep:
-        """Process a response and return the next requests, at most `requests` of them.
+        """Store a peer's response to a state sync request, and return up to `requests` new requests.
 
-        `asked` lists the parts that were requested, and is empty if there is no response. `nodes` is encoded by `shard.sync.nodes.join`.
+        `asked` lists the trie nodes and code that were requested, and is empty if there is no response. `nodes` is the response, encoded by
+        `shard.sync.nodes.join`.
 
         Raises:
             InvalidEncoding: the response contains a node that was not requested.

@@ -15,7 +15,7 @@ from shard.sync.nodes import Part, split
 from shard.sync.storage import StorageCopy, is_whole
 
 COPIES_MAX = 4 * GROUP_MAX
-"""Maximum number of storage copies tracked. A tracked contract's next copy downloads only what has changed."""
+"""Number of contract storage downloads remembered. Downloading a remembered contract again fetches only the storage that changed."""
 
 
 def leaving(executor: ShardExecutor) -> tuple[Leaving, ...]:
@@ -44,7 +44,10 @@ class StorageCopies:
         """Storage downloads in LRU order. A contract can have several, because its storage changes and peers may report false roots."""
 
     def under_way(self, block_hash: bytes | None) -> MovingStorage:
-        """Return the storage that the shard is missing after a block. With None, use the final head and also list leaving contracts."""
+        """Return the contracts that had moved to this shard as of `block_hash`, and whose storage this node has not downloaded yet.
+
+        If `block_hash` is None, use the newest final block, and also list the contracts that are about to leave this shard.
+        """
         block = self._executor.latest if block_hash is None else self._executor.store.block(block_hash)
         if block is None:
             return MovingStorage((), ())
@@ -55,10 +58,10 @@ class StorageCopies:
         return MovingStorage(arrived, leaving(self._executor) if block_hash is None else ())
 
     def step(self, wanted: RequiredStorage, asked: Sequence[Part], nodes: bytes, requests: int, begins: bool) -> CopyStep:
-        """Process a response for the contract `wanted`, and return the next requests, at most `requests` of them.
+        """Store a peer's response with storage of the moving contract `wanted`, and return up to `requests` new requests.
 
-        `asked` lists the parts that were requested, and is empty if there is no response. `nodes` is encoded by `shard.sync.nodes.join`. A
-        true last argument forgets the outstanding requests of an earlier attempt.
+        `asked` lists the trie nodes and code that were requested, and is empty if there is no response. `nodes` is the response, encoded by
+        `shard.sync.nodes.join`. If `begins` is True, the outstanding requests of an earlier attempt are discarded first.
 
         Raises:
             InvalidEncoding: the response contains a node that was not requested.

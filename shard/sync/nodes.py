@@ -17,7 +17,7 @@ _PLAIN_END = b"\xa0" + EMPTY_TRIE_ROOT + b"\xa0" + EMPTY_CODE_HASH
 """Suffix of the leaf of an account without code or storage. Most leaves have it, and need no decoding."""
 _LENGTH_BYTES = 3
 NODE_BYTES_MAX = 532
-"""Size of the largest trie node, a branch with 16 hashes. Code may be longer, and its deployer can make it look like a node."""
+"""Size of the largest trie node, a branch with 16 hashes. Longer data is not parsed: it could be contract code posing as a node."""
 
 
 class Kind(IntEnum):

@@ -1,7 +1,8 @@
 """Downloads a state trie from untrusted peers. Each node is verified against the hash in its parent.
 
-A node is stored only after its whole subtree. So after a crash or a change of target, only missing nodes are requested. Anybody can deploy
-code that equals a trie node, so parts are identified by kind and hash, and short code is marked as code.
+A node is stored only after its whole subtree. So after a crash or a change of target block, only missing nodes are requested. However,
+anybody can deploy code whose bytes equal a trie node, which would then seem stored with its subtree. So downloads are identified by kind as
+well as hash, and code that is short enough to be a node is marked as code in the database.
 """
 
 from __future__ import annotations
@@ -16,7 +17,7 @@ from shard.executor.schema import CODE_TABLE, STATE_TABLE
 from shard.sync.nodes import NODE_BYTES_MAX, Kind, Part, parts_below
 
 PARTS_PER_REQUEST_MAX = 32
-"""Maximum number of subtrees per request. A few fill a response, and the rest cannot be requested elsewhere until it arrives."""
+"""Limit on the subtrees in one sync request. Only a few fit in a response, and meanwhile the others cannot be fetched from other peers."""
 ALONE_PER_REQUEST_MAX = 256
 
 
@@ -79,7 +80,11 @@ class StateSync:
         return [tuple(map(self._requested_as, chosen[at : at + size])) for at in range(0, len(chosen), size)]
 
     def _requested_as(self, part: Part) -> Part:
-        """Return how to request a part. With an older state stored, request account nodes as code, which omits their subtrees."""
+        """Return the (kind, hash) under which to request a trie node or code.
+
+        If an older state is stored, most subtrees are already here. Account nodes are then requested as code, so that the peer sends each
+        node without its subtree.
+        """
         kind, key = part
         return (int(Kind.CODE), key) if self._has_older and kind == Kind.ACCOUNTS else part
 

@@ -1,8 +1,8 @@
 """Downloads the storage and code of a contract that is moving to this shard, by hash, from any peer.
 
-The trie is walked from the root: stored nodes are read, and the others are requested. So a copy resumes after a crash, and later changes on
-the source shard cost only the difference. Deployed code may equal a trie node, so a stored node proves nothing about its subtree. A
-separate marker records that the whole trie is stored.
+The trie is walked from the root: stored nodes are read, and the others are requested. So a download resumes after a crash, and if the
+storage changes on the source shard, only the changed nodes are fetched. The walk descends into stored nodes too, because one might be
+deployed code with the same bytes, whose children are missing. A separate marker records that the whole trie is stored.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ from shard.sync.nodes import EMPTY_CODE_HASH, Kind, Part
 CODE_BYTES_MAX = 24_576
 """Maximum size of a contract's code (EIP-170)."""
 STORAGE_NODES_MAX = 6 * 65_536
-"""Maximum number of trie nodes per copied contract. At 1.4 nodes per slot, this is four times the storage that a move allows."""
+"""Limit on the trie nodes downloaded for one moving contract. At 1.4 nodes per slot, it is four times the largest movable storage."""
 NODES_PER_STEP_MAX = 1_024
 """Maximum number of locally stored nodes walked per step, which takes about 10 ms."""
 PARTS_PER_REQUEST_MAX = 32
@@ -40,12 +40,12 @@ class StorageCopy:
         """Start the download. `before` is a finished download of an earlier state of the same contract, if there is one."""
         self._database, self._root = database, storage_root
         self._known: dict[bytes, int] = {} if before is None else before._whole()
-        """Nodes whose whole subtree is stored, keyed by `_name`, each with its position code (see `shard.sync.canonical`)."""
+        """Position code (see `shard.sync.canonical`) of each trie node whose subtree an earlier download of this contract completed."""
         self._seen: dict[bytes, int] = {}
         self._unread: dict[Part, None] = {}
         """Parts that have yet to be looked up in the local database. The newest are read first."""
         self._missing: dict[Part, bool] = {}
-        """Parts to download, and whether each is requested. The newest go first, so that few subtrees are incomplete at a time."""
+        """Trie nodes and code to download, each True if already requested. The newest go first, so that subtrees complete early."""
         self._is_refused = self.is_done = False
         self.nodes = 0
         """Number of trie nodes and code blobs received from peers."""
@@ -131,7 +131,7 @@ class StorageCopy:
                 self._open(part, data)
 
     def _open(self, part: Part, data: bytes) -> None:
-        """Queue a node's children. An invalid node aborts the copy: it matches its hash, so the source shard is corrupt, not the sender."""
+        """Queue a trie node's children. If the node is malformed, abort the download: its hash matched, so the source shard is at fault."""
         if part[0] == Kind.CODE:
             self._is_refused |= len(data) > CODE_BYTES_MAX
             return
@@ -144,7 +144,7 @@ class StorageCopy:
             self._find((int(Kind.STORAGE), key), place)
 
     def _find(self, part: Part, place: int = ROOT) -> None:
-        """Queue a part of the contract for lookup, unless it was already seen at this position."""
+        """Queue a trie node or code for lookup in the local database, unless it was already seen at the trie position `place`."""
         name = _name(part)
         known = self._seen.get(name, self._known.get(name))
         if known is not None:

@@ -13,7 +13,7 @@ from shard.transactions.model import REPLAY_PROTECTED_V, SECP256K1_ORDER, TRANSA
 
 _INTEGER_BYTES_MAX = 32
 _PAYLOAD_MASKS = (0, 0x7F, *[(1 << 8 * size) - 1 for size in range(1, _INTEGER_BYTES_MAX + 1)])
-"""Masks that remove the RLP prefix from an encoded integer, by encoded length. A single byte is its own value, or 0x80 for 0."""
+"""Bit masks that strip the RLP prefix from an encoded integer, indexed by its length. The one-byte mask also turns 0x80 into 0."""
 
 
 def _integer(size: int) -> bytes:

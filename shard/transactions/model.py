@@ -57,7 +57,7 @@ class Transaction(msgspec.Struct, frozen=True, gc=False):
 
     type: int
     chain_id: int | None
-    """None if the transaction was signed without replay protection (before EIP-155). Only `Rules.presigned` ones are accepted."""
+    """The chain id signed for. None without EIP-155 replay protection, which is accepted only for transactions in `Rules.presigned`."""
     nonce: int
     gas_limit: int
     max_fee_per_gas: int

@@ -16,7 +16,7 @@ class FastAccounts(Accounts):
         self._accounts[sender] = Account(payer.nonce + 1, payer.balance - amount, payer.storage_root, payer.code_hash)
 
     def begin_call(self, sender: bytes, payer: Account, amount: int, *warm: bytes) -> None:
-        """Charge the sender of a contract call revertibly, since the call may be interrupted, and mark the `warm` addresses as accessed."""
+        """Charge a contract call's sender and mark the addresses in `warm` as accessed. The charge is undone if the call is interrupted."""
         self._undo.append(("account", sender, payer))
         self.charge(sender, payer, amount)
         self.warm_addresses.update(warm)

@@ -45,7 +45,7 @@ class FastComputation(ShardComputation):
     padded_data: bytes
     """Call data followed by 32 zero bytes, so that CALLDATALOAD can read a whole word at any offset within the data."""
     has_effects = False
-    """True if the frame has child frames or a SELFDESTRUCT, so that its own logs and refund are not all of its effects."""
+    """True if the frame made calls or ran SELFDESTRUCT. If False, its own logs and gas refund are the only side effects to collect."""
     _is_settled = False
     _stack: Any
     _log_entries: Any
@@ -157,7 +157,7 @@ class FastComputation(ShardComputation):
 
 
 class FastMeteredComputation(FastComputation, MeteredComputation):
-    """A fast-engine call frame that calls the meter, so that it can be interrupted."""
+    """A fast-engine call frame that regularly calls the meter, a callback that can interrupt execution."""
 
 
 class FastInboundComputation(FastComputation, InboundComputation):

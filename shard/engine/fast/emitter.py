@@ -11,15 +11,15 @@ _GAS_LEFT = "<gas left of the segment>"
 
 
 class Emitter:
-    """Collects the Python lines of a translation and batches its gas charges.
+    """Collects the Python lines that EVM code is translated to, and batches their gas charges.
 
-    Gas is charged by segments of instructions. A segment is paid for at its start, and an early exit refunds the unused part. If gas does
-    not cover a segment with exits, the interpreter takes over at its start, because the frame might leave early.
+    A gas segment is a sequence of instructions whose gas is charged at once, at its start. An early exit refunds the unused part. A frame
+    with too little gas for the whole segment might still reach such an exit, so the interpreter takes over in that case.
     """
 
     def __init__(self) -> None:
         self._lines: list[tuple[str | None, str]] = []
-        """Emitted lines, each with the variable that it assigns if it has no other effect."""
+        """Emitted Python lines as (variable, line). The variable is set only for pure assignments, which are dropped if it is unused."""
         self._names = 0
         self._values: dict[object, str] = {}
         self._start: int | None = None
@@ -48,9 +48,9 @@ class Emitter:
         return name
 
     def value(self, expression: str, key: object = None) -> str:
-        """Return a variable that holds an expression which is constant within the frame. The expression is computed only once.
+        """Return the name of a variable that holds `expression`, whose value must not change during the frame. It is computed only once.
 
-        `key` identifies the value if the expression's text does not.
+        Calls with the same `key` share one variable. The default key is the expression's text.
         """
         key = key or expression
         name = self._values.get(key)
@@ -66,22 +66,22 @@ class Emitter:
         return self._start is not None
 
     def begin(self, fallback: str) -> None:
-        """Open a gas segment. `fallback` is the code that hands over to the interpreter if gas does not cover it."""
+        """Start a group of instructions whose gas is charged at once. If gas is short, the code `fallback` switches to the interpreter."""
         self._start, self._fallback = len(self._lines), fallback
         self.do("")
         self._gas, self._exits, self._is_dynamic = 0, [], False
 
     def charge(self, gas: int) -> None:
-        """Add `gas` to the current segment's charge."""
+        """Add `gas` to the amount charged at once for the current group of instructions."""
         self._gas += gas
 
     def do_with_gas(self, line: str) -> None:
-        """Emit a line that charges dynamic gas itself. The current segment then ends at the next exit at the latest."""
+        """Emit a line that charges its own dynamic gas. The current batch of static gas charges then cannot extend past the next exit."""
         self.do(line)
         self._is_dynamic = True
 
     def leave(self, writes: str, exit_statement: str, left: str = "", condition: object = "") -> None:
-        """Emit an exit: save the gas, run `writes` to update stack and memory, then run `exit_statement` (`return` or `continue`)."""
+        """Emit an exit from translated code: save the gas, update stack and memory with `writes`, then run `exit_statement`."""
         gas = "g" if exit_statement == "continue" else "G.gas_remaining"
         body = "\n".join(line for line in (f"{gas} = g{left}", writes, exit_statement) if line)
         self.do(f"if {condition}:\n " + body.replace("\n", "\n ") if condition else body)
@@ -97,7 +97,7 @@ class Emitter:
         self.leave(writes, exit_statement, left, condition)
 
     def settle(self) -> None:
-        """Close the current gas segment, so that the variable `g` holds the exact gas from here on."""
+        """End the current batch of gas charges, so that the generated code's variable `g` holds the exact gas left from here on."""
         if self._start is None:
             return
         for line, used in self._exits:

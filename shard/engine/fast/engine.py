@@ -16,7 +16,7 @@ from shard.views import AccessOutcome, CallOutcome, CallRequest
 
 
 class FastEngine(ReferenceEngine):
-    """An `Engine` that translates hot code. Traces, simulated blocks and access lists inspect frames, so they use the reference code."""
+    """An `Engine` that translates hot EVM code to Python. For traces, eth_simulateV1 and access lists it uses the reference engine."""
 
     def __init__(self, parameters: Parameters, shard: int, reader: NodeReader, replay: ReplayFunction) -> None:
         super().__init__(parameters, shard, reader, replay)
@@ -38,7 +38,7 @@ class FastEngine(ReferenceEngine):
         return self._evictions - before
 
     def access_list(self, state_root: bytes, context: BlockContext, request: CallRequest, meter: Meter | None = None) -> AccessOutcome:
-        """Compute the access list with the reference engine. Accesses of failing frames count, so the exact point of failure matters."""
+        """Compute the access list with the reference engine, which stops a failing frame at the exact opcode. Its accesses count too."""
         reference = ReferenceEngine(self._parameters, self._shard, self._reader, self._replay)
         return reference.access_list(state_root, context, request, meter)
 

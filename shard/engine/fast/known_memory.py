@@ -1,6 +1,7 @@
-"""Translation-time model of a frame's memory, with deferred writes.
+"""Model of an EVM frame's memory while its code is translated to Python, with deferred writes.
 
-Contracts use memory as scratch space for hashes, logs and results. If all of its words are known, none has to be written.
+Contracts use memory as scratch space for hashes, logs and return data. If the translator knows every word of such a range, the generated
+code uses the words directly and need not write them to memory first.
 """
 
 from __future__ import annotations
@@ -9,7 +10,7 @@ from shard.engine.fast.emitter import Operand
 
 WORD_BYTES = 32
 PENDING_WRITES_MAX = 16
-"""Limit on deferred memory writes in a translation, because every exit must emit code for all of them."""
+"""Limit on deferred memory writes in translated code. Every exit from that code repeats all of them, so more would bloat it."""
 
 
 def bytes_of(word: Operand) -> str:
@@ -63,7 +64,7 @@ class KnownMemory:
         return found if len(found) * WORD_BYTES == size else None
 
     def can_defer(self, offset: int) -> bool:
-        """Return whether a write at `offset` can be deferred: there is room for it, and it partly overlaps no other deferred write."""
+        """Return whether a memory write can be deferred. It cannot if too many already are, or if it partly overlaps one of them."""
         if offset in self._pending:
             return True
         return len(self._pending) < PENDING_WRITES_MAX and not self._overlaps_pending(offset, WORD_BYTES)

@@ -11,9 +11,9 @@ class KnownStack:
     def __init__(self, text: Emitter) -> None:
         self._emitter = text
         self._above: list[Operand] = []
-        """Virtual items that lie on top of the untouched part of the real stack."""
+        """Top items of the EVM stack, held as constants or local variables and not yet written to the frame's real stack."""
         self._taken = 0
-        """Number of real stack items that the virtual items replace."""
+        """Number of items at the top of the frame's real stack that are outdated, and that `_above` replaces on the next write-back."""
         self._seen: dict[int, str] = {}
         """Local variables already loaded from the real stack, by depth (1 is the top)."""
         self.height = 0
@@ -67,7 +67,7 @@ class KnownStack:
         above[-1], above[-1 - depth] = above[-1 - depth], above[-1]
 
     def writes(self) -> tuple[str, int]:
-        """Return the Python statement that updates the real stack (empty if none is needed), and its cost in translation size."""
+        """Return the Python statement that updates the real EVM stack (or ""), and how much it adds to the translated code's size."""
         same = 0
         while same < min(len(self._above), self._taken) and self._above[same] == self._seen.get(self._taken - same):
             same += 1

@@ -1,4 +1,4 @@
-"""The view of a contract that the translator needs."""
+"""The protocol through which the EVM-to-Python translator reads a contract's code and execution counts."""
 
 from __future__ import annotations
 

@@ -1,7 +1,7 @@
-"""Cache of contract code with execution profiles and translations. It affects only speed, never results.
+"""Cache of contract code with execution profiles and translations to Python. It affects only speed, never results.
 
-Translating costs about 10 us per instruction. Interpreting earns the credit for it, so that code which never repays its translation cannot
-slow down other code. See `Programs.visit`.
+Translating costs about 10 us per instruction, so it is rationed: interpreting instructions earns credit, and translating spends it. Code
+that is translated but then hardly runs therefore cannot slow down other code. See `Programs.visit`.
 """
 
 from __future__ import annotations
@@ -18,20 +18,20 @@ from shard.transactions.model import INIT_CODE_BYTES_MAX
 PROGRAMS_MAX = 512
 """Capacity of the LRU cache of contracts. The code of each is at most 24 KiB."""
 TRANSLATED_SIZE_MAX = 131_072
-"""Limit on the total size of all cached translations, counted in instructions and in stack and memory write-backs."""
+"""Limit on the total size of all cached Python translations. Each EVM instruction and each stack or memory word written counts as 1."""
 ENTRIES_MAX = 4096
-"""Limit on the program counters profiled per contract. Real code has no more jump destinations that matter."""
+"""Limit on the program counters whose visits are counted, per contract. Real contracts have fewer hot jump destinations than this."""
 PROFILED_AGAIN_AFTER_CALLS, PROFILED_AGAIN_FACTOR = 1024, 16
-"""A contract is profiled and translated again after 1,024 calls, then at each 16-fold count, because hot paths change after setup."""
+"""A contract is translated anew after 1,024 calls, then 16 times as many, and so on, because its hot paths change after its setup."""
 HOT_RUNS = 8
 """Number of times that a pc must be reached before the code from there is translated."""
 RUN_PER_TRANSLATED = 16
-"""Number of instructions that must be interpreted to earn the translation of one.
+"""Number of EVM instructions that must be interpreted for each instruction that may be translated to Python.
 
-py-evm would spend longer on these 16 than one translation takes, so no code makes this engine slower than py-evm.
+Translating one instruction takes less time than py-evm needs to run this many. So no contract makes this engine slower than py-evm.
 """
 CREDIT_MAX = 32_768
-"""Cap on the translation credit, in interpreted instructions. It limits a burst of translating to about 0.1 s."""
+"""Cap on the credit that interpreted instructions earn for translating code. Spending all of it at once takes about 0.1 s."""
 
 END_PADDING = bytes(33)
 """Zeros appended to code, so that reading past its end gives STOP and a truncated PUSH is zero-padded."""
@@ -59,7 +59,7 @@ class Program:
         self.code = code
         self.padded = code + END_PADDING
         self.marks = without_pushes(code) if len(code) <= INIT_CODE_BYTES_MAX else b""
-        """The code with PUSH data zeroed, for checking jump destinations. Empty for code too large for a block."""
+        """The code with PUSH data zeroed, for checking jump destinations. Empty if the code exceeds the size limit of init code."""
         self.runs: dict[int, int] = {}
         """Number of times that each pc was reached while it had no translation."""
         self.successors: dict[int, int] = {}
@@ -68,7 +68,7 @@ class Program:
         self.translated_size = 0
         self.calls, self.calls_to_profile = 0, PROFILED_AGAIN_AFTER_CALLS
         self.is_cached = True
-        """False once the program is evicted. Frames may still run it, but it gets no new translations, as their size would go uncounted."""
+        """False once evicted from the cache. Running frames may still use the program, but it is not translated any further."""
 
 
 class Programs:
@@ -115,7 +115,7 @@ class Programs:
             successors[pc] = after
 
     def visit(self, program: Program, pc: int) -> Translation | None:
-        """Count a visit to an untranslated `pc`. Return a new translation if the code there is now hot and credit allows, else None."""
+        """Count a visit to an untranslated `pc`. Translate and return the code there if it is hot and the budget allows, else None."""
         runs = program.runs
         count = runs.get(pc, 0)
         if not count and len(runs) >= ENTRIES_MAX:

@@ -18,11 +18,11 @@ from shard.engine.fast.profile import Profiled
 from shard.engine.fast.steps import STEP_NAMES
 
 TRANSLATION_SIZE_MAX = 2048
-"""Size limit of one translation, counted in instructions and in the stack and memory words that its exits write back."""
+"""Size limit of one translated Python function. Each EVM instruction counts as 1, as does each stack or memory word written on exit."""
 KNOWN_BYTES_MAX = 256
-"""Largest return value or log, in bytes, that is assembled from known words without touching memory."""
+"""Size limit of return or log data that translated code builds directly from local variables, without going through EVM memory."""
 SMALL_HASH_BYTES = 64
-"""Largest hash input, in bytes, that is cheap enough to skip the meter. Mapping keys are this size."""
+"""Largest KECCAK256 input that translated code hashes without checking for an interrupt. A mapping lookup hashes this many bytes."""
 VISITS_MAX = 2
 """Number of times that one translation may pass the same jump destination."""
 _STACK_MAX = 1024
@@ -61,7 +61,7 @@ class _Translator:
         # Only a new frame, whose memory is empty, reaches pc 0, unless the code can jump there.
         self._memory = KnownMemory(is_empty=pc == 0 and program.padded[0] != _JUMPDEST)
         self._stored: dict[Operand, Operand] = {}
-        """Storage words known at translation time, by slot. These slots are warm."""
+        """Storage values that the translated code has already read or written, by slot. These slots are warm (EIP-2929)."""
         self._is_over = False
         self._is_loop = False
         """True if the path can return to its entry with the same stack height, so that it is emitted as a loop."""
@@ -440,7 +440,7 @@ class _Translator:
         self._pc = self._stretch = usual
 
     def _follow_jump(self, to: int) -> None:
-        """Continue translating at jump destination `to` if it is warm, and emit an exit otherwise."""
+        """Continue translating at jump destination `to` if it has run often enough. Otherwise emit an exit from the translated code."""
         if self._is_warm(to):
             self._pc = self._stretch = to
         else:
@@ -494,4 +494,4 @@ _OWN: dict[int, Any] = {
     0x5D: _Translator._store_transient, 0x5E: lambda source: source._copy_with("copy_memory"), 0xF3: _Translator._return,
     0xFD: _Translator._revert,
 }  # fmt: skip
-"""Translator method for each opcode that needs a dedicated one."""
+"""The `_Translator` method for each opcode that is translated by special-case code."""

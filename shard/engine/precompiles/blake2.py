@@ -22,7 +22,7 @@ _INPUT_BYTES = 213
 _MASK = 2**64 - 1
 _ROW_MASK = sum(_MASK << 128 * at for at in range(4))
 _TWICE = 2**64 + 1
-"""Multiplying a word by this repeats it, so that a right shift rotates it."""
+"""Multiplying a 64-bit word by this puts two copies of it side by side, so that a right shift then acts as a rotation."""
 _START = (
     0x6A09E667F3BCC908, 0xBB67AE8584CAA73B, 0x3C6EF372FE94F82B, 0xA54FF53A5F1D36F1,
     0x510E527FADE682D1, 0x9B05688C2B3E6C1F, 0x1F83D9ABFB41BD6B, 0x5BE0CD19137E2179,

@@ -1,4 +1,4 @@
-"""Runs every precompile once on a known input, so that a broken native library stops the node's start and not a shard."""
+"""Runs every precompile once on a known input, so that a broken native library is reported at startup instead of halting a shard later."""
 
 from __future__ import annotations
 

@@ -14,7 +14,7 @@ DELEGATION_PREFIX = b"\xef\x01\x00"
 DELEGATION_BYTES = 23
 """Length of an EIP-7702 delegation designator: the 3-byte prefix and an address."""
 RECORD_BYTES_MAX = 110
-"""Size of the largest valid account record. A rollup challenger supplies arbitrary records, and none may be slow to decode."""
+"""Size of the largest valid RLP account. Longer ones are not decoded: a rollup fraud proof could contain one crafted to be slow."""
 
 
 class Account(msgspec.Struct, frozen=True, gc=False):

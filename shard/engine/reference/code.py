@@ -16,10 +16,10 @@ from shard.transactions.model import INIT_CODE_BYTES_MAX
 ANALYSES_MAX = 512
 """Number of cached jump destination analyses, each up to 24 KiB, or 48 KiB for init code.
 
-A cold account access costs 2,600 gas, so at the default parameters a block's calls cannot reach this many contracts.
+At the default parameters, a block's gas pays for fewer cold account accesses (2,600 gas each), so its calls cannot overflow the cache.
 """
 LARGE_ANALYSES_MAX = 21
-"""Number of cached jump destination analyses of oversized code. A simulated call's 1 MiB of overrides holds at most this many."""
+"""Number of cached jump destination analyses of code over 48 KiB. At most this many such contracts fit in 1 MiB of state overrides."""
 _PUSHES = re.compile(b"|".join(b"\\x%02x[\\s\\S]{0,%d}" % (opcode, opcode - PUSH1 + 1) for opcode in range(PUSH1, PUSH32 + 1)))
 _ZEROS = tuple(bytes(length) for length in range(PUSH32 - PUSH1 + 3))
 
@@ -32,7 +32,7 @@ def _without_pushes(code: bytes) -> bytes:
 without_pushes = functools.lru_cache(maxsize=ANALYSES_MAX)(_without_pushes)
 """Cached jump destination analysis for code of a size that blocks allow, up to `INIT_CODE_BYTES_MAX`."""
 without_pushes_of_large = functools.lru_cache(maxsize=LARGE_ANALYSES_MAX)(_without_pushes)
-"""Cached jump destination analysis for oversized code from state overrides. It is separate, so that it cannot evict blocks' code."""
+"""Cached jump destination analysis for oversized code from state overrides. A separate cache, so that real contracts are not evicted."""
 
 
 class Code(CodeStream):

@@ -32,7 +32,7 @@ _METERED = (
     opcode_values.EXP, opcode_values.BALANCE, opcode_values.EXTCODECOPY, opcode_values.EXTCODESIZE, opcode_values.EXTCODEHASH,
     opcode_values.CALLDATACOPY, opcode_values.CODECOPY, opcode_values.RETURNDATACOPY, opcode_values.MCOPY, opcode_values.SELFDESTRUCT,
 )  # fmt: skip
-"""Opcodes before which the meter is called. Every loop passes one of them, and all other opcodes are cheap."""
+"""Opcodes before which the engine checks for an interrupt. Every loop contains one of them, and all other opcodes are cheap."""
 
 
 def accounts_of(computation: ComputationAPI) -> Accounts:
@@ -68,7 +68,7 @@ class ShardComputation(PragueComputation):
     here: bytes
     """Address of the account whose storage this frame uses."""
     is_mandatory = False
-    """True if the frame belongs to a cross-shard delivery or a rollup block. It cannot be left out, so gas must bound its running time."""
+    """True within a cross-shard delivery or a rollup block. A proposer cannot drop these for being slow, so gas must bound their time."""
     gas_of_calls = 0
     """Gas used by the other contracts that this frame called."""
 
@@ -100,7 +100,7 @@ class ShardComputation(PragueComputation):
             child.error.__traceback__ = None
 
     def _note_call(self, child: ShardComputation) -> None:
-        """Record a call for the placement statistics. Creations, precompiles and codeless accounts count as the caller's own work."""
+        """Add a child call to the call statistics. Gas of creations, precompiles and accounts without code is attributed to the caller."""
         message, calls = child.msg, self.state.calls  # type: ignore[attr-defined]
         called = message.to
         if calls is None or not called or not message.code:

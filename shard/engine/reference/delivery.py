@@ -21,7 +21,7 @@ from shard.inbound import CREDIT_GAS, MOVE_GAS, PRICE_FLOOR_QUOTIENT, counted_ga
 from shard.transactions.model import intrinsic_gas_of
 
 REASON_BYTES_MAX = 68
-"""Limit on the revert data returned when a contract move is rejected: a selector and two words, as in mover.vy."""
+"""Limit on the revert data sent to the source shard when an arriving contract is rejected: a selector and two words, as in mover.vy."""
 
 
 def deliver(state: ShardState, receipt: CrossShardReceipt, parameters: Parameters, shard: int, guard: SupplyGuard) -> DeliveryResult:
@@ -48,7 +48,7 @@ def deliver(state: ShardState, receipt: CrossShardReceipt, parameters: Parameter
 
 
 def _settle(state: ShardState, receipt: CrossShardReceipt, parameters: Parameters, guard: SupplyGuard) -> DeliveryResult:
-    """Deliver a beacon chain message to the Staking contract. It follows from the beacon state, so it runs in full and for free."""
+    """Deliver a beacon chain message to the Staking contract. The protocol itself created it, so it always runs and pays no gas."""
     before = state.accounts.snapshot()
     logs = messages.system_message(state, STAKING, receipt.data, receipt.amount)
     if not guard.covers(-receipt.amount):
@@ -59,7 +59,7 @@ def _settle(state: ShardState, receipt: CrossShardReceipt, parameters: Parameter
 
 
 def _deliver_to_mover(state: ShardState, receipt: CrossShardReceipt, parameters: Parameters, shard: int) -> DeliveryResult:
-    """Deliver a contract move to Mover. If it cannot arrive it is sent back, and if it is malformed only its coins are."""
+    """Pass contracts moving to this shard to the Mover contract. Send them back if it rejects them, or only the coins if that fails too."""
     before, reason, gas = state.accounts.snapshot(), b"", min(MOVE_GAS, parameters.receipt_gas_max)
     for name in ("arrive", "refuse"):
         arguments = (receipt.source, receipt.data) if name == "arrive" else (receipt.source, receipt.data, reason[:REASON_BYTES_MAX])

@@ -20,9 +20,9 @@ from shard.engine.reference.accounts import Accounts
 from shard.moving.stubs import ACCOUNTS_OPCODE, MOVING, decode_stub, encode_stub
 
 CHANGE_GAS = 30_000
-"""Gas cost of each account change by Mover. Writing even the longest code takes less time than this much gas buys elsewhere."""
+"""Gas cost of each account change that the Mover contract makes. It is high enough to cover the time of writing the largest code."""
 SLOT_GAS = 200
-"""Gas per slot changed in this block in a departing contract, whose storage root must be computed immediately."""
+"""Gas to compute the storage root of a contract that leaves the shard, charged per slot that the current block has changed."""
 
 
 def run_accounts_opcode(computation: ComputationAPI) -> None:
@@ -50,9 +50,9 @@ def run_accounts_opcode(computation: ComputationAPI) -> None:
 
 
 def _close(computation: ComputationAPI, accounts: Accounts, address: bytes, target: int) -> bytes:
-    """Freeze a departing contract behind a "moving" stub, and give its balance to Mover.
+    """Replace the code of a contract that leaves the shard with a stub that reverts, and give its balance to the Mover contract.
 
-    Return it as the `Carried` struct of mover.vy.
+    Return the contract's address, nonce, code hash, storage root and balance, ABI-encoded as the `Carried` struct of mover.vy.
     """
     code, account = accounts.get_code(address), accounts.get(address) or EMPTY_ACCOUNT
     if not code or is_delegation(code) or decode_stub(code) is not None:
@@ -68,7 +68,7 @@ def _close(computation: ComputationAPI, accounts: Accounts, address: bytes, targ
 
 
 def _write_stub(_: ComputationAPI, accounts: Accounts, address: bytes, error: bytes, shard: int) -> bytes:
-    """Put a stub that names a contract's shard at an address that is unused or has a stub. Return whether it was, as an ABI bool."""
+    """Write stub code that reverts with the shard of a moved contract, unless `address` is in use. Return success as an ABI bool."""
     code = accounts.get_code(address)
     is_free = decode_stub(code) is not None if code else not accounts.get_nonce(address)
     if is_free:
@@ -78,7 +78,7 @@ def _write_stub(_: ComputationAPI, accounts: Accounts, address: bytes, error: by
 
 
 def _open(computation: ComputationAPI, accounts: Accounts, address: bytes, nonce: int, code_hash: bytes, storage_root: bytes) -> bytes:
-    """Replace the stub at an address with the moved contract's code and storage.
+    """Activate a contract that moved to this shard: replace the placeholder code at its address with its real code and storage.
 
     Raises:
         InvalidTransaction: STORAGE_MISSING, if this node has not yet downloaded all of them.
@@ -102,7 +102,7 @@ def _open(computation: ComputationAPI, accounts: Accounts, address: bytes, nonce
 
 
 def _pay(_computation: ComputationAPI, _accounts: Accounts, _address: bytes) -> bytes:
-    """Do nothing more: the call's value has already been credited to the account, without running its code."""
+    """Handle the Mover contract's `pay` request. Nothing is left to do: `run_accounts_opcode` has already credited the call's value."""
     return b""
 
 

@@ -31,7 +31,10 @@ def apply_operation(state: ShardState, transaction: Transaction, tip: int, rules
 
 
 def settle_next_block(accounts: Accounts, number: int, *, is_used: bool) -> int | None:
-    """Carry the one-time overrides of block `number` forward unless `is_used`. Return the next block's base fee override, or None."""
+    """Return the base fee that a developer set for the block after `number`, or None.
+
+    `is_used` is False if block `number` has only developer operations. Its one-block header overrides then carry over to the next block.
+    """
     if not is_used:
         for field in ONCE:
             word, after = accounts.get_storage(DEVELOPER, block_slot(field, number)), block_slot(field, number + 1)

@@ -16,7 +16,7 @@ from shard.engine.interface import BadWitness
 from shard.system import REPLAY_GAS_SLOT
 
 INPUT = ("uint256", "bytes32", "bytes", "bytes")
-"""ABI types of Replay's input: the rollup's chain id, the parent's output, the block and the witness."""
+"""ABI types of the input for re-executing a rollup block: its chain id, its parent's output hash, the block and the state witness."""
 CHAIN_ID_END = 2**32
 WITNESS_BYTE_GAS = 8
 INPUT_BYTES_MAX = 256 * 1024

@@ -19,9 +19,10 @@ from shard.inbound import CREDIT_GAS, PRICE_FLOOR_QUOTIENT, counted_gas
 
 
 def deliver_result(state: ShardState, receipt: CrossShardReceipt, parameters: Parameters, guard: SupplyGuard) -> DeliveryResult:
-    """Deliver the result of a cross-shard call. The callback's target, gas and price come from this shard's own record.
+    """Deliver the result of a cross-shard call, and run the caller's callback.
 
-    So a corrupted shard can lie about the outcome of each call that was sent to it, once, and about nothing else.
+    The callback's target, gas and price are read from this shard's Outbox, not from the receipt. So a malicious shard can only report a
+    false outcome, once per call that was sent to it.
     """
     accounts, value = state.accounts, receipt.amount + receipt.fee
     outcome = Outcome.decode(receipt.data, parameters.callback_data_max)

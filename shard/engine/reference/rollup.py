@@ -25,10 +25,10 @@ from shard.views import AccessOutcome, CallOutcome, CallRequest
 HISTORY_WINDOW = 8191
 """Number of block hashes in the ring buffer of the EIP-2935 history contract."""
 CALL_READ_BYTES_MAX = 40_000
-"""Bytes of state that a call from the shard into the rollup may read before its next read fails.
+"""Bytes of rollup state that a call from the shard into the rollup may read before its next read fails.
 
-Even with one more 24 KiB contract and the reads of every block, a block with only this call stays within Replay's `READ_BYTES_MAX`. So no
-call can block the calls queued after it.
+Such calls are delivered in order, so one that fits in no rollup block would hold up all later ones. This limit leaves enough room below a
+block's `READ_BYTES_MAX` for one last 24 KiB contract and for the state that every block reads.
 """
 CLEARED_WORD_BYTES = 600
 """Bytes counted as read when a storage slot is cleared, because committing the deletion may read the sibling trie node."""
@@ -37,7 +37,7 @@ _CODE_DEPOSIT_REASON = "Write contract code for CREATE"
 
 
 class RollupComputation(InboundComputation):
-    """A rollup call frame. Precompiles have cross-shard prices, and storing code is free, since otherwise no contract would fit a block."""
+    """A rollup call frame. Slow precompiles cost extra gas. Storing code is free, or no deployment would fit a rollup block's gas limit."""
 
     def consume_gas(self, amount: int, reason: str) -> None:
         """Charge gas, except for storing a new contract's code."""
@@ -131,11 +131,10 @@ class RollupState(ShardState):
 
 
 class RollupEngine(ReferenceEngine):
-    """The `Engine` of rollups. It rejects traces and eth_simulateV1, which support only a shard's gas prices."""
+    """The `Engine` of rollups. It rejects traces and eth_simulateV1, because those would charge a shard's gas costs, not a rollup's."""
 
     @property
     def parameters(self) -> Parameters:
-        """The rollup's chain parameters."""
         return self._parameters
 
     def call(self, state_root: bytes, context: BlockContext, request: CallRequest, meter: Meter | None = None) -> CallOutcome:

@@ -12,7 +12,7 @@ from shard.engine.trie import Trie
 from shard.transactions.rlp import encode_number
 
 WORD_BYTES_MAX = 33
-"""Size of the longest RLP-encoded storage word. A rollup challenger supplies arbitrary values, and none may be slow to decode."""
+"""Size of the longest RLP storage word. Longer ones are not decoded: a rollup fraud proof could contain one crafted to be slow."""
 
 
 class Storage:
@@ -36,7 +36,6 @@ class Storage:
         """True if the current transaction has used this storage."""
 
     def get(self, slot: int) -> int:
-        """Return the current value of `slot`."""
         word = self.words.get(slot)
         if word is None:
             word = self.words[slot] = self.stored_word(slot)

@@ -1,7 +1,7 @@
-"""Containment: coins that a corrupted committee invented cannot leave their shard (docs/reference/protocol/beacon.md#beacon-blocks).
+"""Keeps coins that a malicious committee invented from leaving their shard (docs/reference/protocol/beacon.md#beacon-blocks).
 
-The beacon chain records each shard's supply. If more than that left, no later crosslink would be valid. On an honest shard these checks
-always pass.
+The beacon chain records how much wei each shard holds. If a shard sent out more than that, the beacon chain would reject all of its later
+crosslinks. On an honest shard these checks always pass.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ class SupplyGuard:
     """Tracks one block's inflows and outflows, so that no more wei leaves the shard than its recorded supply."""
 
     def __init__(self, accounts: Accounts, shard_count: int, supply: int | None) -> None:
-        """Start from `supply`, the wei recorded after the parent block. None disables the checks."""
+        """Start from `supply`, the wei that the shard may still send out after the parent block. None disables the checks."""
         self._accounts, self._shard_count = accounts, shard_count
         self._is_limited, self._supply = supply is not None, supply or 0
         self._sent_before = self._sent_ever()

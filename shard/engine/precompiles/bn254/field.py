@@ -22,7 +22,7 @@ _SLOT_BITS = 528
 _HALF_BITS = 6 * _SLOT_BITS
 _HALF = (mpz(1) << _HALF_BITS) - 1
 _NO_BORROW = pack([PRIME * PRIME << 15] * 6, _SLOT_BITS)
-"""A multiple of the prime in each of six packed coefficients, added so that the subtractions in `reduced` never borrow."""
+"""Six packed coefficients, each a large multiple of the prime. `reduced` adds them so that no coefficient goes negative."""
 ONE: Polynomial = mpz(1)
 
 

@@ -23,7 +23,7 @@ _FRAMES = {
     "callTracer": CallTracer, "erc7562Tracer": ValidationTracer, "flat": FlatTracer, "internal": InternalTracer, "error": ErrorTracer,
 }  # fmt: skip
 REFUSED = "refused by the network"
-"""Trace error of a failed developer operation, the only transaction that can fail without running code or creating a contract."""
+"""Error text in the trace of a failed developer operation, such as setBalance. It runs no code, so there is no EVM error to show."""
 Item = CrossShardReceipt | tuple[Transaction, bytes]
 """One entry of a block: an inbound receipt, or a user transaction with its sender."""
 

@@ -90,7 +90,7 @@ class SimulationOptions:
     validation: bool
     transfers: bool
     gas_max: int
-    """Gas cap per call, even if the block's limit is overridden. Only gas bounds memory use and uninterruptible precompiles."""
+    """Gas cap per simulated call, even if the block's gas limit is overridden. Nothing else limits memory use or time in precompiles."""
 
 
 def simulate_block(

@@ -32,7 +32,7 @@ class TracedState(ShardState):
         self.use_meter(self._meter)
 
     def use_meter(self, meter: Meter | None) -> None:
-        """Select the tracer's call frames for user transactions. A block's system calls run before any tracer is attached."""
+        """Run the following messages as user transactions, traced if a tracer is attached. The trace's own meter replaces `meter`."""
         super().use_meter(self._meter)
         self.computation_class = UntracedComputation if self.tracer is None else self.tracer.user_class
 
