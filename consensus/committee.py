@@ -15,10 +15,9 @@ _DRAW_RANGE = 1 << 256
 
 @dataclass(frozen=True, slots=True)
 class Member:
-    """One validator of a committee."""
+    """A committee member: a validator's registry index, public key and voting weight."""
 
     index: ValidatorIndex
-    """The validator's index in the registry."""
     public_key: bytes
     """BLS public key, 48 bytes. Its proof of possession was checked when the validator registered."""
     stake: int
@@ -39,7 +38,6 @@ class Committee:
 
     @functools.cached_property
     def total(self) -> int:
-        """The total voting weight of all members."""
         return sum(member.stake for member in self.members)
 
     @functools.cached_property

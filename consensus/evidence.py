@@ -37,7 +37,7 @@ def check_form(evidence: Evidence) -> None:
 
 
 def verify_evidence(evidence: Evidence, public_key: bytes, scheme: SignatureScheme, fork_version: int, genesis_root: Root) -> None:
-    """Raise `InvalidBlock` (BAD_EVIDENCE) unless `public_key` signed both votes. Committee membership does not matter."""
+    """Raise `InvalidBlock` (BAD_EVIDENCE) unless `public_key` signed both votes. The signer need not have been on the committee."""
     for vote in (evidence.first, evidence.second):
         message = vote_signing_root(fork_version, genesis_root, vote.instance, vote.view, vote.kind, vote.root)
         if not scheme.verify(public_key, message, vote.signature):

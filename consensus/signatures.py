@@ -16,7 +16,7 @@ from primitives.votes import Certificate, VoteKind, vote_signing_root
 VERIFIED_CERTIFICATES_MAX = 4096
 """Default capacity of the cache of verified certificates."""
 OWN_SIGNATURES_MAX = 64
-"""Number of this node's own signatures that are cached. Only recent ones come back for verification, inside its own blocks."""
+"""Number of this node's recent signatures that are cached, so that it need not verify them when it validates its own blocks."""
 
 
 class SignatureScheme(Protocol):
@@ -106,9 +106,9 @@ def verify_certificate(
     genesis_root: Root,
     verified: VerifiedCache | None = None,
 ) -> None:
-    """Verify a certificate's form, quorum and aggregate signature. A BASE certificate never passes.
+    """Verify a certificate's form, quorum and aggregate signature. The unsigned placeholder kind, `VoteKind.BASE`, always fails.
 
-    The caller must ensure that `committee` belongs to the certificate's instance.
+    The caller must ensure that `committee` is the committee of the certificate's consensus instance.
 
     Raises:
         InvalidConsensusMessage: BAD_CERTIFICATE or NO_QUORUM.

@@ -18,9 +18,10 @@ from primitives.votes import Certificate
 
 
 def build_crosslink(state: BeaconState, header: bytes, summary: Summary, finalization: Certificate) -> Crosslink | None:
-    """Return the crosslink for a finalized shard block, or None if the block is not new or its instance is not open.
+    """Return the crosslink for a finalized shard block, or None if the beacon chain cannot record it.
 
-    `header` and `summary` belong to that block. `check_crosslink` must still check that the shard stayed within its bounds.
+    That is the case if the block is not above the last crosslink, or comes from another consensus instance than the shard's current one.
+    `header` and `summary` belong to the block. `check_crosslink` must still check, for example, that the shard did not overspend.
 
     Raises:
         InvalidEncoding: `header` is not a shard header.
@@ -46,7 +47,7 @@ def build_crosslink(state: BeaconState, header: bytes, summary: Summary, finaliz
 
 
 def crosslink_is_work(state: BeaconState, crosslink: Crosslink) -> bool:
-    """Return whether a crosslink justifies an early beacon block: it changes more than the height, or closes an instance.
+    """Return whether a crosslink justifies an early beacon block: it reports new receipts, fees or burns, or ends a committee's term.
 
     An empty shard block does not, or idle chains would keep waking each other (docs/reference/protocol/consensus.md#pacing).
     """

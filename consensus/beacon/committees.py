@@ -1,4 +1,4 @@
-"""Queries for each chain's committee, instance and leader seed (docs/reference/protocol/beacon.md#epochs-and-committees)."""
+"""Queries for each chain's committee, consensus instance and leader seed (docs/reference/protocol/beacon.md#epochs-and-committees)."""
 
 from __future__ import annotations
 
@@ -18,9 +18,9 @@ def epoch_set(state: BeaconState, epoch: int) -> EpochSet:
 
 
 def members_in(state: BeaconState, chain: int, epoch: int) -> EpochSet:
-    """Return the validator set of `epoch`, reduced to the members of `chain` and their weights on it.
+    """Return the validator set of `epoch`, reduced to the committee of `chain`, with each member's voting weight on that chain.
 
-    In version 1 of the rules, every validator runs every chain with its stake. Later it needs a seat to run a shard.
+    Under version 1 of the rules, every validator votes on every chain, weighted by stake. From version 2, shards have sampled committees.
     """
     if chain == state.beacon or not isinstance(state, SeatedState):
         return epoch_set(state, epoch)
@@ -38,7 +38,7 @@ def committee(state: BeaconState, chain: int, epoch: int) -> Committee:
 
 
 def instance_of(state: BeaconState, chain: int) -> Instance:
-    """Return the consensus instance that builds the chain's next block. A shard's instance may outlast its committee's epoch."""
+    """Return the consensus instance that builds the chain's next block. On a shard, it runs past its epoch until the handover ends."""
     if chain == state.beacon:
         return Instance(chain, current_set(state).runs[chain])
     return Instance(chain, state.shards[chain].instance_epoch)
@@ -50,7 +50,7 @@ def committee_of(state: BeaconState, chain: int) -> Committee:
 
 
 def seated_shards(state: BeaconState, validators: Container[int]) -> frozenset[int]:
-    """Return the shards on which any of `validators` has a seat: in the open instance, in this epoch or in the next."""
+    """Return the shards whose committee includes any of `validators`: the serving committee, this epoch's or the next epoch's."""
     near = {held.epoch for held in state.epoch_sets[-2:]}
 
     def serves(shard: int, epoch: int) -> bool:
@@ -67,14 +67,14 @@ def has_successors(state: BeaconState, shard: int) -> bool:
 
 
 def leader_seed(state: BeaconState, chain: int) -> Root:
-    """Return the seed from which the leaders of the chain's open instance are drawn."""
+    """Return the random seed from which the leaders of the chain's current consensus instance are drawn."""
     return Root(epoch_set(state, instance_of(state, chain).epoch).seed)
 
 
 def is_boundary(state: BeaconState, instance: Instance) -> bool:
-    """Return whether a block is the last one of `instance`.
+    """Return whether the block that `state` belongs to is the last block of the consensus instance `instance`.
 
-    For a beacon block, `state` is its post-state. For a shard block, it is the post-state of the referenced beacon block.
+    For a beacon block, pass its post-state. For a shard block, pass the post-state of the beacon block that it references.
     """
     chain = instance.chain
     if chain == state.beacon:

@@ -1,4 +1,4 @@
-"""Crosslinks: recording a shard's finalized header, within strict bounds (docs/reference/protocol/beacon.md#beacon-blocks)."""
+"""Crosslinks: checking and recording a shard's finalized header (docs/reference/protocol/beacon.md#beacon-blocks)."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from primitives.receipts import EMPTY_CHANNEL, ChannelTotals, Summary
 from primitives.votes import VoteKind
 
 BASE_FEE_LIMIT = 1 << 128
-"""Exclusive bound on a base fee, in wei per gas. Every Outbox multiplies base fees by gas limits, which must not overflow."""
+"""Exclusive bound on a base fee, in wei per gas, so that base fee times gas limit cannot overflow in the Outbox contract."""
 GAS_AND_TIME_LIMIT = 1 << 63
 
 
@@ -71,9 +71,10 @@ def check_crosslink(state: BeaconState, crosslink: Crosslink, parameters: Parame
 
 
 def is_from_future(shard_timestamp: int, block_timestamp: int, parameters: Parameters) -> bool:
-    """Return whether a shard block's timestamp is too far ahead of a beacon block's. Later shard blocks would inherit the error.
+    """Return whether a crosslinked shard block's timestamp is too far ahead of the timestamp of the beacon block that includes it.
 
-    The limit applies neither with developer controls, which set shard time freely, nor in version 1 of the rules.
+    Timestamps never decrease, so all later shard blocks would be in the future too. The limit does not apply under version 1 of the rules,
+    or with developer controls, which set shard time freely.
     """
     if not parameters.rules.bounds_crosslink_time or parameters.developer_controls:
         return False
@@ -117,7 +118,7 @@ def _changed_summary(stored: Summary, crosslink: Crosslink) -> Summary:
 
 
 def _check_totals(state: BeaconState, shard: int, new: Summary) -> None:
-    """Check a shard's new channel totals: they never decrease, and the shard receives no more than was sent to it."""
+    """Check a shard's new totals of sent and received receipts: none decreases, and it receives no more than was sent to it."""
 
     def need(condition: bool, why: str) -> None:
         if not condition:
@@ -138,7 +139,7 @@ def _check_totals(state: BeaconState, shard: int, new: Summary) -> None:
 
 
 def _book(state: BeaconState, shard: int, new: Summary) -> BeaconState:
-    """Move wei between the shard's supply, in-flight value, the fee pool and the burned total, as its new Summary reports."""
+    """Update the beacon state's balances (shard supply, in flight, fee pool, burned) from the totals in a shard's new `Summary`."""
     record = state.shards[shard]
     old = record.summary
     in_flight = [list(row) for row in state.in_flight]

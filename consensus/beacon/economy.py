@@ -21,7 +21,7 @@ from primitives.receipts import CrossShardReceipt, ReceiptKind, Summary
 from primitives.types import ZERO_ADDRESS
 
 SETTLEMENT_GAS, RESULT_GAS = 21_000, 15_000
-"""Gas that a settlement counts in a shard block: a base amount, plus an amount per result."""
+"""Gas limit of the end-of-epoch call to a shard's Staking contract: a base amount, plus an amount per delegation result."""
 _SELECTOR = keccak256(b"settleOrder(uint64,uint256[])")[:4]
 _REGISTRY = ("validators", "votes_due", "votes_seen")
 _LISTS = ("points", "ordered", "requests", "lots", "proposals")
@@ -46,7 +46,7 @@ def open_ledger(state: StakedState, parameters: Parameters) -> Ledger:
 
 
 def close_ledger(state: StakedState, ledger: Ledger, parameters: Parameters) -> StakedState:
-    """Return the state with the ledger's changes written back, and its payments and settlements sent as receipts."""
+    """Write the ledger back into the beacon state, turn its outgoing transfers into cross-shard receipts, and return the state."""
     changed: dict[str, Any] = {name: tuple(getattr(ledger, name)) for name in _LISTS} | {name: getattr(ledger, name) for name in _NUMBERS}
     economy = replace(
         state.economy, **changed, results=tuple(map(tuple, ledger.results)),
@@ -80,7 +80,7 @@ def _send(state: StakedState, messages: Sequence[Payment | Settlement], paramete
 
 
 def _settlement_data(taken: int, settlement: Settlement) -> bytes:
-    """Encode a settlement as call data for the Staking contract (shard/contracts/staking.vy)."""
+    """Encode an epoch's delegation results as call data for a shard's Staking contract (shard/contracts/staking.vy)."""
     words = [taken + 1, 64, len(settlement.results)]
     words += [result.amount | result.validator << 128 | result.order << 160 | result.kind << 192 for result in settlement.results]
     return _SELECTOR + b"".join(word.to_bytes(32, "big") for word in words)
@@ -101,7 +101,7 @@ def slash_validator(state: StakedState, validator: int, proposer: int, parameter
 
 
 def record_crosslink_flows(before: BeaconState, state: BeaconState) -> BeaconState:
-    """Add the wei that a block's crosslinks moved to the epoch's accounts."""
+    """Add the fees, burns and cross-shard transfers reported by a block's crosslinks to the epoch's bookkeeping."""
     if not isinstance(state, StakedState):
         return state
     flows = list(state.economy.accounts.flows)
@@ -128,7 +128,10 @@ def award_proposer_points(before: BeaconState, state: BeaconState, proposer: int
 
 
 def settle_epoch(state: StakedState, parameters: Parameters) -> tuple[StakedState, tuple[FrozenMember, ...], list[int]]:
-    """Run the economy's end of epoch. Return the state, the next frozen epoch's members, and those eligible for shard seats."""
+    """Pay the epoch's rewards and apply its stake changes.
+
+    Return the new state, the validator set for the epoch after next, and the indices of the validators eligible for shard committees.
+    """
     ledger = open_ledger(state, parameters)
     weights = end_epoch(ledger, state.mix, _on_duty(state))
     ledger.points, ledger.ordered = [0] * len(ledger.points), [0] * len(ledger.ordered)
@@ -144,7 +147,7 @@ def settle_epoch(state: StakedState, parameters: Parameters) -> tuple[StakedStat
 
 
 def term_mismatches(state: BeaconState) -> dict[str, int]:
-    """Return, by name, the wei by which each supply term exceeds the epoch's accounts. The result is empty for a valid state."""
+    """Return, by name, how many wei each balance in the state differs from the epoch's bookkeeping. Empty for a valid state."""
     if not isinstance(state, StakedState):
         return {}
     accounts, terms = state.economy.accounts, supply_terms(state)
@@ -153,6 +156,6 @@ def term_mismatches(state: BeaconState) -> dict[str, int]:
 
 
 def _on_duty(state: StakedState) -> set[int]:
-    """Return the validators that have a seat in any shard's open instance."""
+    """Return the validators that are currently serving on any shard's committee."""
     places = {held.epoch: place for place, held in enumerate(state.epoch_sets)}
     return {index for shard, record in enumerate(state.shards) for index in state.seats[places[record.instance_epoch]][shard]}

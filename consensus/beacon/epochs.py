@@ -16,20 +16,20 @@ from primitives.parameters import Committees, Parameters
 from primitives.types import Root
 
 TROUBLE_EPOCHS_MAX = 16
-"""Number of epochs for which a shard without crosslinks causes a full redraw of all committees."""
+"""Number of epochs during which a stalled shard (no new crosslinks) makes all committees be redrawn. After that it is ignored."""
 
 
 def freeze_members(state: BeaconState) -> tuple[FrozenMember, ...]:
-    """Return the members of a new epoch: every unslashed validator, weighted by its stake.
+    """Return the validator set of a new epoch: every unslashed validator, weighted by its stake.
 
-    If there are none, the newest set stays, because a chain without a committee could never recover.
+    If all are slashed, return the previous set, because a chain without a committee could never recover.
     """
     members = tuple(FrozenMember(i, v.public_key, v.stake) for i, v in enumerate(state.validators) if v.slashed_at == 0)
     return members or state.epoch_sets[-1].members
 
 
 def end_epoch(state: BeaconState, parameters: Parameters) -> BeaconState:
-    """End an epoch: freeze the validator set of the epoch after next, drop unneeded sets, and reset the vote counters."""
+    """End an epoch: fix the validator set of the epoch after next, drop validator sets no longer in use, and reset vote counters."""
     newest, beacon = state.epoch_sets[-1], state.beacon
     if isinstance(state, StakedState):
         state, members, seated = settle_epoch(state, parameters)
@@ -53,16 +53,17 @@ def end_epoch(state: BeaconState, parameters: Parameters) -> BeaconState:
 
 
 def first_seats(validators: Sequence[int], seed: bytes, parameters: Parameters) -> Seats:
-    """Draw all shard committees from scratch, regardless of earlier seats."""
+    """Draw all shard committees from scratch, regardless of who served on them before."""
     if parameters.committees is Committees.EVERYONE:
         return (tuple(validators),) * parameters.shard_count
     return draw_seats(validators, parameters.shard_count, seed)
 
 
 def _next_seats(state: SeatedState, validators: Sequence[int], parameters: Parameters) -> Seats:
-    """Draw the next shard committees. Most members stay, unless a shard is stalled or was closed by force: then all are redrawn.
+    """Draw the next shard committees. Most members stay, but all are redrawn if a shard has stalled or had a forced handover.
 
-    A shard that has been stalled for long is ignored, or all nodes would keep downloading new states forever.
+    A stall older than `TROUBLE_EPOCHS_MAX` is ignored. Every full redraw makes nodes download other shards' states, which must not go on
+    forever.
     """
     epoch_began, long_ago = (state.height - epochs * parameters.epoch_length for epochs in (1, TROUBLE_EPOCHS_MAX))
     is_stuck = any(long_ago < height <= epoch_began for height in state.crosslinked_at)
@@ -72,9 +73,9 @@ def _next_seats(state: SeatedState, validators: Sequence[int], parameters: Param
 
 
 def schedule_handovers(state: BeaconState, parent_root: Root, epoch_length: int) -> BeaconState:
-    """Mark the shards whose committee must hand over, and record the parent root while any handover is pending.
+    """Start the handover on each shard that has been assigned a new committee, and record beacon roots while handovers are pending.
 
-    In version 1 of the rules, a replaced committee hands over at once. Later it first waits until its successors are ready.
+    Under version 1 of the rules, a handover starts at once. From version 2, it waits until the new committee has synced the shard.
     """
     runs = epoch_set(state, state.epoch).runs
     is_due = [record.closes_from == 0 and record.instance_epoch != began for record, began in zip(state.shards, runs, strict=False)]
@@ -90,7 +91,7 @@ def schedule_handovers(state: BeaconState, parent_root: Root, epoch_length: int)
 
 
 def _record_replaced(state: SeatedState, is_due: Sequence[bool]) -> SeatedState:
-    """Record the epoch in which each shard's committee was first replaced."""
+    """Record the current epoch for each shard that has just been assigned a new committee, to time the wait for its handover."""
     successions = tuple(
         replace(known, replaced_in=state.epoch) if due and not known.replaced_in else known
         for known, due in zip(state.successions, is_due, strict=True)
@@ -99,7 +100,7 @@ def _record_replaced(state: SeatedState, is_due: Sequence[bool]) -> SeatedState:
 
 
 def is_boundary_reference(state: BeaconState, record: ShardRecord, reference: bytes) -> bool:
-    """Return whether a shard block that references beacon block `reference` is the last block of the shard's open instance."""
+    """Return whether referencing the beacon block `reference` makes a shard block the last one of the outgoing committee."""
     if record.closes_from == 0:
         return False
     known = itertools.islice(state.handover_roots, max(record.closes_from - state.handover_start, 0), None)
@@ -107,7 +108,7 @@ def is_boundary_reference(state: BeaconState, record: ShardRecord, reference: by
 
 
 def open_next_instance(state: BeaconState, shard: int) -> BeaconState:
-    """Close the shard's open instance and start the next one from the newest crosslink."""
+    """Hand a shard over to its next committee, whose consensus instance starts from the newest crosslinked block."""
     record = state.shards[shard]
     # Use the next block's epoch: this also runs on a parent state, whose own epoch may have ended.
     began = current_set(state).runs[shard]
@@ -119,7 +120,7 @@ def open_next_instance(state: BeaconState, shard: int) -> BeaconState:
 
 
 def force_handovers(state: BeaconState, handover_blocks: int) -> BeaconState:
-    """Force a handover on shards whose boundary block was not crosslinked in time, and drop handover roots that are no longer needed."""
+    """Replace each outgoing shard committee whose last block was not crosslinked within `handover_blocks`. Prune `handover_roots`."""
     for shard, record in enumerate(state.shards):
         if 0 < record.closes_from <= state.height - handover_blocks:
             state = open_next_instance(state, shard)

@@ -37,7 +37,7 @@ class ShardGenesis:
 def build_genesis_state(genesis: Genesis, shard_genesis: Sequence[ShardGenesis]) -> tuple[BeaconBlock, BeaconState]:
     """Return the beacon chain's block 0 and its state. `shard_genesis` is indexed by shard and comes from the same genesis file.
 
-    Channels to the beacon chain are closed, so Outbox refuses to send there. Only the Staking contract is exempt.
+    Receipt channels to the beacon chain are marked closed, so only the Staking contract can send there, and the Outbox contract cannot.
     """
     parameters = genesis.parameters
     chains = parameters.shard_count + 1
@@ -101,7 +101,7 @@ def _with_seats(state: BeaconState, parameters: Parameters) -> SeatedState:
 
 
 def _with_stakes(state: SeatedState, parameters: Parameters, owners: Sequence[tuple[int, bytes]]) -> StakedState:
-    """Add the economy to a genesis state. `owners` gives each validator's owner as (shard, address)."""
+    """Add the staking records to a genesis state. `owners` gives each validator's owner as (shard, address)."""
     values = {field.name: getattr(state, field.name) for field in fields(state)}
     values["validators"] = tuple(
         new_validator(

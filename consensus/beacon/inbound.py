@@ -26,7 +26,7 @@ def _proves(key: bytes, proof: bytes, shard: int, owner: bytes) -> bool:
 
 
 def apply_inbound(state: StakedState, pages: Sequence[Inbound], parameters: Parameters) -> StakedState:
-    """Return the state after a block's inbound receipts. Raise `InvalidBlock` (BAD_INBOUND) if a page is invalid or a limit exceeded."""
+    """Return the state after the staking receipts in a beacon block. Raise `InvalidBlock` (BAD_INBOUND) if invalid or too many."""
     if not pages:
         return state
     received = [receipt for page in pages for receipt in page.receipts]
@@ -48,9 +48,9 @@ def apply_inbound(state: StakedState, pages: Sequence[Inbound], parameters: Para
 
 
 def choose_pages(state: BeaconState, available: Mapping[int, Sequence[CrossShardReceipt]], parameters: Parameters) -> tuple[Inbound, ...]:
-    """Select the inbound receipts for a block on `state`, shard by shard in rotating order, until the block's limits are reached.
+    """Select staking receipts for the next beacon block, one batch per shard, until the block is full. The first shard rotates.
 
-    `available` has, by shard, all receipts sent to the beacon chain and not yet delivered. A shard with gaps is skipped.
+    `available` maps each shard to its undelivered receipts for the beacon chain. A shard is skipped if some of them are missing.
     """
     pages, count, size = [], parameters.beacon_receipts_max, parameters.beacon_receipt_bytes_max
     for turn in range(state.beacon):
@@ -77,7 +77,10 @@ def size_of(receipts: Sequence[CrossShardReceipt]) -> int:
 
 
 def _totals_after(state: BeaconState, taken: Sequence[ChannelTotals], page: Inbound, parameters: Parameters) -> ChannelTotals:
-    """Return a channel's delivered totals after `page`. Raise `InvalidBlock` unless the page matches what the shard recorded as sent."""
+    """Return the totals of the receipts that the beacon chain has received from a shard, once the batch `page` is added.
+
+    Raise `InvalidBlock` unless the batch matches what the shard's crosslink records as sent.
+    """
     source, beacon = page.source, state.beacon
     if source >= beacon or not page.receipts:
         raise _bad(f"a page of chain {source} with {len(page.receipts)} receipts")

@@ -17,7 +17,7 @@ from primitives.parameters import Parameters
 
 
 def apply_instructions(state: StakedState, instructions: Sequence[Instruction], parameters: Parameters) -> StakedState:
-    """Return the state after a block's instructions. One that cannot be executed only uses up its sequence number.
+    """Return the state after a block's validator instructions. One that fails has no effect but to use up its sequence number.
 
     Raises:
         InvalidBlock: BAD_OPERATION: an instruction does not have its validator's next sequence number.
@@ -55,7 +55,10 @@ def instruction_error(state: BeaconState, instruction: Instruction, parameters: 
 
 
 def sequence_error(done: int | None, instruction: Instruction) -> str:
-    """Return why an instruction's number is wrong after `done` earlier ones (None: unknown validator), or an empty string."""
+    """Return an error message if an instruction's sequence number is wrong, otherwise an empty string.
+
+    `done` is the number of instructions that its validator has had included so far, or None if the validator does not exist.
+    """
     if done is None:
         return f"there is no validator {instruction.validator}"
     if instruction.number != done:

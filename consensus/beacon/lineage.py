@@ -1,8 +1,8 @@
 """Proofs of the beacon committees since genesis, for clients without a beacon chain (docs/decisions/0012-proofs-of-receipts.md).
 
-Each committee finalizes a boundary block whose state contains the next committee, and the first committee is in genesis.
-From version 2 of the rules on, weights follow stakes, so committees change often while their validators stay. A known committee can then
-vouch for a much later boundary, if the signers have more than two thirds of its weight.
+The first committee is in genesis. Each committee finalizes a last ("boundary") block, whose state contains the next committee.
+From version 2 of the rules on, most committee changes only adjust weights. A proof may skip those: a later boundary block is accepted if
+its signers hold more than two thirds of the weight in the last committee that was proven.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ from primitives.types import ValidatorIndex
 from primitives.votes import Certificate, Instance, VoteKind
 
 _SET_BRANCH_LENGTH = (EPOCH_SETS_MAX - 1).bit_length() + 1 + 5
-"""Length of a validator set's Merkle branch: up the list of sets, past its length, then up the state's 17 to 32 fields."""
+"""Number of hashes in a validator set's Merkle proof: the depth of `epoch_sets`, 1 for its SSZ length, 5 for the state's fields."""
 _FOLDED = ("parent_certificate", "randao_reveal", "crosslinks", "evidence", "operations")
 
 
@@ -58,16 +58,16 @@ class SetProof(Container):
 
 @dataclass(frozen=True, slots=True)
 class Handover(Container):
-    """Proof of a beacon committee change: a boundary block that one committee finalized, and the next committee in its state."""
+    """Proof of a beacon committee change: the old committee's last finalized block, whose state contains the new committee."""
 
     header: BeaconHeader
     finalization: Certificate
-    """The boundary block's finalization, signed by the outgoing committee."""
+    """The certificate with which the outgoing committee finalized its last block."""
     successor: SetProof
 
 
 def header_of(block: BeaconBlock) -> BeaconHeader:
-    """Return the header of a beacon block."""
+    """Return the header of a beacon block: the block with its large fields replaced by their hash tree roots."""
     roots = field_roots(block)
     values: dict[str, Any] = {name: roots[name] if name in _FOLDED else getattr(block, name) for name in roots}
     return BeaconHeader(**values)
@@ -95,10 +95,9 @@ def genesis_committee(genesis: Genesis) -> Committee:
 
 
 def committees_since_genesis(genesis: Genesis, handovers: Sequence[Handover], verifier: Verifier) -> dict[int, Committee]:
-    """Verify a sequence of handovers. Return the beacon committees from genesis on, keyed by their first epoch.
+    """Verify a sequence of committee handovers. Return the beacon committees from genesis on, keyed by their first epoch.
 
-    In version 1 of the rules, every instance is included. Every validator serves on every chain there, so these are also the shards'
-    committees.
+    Under version 1 of the rules, no committee is skipped. All validators then serve on all chains, so these are the shards' committees too.
 
     Raises:
         InvalidProof: BAD_CERTIFICATE, BAD_BRANCH or BAD_HANDOVER.
@@ -124,9 +123,9 @@ def committees_since_genesis(genesis: Genesis, handovers: Sequence[Handover], ve
 
 
 def needed_changes(first: Committee, changes: Sequence[tuple[Certificate, Committee]]) -> list[int]:
-    """Return the indices of the committee changes that a proof needs, greedily skipping as many as possible.
+    """Return the indices of the committee changes that a proof must include, greedily skipping as many as possible.
 
-    `first` is the genesis committee. `changes` lists, in order, each boundary's finalization and the committee that follows it.
+    `first` is the genesis committee. Each entry of `changes` is the finalization of a committee's last block, and the next committee.
     """
     chosen, known, start = list[int](), first, 0
     while start < len(changes):
@@ -144,7 +143,7 @@ def needed_changes(first: Committee, changes: Sequence[tuple[Certificate, Commit
 
 
 def _same_validators(one: Committee, other: Committee) -> bool:
-    """Return whether two committees have the same keys in the same order, so that a certificate's bits mean the same in both."""
+    """Return whether two committees have the same keys in the same order, so that a signer bitfield means the same in both."""
     return [(m.index, m.public_key) for m in one.members] == [(m.index, m.public_key) for m in other.members]
 
 

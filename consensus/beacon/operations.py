@@ -1,4 +1,4 @@
-"""Processing of a beacon block's operations: readiness, instructions and inbound receipts."""
+"""Processing of a beacon block's operations: shard readiness announcements, validator instructions and staking receipts."""
 
 from __future__ import annotations
 

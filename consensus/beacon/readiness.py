@@ -1,6 +1,6 @@
-"""A new shard committee takes over once most members have the state (docs/reference/protocol/beacon.md#epochs-and-committees).
+"""A new shard committee takes over once most members have synced the shard (docs/reference/protocol/beacon.md#epochs-and-committees).
 
-Members of the current committee count as ready. The others send `Ready`, which the state records.
+Members of the current committee count as synced. Newcomers announce it with a `Ready` message, which the beacon state records.
 """
 
 from __future__ import annotations
@@ -13,9 +13,9 @@ from consensus.beacon.state import BeaconState, SeatedState, Succession, changed
 from primitives.operations import Ready
 
 WAIT_EPOCHS_MAX = 8
-"""Number of epochs after which a replaced committee hands over even if its successors are not ready."""
+"""Number of epochs after which an outgoing shard committee hands over even if the new one has not synced the shard."""
 CLOSING_BLOCKS = 3
-"""Number of beacon blocks that a handover usually takes. The new committee is that of the epoch in which the handover ends."""
+"""Usual length of a committee handover, in beacon blocks. If it would end in the next epoch, that epoch's committee must be ready too."""
 
 
 def ready_error(state: BeaconState, ready: Ready) -> str:
@@ -42,7 +42,7 @@ def record_ready(state: SeatedState, ready: Ready) -> SeatedState:
 
 
 def may_close(state: SeatedState, shard: int, height: int, epoch_length: int) -> bool:
-    """Return whether a replaced shard committee may hand over at beacon `height`: its successors are ready, or the wait timed out."""
+    """Return whether a shard's committee handover may start at beacon `height`: the new committee is synced, or the wait timed out."""
     replaced_in = state.successions[shard].replaced_in
     if replaced_in and compute_epoch(height, epoch_length) - replaced_in >= WAIT_EPOCHS_MAX:
         return True
@@ -64,7 +64,7 @@ def enables_close(state: BeaconState, readies: Iterable[Ready], epoch_length: in
 
 
 def prune_ready(state: SeatedState) -> SeatedState:
-    """Clear the readiness of validators without a seat in the next two epochs, because they may delete the shard's state."""
+    """Drop a shard's `Ready` records for validators that are not on its next two committees, since they may delete its state."""
 
     def seated(shard: int, known: Succession) -> Succession:
         return replace(known, ready=tuple(index for index in known.ready if any(index in seats[shard] for seats in state.seats[-2:])))

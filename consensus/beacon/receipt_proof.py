@@ -1,7 +1,7 @@
 """Proof that a cross-shard receipt was sent and is final. It needs only the genesis file (docs/decisions/0012-proofs-of-receipts.md).
 
-The receipt's id and the later ids of its channel fold to an accumulator. A crosslink records that accumulator, and a beacon block includes
-the crosslink. That block or a descendant is finalized by a committee that follows from genesis.
+Each channel keeps a running hash of its receipt ids, the accumulator. The proof leads from the receipt to the accumulator in a crosslink,
+from there to a finalized beacon block, and from that block's committee back to the genesis committee.
 """
 
 from __future__ import annotations
@@ -27,26 +27,26 @@ from primitives.types import Root
 from primitives.votes import Certificate, Instance
 
 PROOF_BYTES_MAX = 3 * 1024 * 1024
-"""Maximum size of an encoded proof. In hexadecimal it still fits in one peer response."""
+"""Maximum size of an encoded receipt proof, chosen so that its hex encoding still fits in one peer response."""
 PROOF_IDS_MAX = 32_768
-"""Maximum number of later receipt ids in a proof: 65 full blocks with the default parameters."""
+"""Maximum number of ids, in a proof, of receipts sent after the proven one. That is 65 full blocks with the default parameters."""
 PROOF_HEADERS_MAX = 256
-"""Maximum number of beacon headers in a proof, from the crosslink's block to the first one with its own finalization."""
+"""Maximum beacon headers in a proof. They lead from the block with the crosslink to the first block with a finalization certificate."""
 PROOF_HANDOVERS_MAX = 128
-"""Maximum number of committee changes in a proof. From version 2 of the rules on, most changes of weights alone are skipped."""
+"""Maximum number of committee changes in a proof. From version 2 of the rules on, most changes that only adjust weights are left out."""
 _CROSSLINK_BRANCH_LENGTH = (SHARDS_MAX - 1).bit_length() + 1
-"""Length of a crosslink's Merkle branch: up the block's list of crosslinks, and past the list's length."""
+"""Number of hashes in a crosslink's Merkle proof: the depth of the block's crosslink list, plus 1 for its SSZ length."""
 
 
 @dataclass(frozen=True, slots=True)
 class ReceiptProof(Container):
-    """Proof that a cross-shard receipt was sent and is final. It is encoded only as SSZ, whose first byte distinguishes it from text."""
+    """Proof that a cross-shard receipt was sent and is final. Its only encoding is SSZ, told apart from text by the first byte."""
 
     encoded_bytes_max: ClassVar[int] = PROOF_BYTES_MAX
 
     receipt: CrossShardReceipt
     accumulator_before: Bytes32
-    """The channel's accumulator before this receipt. It needs no proof, because only the true value leads to the recorded one."""
+    """The channel's running hash before this receipt. It needs no proof: a false value would not lead to the crosslink's hash."""
     following: Annotated[tuple[Bytes32, ...], Repeated(PROOF_IDS_MAX)]
     """Ids of the channel's later receipts, in order, up to the last one that the crosslink records."""
     crosslink: Crosslink
@@ -77,7 +77,7 @@ class SentReceipt:
     final_block: BeaconHeader
     """The finalized beacon block: `beacon_block` or a descendant."""
     committees: int
-    """Number of committees that the proof trusts, starting at genesis. Each signed with more than two thirds of its weight."""
+    """Number of beacon committees, from genesis on, that the proof relies on. Each signed with over two thirds of its weight."""
 
 
 def build_receipt_proof(
@@ -88,7 +88,10 @@ def build_receipt_proof(
     finalization: Certificate,
     handovers: Sequence[Handover],
 ) -> ReceiptProof:
-    """Build a receipt's proof from beacon `blocks`, the crosslink's block up to the finalized one. Raise `InvalidProof` if too large."""
+    """Build the proof that a receipt was sent. Raise `InvalidProof` if it would be too large.
+
+    `blocks` runs from the beacon block that includes the receipt's crosslink to the block that `finalization` signs.
+    """
     links = blocks[0].crosslinks
     position = next(i for i, link in enumerate(links) if link.shard == receipt.source)
     for what, parts, limit in (
@@ -118,7 +121,7 @@ def verify_receipt_proof(encoded: bytes, genesis: Genesis, scheme: SignatureSche
     This assumes that in each committee since genesis, less than a third of the stake ever signs two histories, even long after its term.
 
     Raises:
-        InvalidProof: see `ProofReason`; MALFORMED also where the bytes are no proof, or not the one encoding of it.
+        InvalidProof: see `ProofReason`. MALFORMED includes bytes that do not decode, and non-canonical encodings.
     """
     try:
         proof = ReceiptProof.decode(encoded)
@@ -138,7 +141,7 @@ def verify_receipt_proof(encoded: bytes, genesis: Genesis, scheme: SignatureSche
 
 
 def _check_channel(proof: ReceiptProof, genesis: Genesis) -> Root:
-    """Check that the receipt and the later ids fold to the crosslink's accumulator. Return the receipt's id."""
+    """Check that hashing the receipt's id and the later ids yields the crosslink's running hash. Return the receipt's id."""
     receipt, crosslink = proof.receipt, proof.crosslink
     identity = receipt.identity(genesis.parameters.receipt_form)
     totals = next((change.totals for change in crosslink.outgoing if change.chain == receipt.destination), None)
@@ -177,7 +180,7 @@ def _check_headers(headers: Sequence[BeaconHeader]) -> None:
 
 
 def _check_shard_committee(crosslink: Crosslink, committees: Mapping[int, Committee], verifier: Verifier) -> None:
-    """Verify the crosslink's own finalization, so that the verifier need not trust the beacon committee to have done so."""
+    """Verify the shard committee's signature on the crosslink, instead of trusting that the beacon committee checked it."""
     instance = Instance(crosslink.shard, crosslink.finalization.instance.epoch)
     committee = committees.get(instance.epoch)
     if committee is None:

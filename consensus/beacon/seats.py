@@ -9,14 +9,14 @@ from consensus.shuffling import compute_shuffled_index
 SEATS_MIN = 4
 """Minimum number of seats per shard, unless the network has fewer validators."""
 SHARE_REPLACED = 3
-"""At most one in this many seats of a shard is redrawn per epoch."""
+"""Limits committee turnover: at most 1/SHARE_REPLACED of a shard committee's seats are redrawn per epoch."""
 
 Seats = tuple[tuple[int, ...], ...]
-"""The sorted registry indices of each shard's committee."""
+"""All shard committees: for each shard, the sorted validator indices of its members."""
 
 
 def sizes(validators: int, shards: int) -> list[int]:
-    """Return each shard's number of seats. Given at least `SEATS_MIN` validators per shard, every validator gets exactly one seat."""
+    """Return each shard's committee size. With at least `SEATS_MIN` validators per shard, each validator gets exactly one seat."""
     if validators < SEATS_MIN * shards:
         return [min(SEATS_MIN, validators)] * shards
     share, rest = divmod(validators, shards)

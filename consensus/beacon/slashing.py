@@ -1,4 +1,4 @@
-"""Slashing: evidence cuts a validator's stake, removes it from future committees, and rewards the proposer."""
+"""Slashing: proof of a double vote cuts a validator's stake, bars it from future committees, and rewards the block's proposer."""
 
 from __future__ import annotations
 

@@ -14,7 +14,7 @@ from primitives.receipts import CrossShardReceipt
 from primitives.ssz import Bytes32, Container, Repeated, Uint8, Uint32, Uint64, Uint256
 
 REQUESTS_MAX = 8192
-"""Maximum number of stake requests per epoch: two for each of 64 validators in the orders of 32 shards, plus two per owner."""
+"""Maximum queued stake changes per epoch. It allows one in and one out per validator (64) from each shard (32) and from its owner."""
 LOTS_MAX = 1 << 20
 SENT_MAX = 4096
 """Maximum number of receipts that one beacon block sends."""
@@ -37,7 +37,7 @@ class Earnings(Container):
 
 @dataclass(frozen=True)
 class Accounts(Container):
-    """The bookkeeping of one epoch. `consensus.economy.flows.closing_balances` derives its final balances."""
+    """The bookkeeping of one epoch: opening balances, wei moved and rewards. See `consensus.economy.flows.closing_balances`."""
 
     caches_root: ClassVar[bool] = True
 
@@ -45,7 +45,7 @@ class Accounts(Container):
     opening: Terms
     """Balances in wei at the start of the epoch, indexed by `Term`."""
     flows: Flows
-    """Wei moved by each flow so far in the epoch, indexed by `FLOW_INDEX`."""
+    """Wei moved so far in the epoch by each kind of transfer (fees, issuance and so on), indexed by `FLOW_INDEX`."""
     earned: Annotated[tuple[Earnings, ...], Repeated(VALIDATORS_MAX)]
     """Rewards by validator index. Empty until the epoch ends."""
 
@@ -66,13 +66,13 @@ class OutgoingReceipt(Container):
     """A receipt that the beacon chain sends."""
 
     accumulator_before: Bytes32
-    """The channel's accumulator before this receipt."""
+    """The running hash of the ids of all earlier receipts to the same shard."""
     receipt: CrossShardReceipt
 
 
 @dataclass(frozen=True)
 class Economy(Container):
-    """The economy's part of the beacon state. `consensus.economy.ledger.Ledger` documents the fields that it shares."""
+    """The staking and governance part of the beacon state. Most fields are documented in `consensus.economy.ledger.Ledger`."""
 
     caches_root: ClassVar[bool] = True
 
@@ -86,20 +86,21 @@ class Economy(Container):
     proposals: Annotated[tuple[Proposal, ...], Repeated(PROPOSALS_MAX)]
     proposed: Uint64
     policy: Annotated[tuple[Uint32, ...], Repeated(len(PARAMETERS))]
-    """Current values of the policy parameters, in the order of `PARAMETERS`."""
+    """Current values of the economic parameters that governance can change, in the order of `PARAMETERS`."""
     accounts: Accounts
-    """The bookkeeping of the current epoch."""
     last_accounts: Accounts
-    """The bookkeeping of the previous epoch."""
     sent: Annotated[tuple[OutgoingReceipt, ...], Repeated(SENT_MAX)]
     """Receipts that this block sends to shards."""
     answers: Annotated[tuple[CallResult, ...], Repeated(SENT_MAX)]
-    """Results of the receipts and instructions that this block processed."""
+    """Result codes of the staking receipts and validator instructions that this block processed."""
 
 
 @dataclass(frozen=True)
 class StakedState(SeatedState):
-    """The beacon state with stakes, orders and proposals. They share one field, so that committee proofs keep their length."""
+    """The beacon state with staking and governance.
+
+    All new data sits in the single field `economy`, so that the state's Merkle tree, and with it every committee proof, gets no deeper.
+    """
 
     validators: Annotated[tuple[Validator, ...], Repeated(VALIDATORS_MAX)] = field()
     economy: Economy

@@ -1,4 +1,4 @@
-"""The beacon state: validator registry, epoch sets, shard records and supply terms (docs/reference/protocol/beacon.md#beacon-blocks)."""
+"""The beacon state: validators, committees, shard records and coin supply (docs/reference/protocol/beacon.md#beacon-blocks)."""
 
 from __future__ import annotations
 
@@ -15,9 +15,9 @@ from primitives.types import ValidatorIndex
 
 Value = TypeVar("Value")
 EPOCH_SETS_MAX = 128
-"""Maximum number of validator sets in the state: the current epoch's, the next one's, and those that open instances still use."""
+"""Maximum number of validator sets in the state: this epoch's, the next one's, and older ones whose committees are still serving."""
 HANDOVER_ROOTS_MAX = 1024
-"""Maximum number of beacon block roots stored during shard handovers. It exceeds the largest allowed `handover_blocks`."""
+"""Maximum beacon block roots stored during committee handovers. It exceeds the longest allowed handover (`handover_blocks`)."""
 
 
 @dataclass(frozen=True)
@@ -32,7 +32,7 @@ class ValidatorRecord(Container):
     fee_address: Bytes20
     """Address that receives the tips of this validator's blocks, on every shard."""
     slashed_at: Uint64
-    """Beacon height at which the validator was slashed, or 0. Validator sets frozen after that exclude it."""
+    """Beacon height at which the validator was slashed, or 0. Validator sets chosen after that height exclude it."""
 
 
 @dataclass(frozen=True)
@@ -60,7 +60,7 @@ class EpochSet(Container):
     members: Annotated[tuple[FrozenMember, ...], Repeated(VALIDATORS_MAX)]
     """The epoch's validators, sorted by registry index."""
     runs: Annotated[tuple[Uint64, ...], Repeated(CHANNELS_MAX)]
-    """The epoch since which each chain's committee has been unchanged. That epoch identifies its consensus instance."""
+    """For each chain, the epoch in which its committee last changed. That epoch also identifies the chain's consensus instance."""
 
     @cached_property
     def everyone(self) -> Committee:
@@ -82,10 +82,10 @@ class ShardRecord(Container):
     timestamp: Uint64
     """Timestamp of the newest crosslinked block, in Unix seconds."""
     instance_epoch: Uint64
-    """First epoch of the shard's open consensus instance."""
+    """First epoch of the shard's current consensus instance (one committee's term)."""
     base_height: Uint64
     base_hash: Bytes32
-    """Hash of the crosslinked block from which the shard's open instance starts."""
+    """Hash of the crosslinked block on which the shard's current committee started building."""
     closes_from: Uint64
     """Beacon height at which the handover to the next committee began, or 0 if none is pending."""
     summary: Summary
@@ -120,9 +120,9 @@ class BeaconState(Container):
     handover_start: Uint64
     """Beacon height of the first entry in `handover_roots`."""
     handover_roots: Annotated[tuple[Bytes32, ...], Repeated(HANDOVER_ROOTS_MAX)]
-    """Beacon block roots since the earliest pending handover began. A shard block that references one may end its instance."""
+    """Beacon block roots since the oldest pending handover began. Used to recognize an outgoing committee's last shard block."""
     own: Summary
-    """The beacon chain's totals as a source and destination of receipts."""
+    """Totals of the cross-shard receipts that the beacon chain itself has sent and received."""
     in_flight: Annotated[tuple[Annotated[tuple[Uint256, ...], Repeated(CHANNELS_MAX)], ...], Repeated(CHANNELS_MAX)]
     """Wei sent but not yet delivered, indexed by source chain and then destination."""
     genesis_wei: Uint256
@@ -141,15 +141,15 @@ class BeaconState(Container):
         return len(self.shards)
 
     def summary_of(self, chain: int) -> Summary:
-        """Return the recorded totals of a shard or of the beacon chain."""
+        """Return a chain's recorded totals of receipts sent and received, fees and burns. `chain` may be the beacon chain."""
         return self.own if chain == self.beacon else self.shards[chain].summary
 
     def recorded_out(self, source: int, destination: int) -> ChannelTotals:
-        """Return the totals that `source` had sent to `destination` at its newest crosslink. Only these receipts are deliverable."""
+        """Return the totals of the receipts from `source` to `destination` that are crosslinked, and therefore deliverable."""
         return self.summary_of(source).outgoing[destination]
 
     def recorded_in(self, source: int, destination: int) -> ChannelTotals:
-        """Return the totals that `destination` had received from `source` at its newest crosslink."""
+        """Return the totals of the receipts from `source` that `destination` had received as of its newest crosslink."""
         return self.summary_of(destination).incoming[source]
 
 
@@ -158,9 +158,9 @@ class Succession(Container):
     """The progress of a shard's handover from its current committee to the next."""
 
     replaced_in: Uint64
-    """First epoch that assigned the shard another committee, or 0 if none has yet."""
+    """Epoch in which the shard was first assigned a new committee that has not taken over yet, or 0 if there is none."""
     ready: Annotated[tuple[Uint32, ...], Repeated(VALIDATORS_MAX)]
-    """Sorted registry indices of the validators that sent `Ready` for the shard and have had a seat on it ever since."""
+    """Sorted indices of the validators that announced having synced the shard (`Ready`) and are still assigned to it."""
 
 
 @dataclass(frozen=True)

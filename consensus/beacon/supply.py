@@ -11,7 +11,7 @@ class SupplyTerms(NamedTuple):
     """The terms of the supply invariant in wei: where all coins are, and where they came from."""
 
     shards: int
-    """Held by accounts of all shards."""
+    """Wei in the accounts of all shards."""
     in_flight: int
     stakes: int
     delegated: int

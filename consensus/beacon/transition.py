@@ -52,7 +52,7 @@ def process_block(
 
 
 def apply_block(state: BeaconState, block: BeaconBlock, parameters: Parameters) -> BeaconState:
-    """Apply a block to its parent's state and return the result. Its position, signatures and `state_root` are not checked.
+    """Apply a block to its parent's state and return the result. Its link to the parent, signatures and `state_root` are not checked.
 
     Raises:
         InvalidBlock: NOT_BUILT_YET, MALFORMED, BAD_OPERATION, BAD_EVIDENCE, SUPPLY_MISMATCH, or a crosslink's reason.
@@ -105,7 +105,7 @@ def _check_place(state: BeaconState, block: BeaconBlock, parent_root: Root, para
 
 
 def _check_parent_certificate(state: BeaconState, certificate: Certificate, parent_root: Root, parameters: Parameters) -> None:
-    """Check the contents of a block's parent certificate. Its signature is verified later. Only a base certificate has none."""
+    """Check a block's parent certificate, except for its signature. A committee's first block carries an unsigned placeholder."""
 
     def need(condition: bool, why: str) -> None:
         if not condition:

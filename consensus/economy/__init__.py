@@ -5,8 +5,8 @@ without a chain, for `shardnet economy simulate`.
 
 During an epoch, `messages` processes receipts from the shards' Staking contracts, and `owners` and `decisions` process validators'
 instructions. Changes of stake are queued. `epoch.end_epoch` then pays `rewards`, applies the queue (`staking`), updates the `weights`, and
-sends each shard a settlement.
+sends each shard's Staking contract the results (a "settlement").
 
-Wei move between supply terms only along the named `flows`, so each epoch's accounts balance exactly. A corrupted shard can neither withdraw
-more shares than it owns nor make an active validator leave.
+Wei move only along the transfers listed in `flows`, so each epoch's books balance exactly. A shard with a dishonest committee can neither
+withdraw more delegation shares than it owns nor make an active validator leave.
 """

@@ -33,7 +33,10 @@ def propose(ledger: Ledger, validator: int, subject: int, value: int, shard: int
 
 
 def _make_room(ledger: Ledger, validator: int) -> None:
-    """Evict the weakest open proposal if the list is full and `validator` outweighs it, so that little stake cannot block the list."""
+    """Make room in a full proposal list by evicting the open proposal with the least support, if `validator` alone has more weight.
+
+    Otherwise validators with little stake could fill the list and block all other proposals.
+    """
     if len(ledger.proposals) < PROPOSALS_MAX:
         return
     support, weakest = min(((votes_for(ledger, one), one.number) for one in ledger.proposals if not one.passed), default=(0, 0))
@@ -54,7 +57,7 @@ def vote(ledger: Ledger, validator: int, number: int, in_favour: bool) -> None:
 
 
 def decide(ledger: Ledger) -> None:
-    """Tally the proposals whose voting period has ended, and enact those that passed `notice` epochs ago."""
+    """Tally the governance proposals whose voting has ended, and enact passed ones once their notice period is over."""
     kept = []
     for proposal in ledger.proposals:
         closes = proposal.opened + ledger.rules.voting
@@ -69,7 +72,7 @@ def decide(ledger: Ledger) -> None:
 
 
 def votes_for(ledger: Ledger, proposal: Proposal) -> int:
-    """Return the weight in favour of a proposal. Validators that registered after it opened do not count."""
+    """Return the voting weight in favour of a proposal. Validators that registered after the proposal opened do not count."""
     return sum(ledger.weights.get(i, 0) for i in proposal.in_favour if ledger.validators[i].entered <= proposal.opened)
 
 

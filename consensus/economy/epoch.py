@@ -13,9 +13,9 @@ from consensus.economy.weights import next_weights, update_seating, update_trust
 
 
 def end_epoch(ledger: Ledger, seed: bytes, on_duty: Container[int] = ()) -> dict[int, int]:
-    """Pay rewards, apply queued requests, and send each shard its settlement. Return the next beacon voting weights by validator.
+    """Pay rewards, apply queued stake changes, and send each shard the results. Return the next beacon voting weights by validator.
 
-    `on_duty` contains the validators that still have a seat on a shard.
+    `on_duty` contains the validators still serving on a shard committee. If they are leaving, their stake is not released yet.
     """
     pay_rewards(ledger)
     apply_requests(ledger)

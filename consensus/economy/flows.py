@@ -1,4 +1,4 @@
-"""Double-entry bookkeeping: every flow moves wei from one term of the supply invariant to another, so each term can be audited."""
+"""Double-entry bookkeeping of the coin supply: every transfer ("flow") moves wei between named balances, so each can be audited."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 
 class Term(IntEnum):
-    """A place that holds wei. The balances of all terms add up to genesis + issued - burned."""
+    """A balance in the supply invariant, such as stakes or the treasury. All of them add up to genesis + issued - burned."""
 
     SHARDS = 0
     """Wei in the accounts of all shards."""
@@ -20,19 +20,19 @@ class Term(IntEnum):
     """Wei that reached the beacon chain and become stake at the end of the epoch."""
     UNBONDING = 5
     UNCLAIMED = 6
-    """Wei waiting to return to a shard with the next settlement."""
+    """Released or refunded stake, in wei, that waits to be sent back to a shard at the end of an epoch."""
     FEE_POOL = 7
     TREASURY = 8
 
 
 class Flow(NamedTuple):
-    """A named kind of transfer from one supply term to another."""
+    """A named kind of transfer between two balances of the coin supply, such as from the fee pool to the treasury."""
 
     name: str
     source: Term | None
-    """The term that is debited, or None if the wei is newly issued."""
+    """The balance that is debited, or None if the wei is newly issued."""
     target: Term | None
-    """The term that is credited, or None if the wei is burned."""
+    """The balance that is credited, or None if the wei is burned."""
 
 
 FLOWS = (
@@ -61,13 +61,13 @@ FLOWS = (
     Flow("slashedUnbonding", Term.UNBONDING, None),
 )
 PARTS = ("commission", "proposers", "evidenceRewards")
-"""Subtotals that are reported separately. They move no wei, because the flows already include them."""
+"""Names of subtotals that are tracked only for reporting. Their wei is already included in the transfers of `FLOWS`."""
 FLOW_INDEX = {name: place for place, name in enumerate((*(flow.name for flow in FLOWS), *PARTS))}
-"""Index of each flow and subtotal in an epoch's list of flows, by name."""
+"""Maps the name of each transfer kind (`FLOWS`) and subtotal (`PARTS`) to its index in an epoch's list of amounts."""
 
 
 def closing_balances(opening: tuple[int, ...], flows: tuple[int, ...]) -> list[int]:
-    """Return each supply term's balance after applying `flows` to the `opening` balances."""
+    """Return the balance of each `Term` at the end of an epoch, given its `opening` balances and the wei moved (`flows`)."""
     terms = list(opening)
     for flow, wei in zip(FLOWS, flows, strict=False):
         if flow.source is not None:

@@ -30,7 +30,7 @@ class Reward(NamedTuple):
 
 
 class Settlement(NamedTuple):
-    """The results and wei that a shard's Staking contract receives at the end of an epoch."""
+    """The end-of-epoch message to a shard's Staking contract: the results of its delegation requests, and the wei paid back."""
 
     shard: int
     results: tuple[Result, ...]
@@ -44,7 +44,6 @@ class Ledger:
     rules: EconomyRules
     policy: Policy
     epoch: int
-    """The current epoch."""
     genesis_wei: int
     issued: int
     burned: int
@@ -52,39 +51,39 @@ class Ledger:
     """Balances in wei, indexed by `Term`."""
     validators: list[Validator]
     weights: Mapping[int, int]
-    """Beacon voting weights by validator, from the most recently frozen epoch."""
+    """Beacon voting weights by validator index, from the newest validator set in the state."""
     votes_due: list[int]
     votes_seen: list[int]
     points: list[int]
-    """Number of votes in the certificates that each validator included as a proposer."""
+    """Proposer reward points by validator: one for each vote in the certificates that its blocks included this epoch."""
     ordered: list[int]
-    """One flag per shard: 1 if its staking order has arrived in this epoch."""
+    """One flag per shard: 1 if its batch of delegation requests has arrived in this epoch. Only one batch is allowed."""
     requests: list[Request] = field(default_factory=list)
     lots: list[Lot] = field(default_factory=list)
     results: list[list[Result]] = field(default_factory=list)
-    """Results waiting for each shard's next settlement."""
+    """Outcomes of delegation requests, by shard, that wait to be sent to that shard at the end of an epoch."""
     proposals: list[Proposal] = field(default_factory=list)
     proposed: int = 0
     """Number of proposals ever opened."""
     exit_epoch: int = 0
-    """Last epoch for which a release of stake is scheduled. `exit_left` is the wei that it can still release."""
+    """Last epoch in the queue of unbonding stake. `exit_left` is the wei of that epoch's release limit that is still unused."""
     exit_left: int = 0
     flows: list[int] = field(default_factory=lambda: [0] * len(FLOW_INDEX))
-    """Wei moved by each flow in this epoch, indexed by `FLOW_INDEX`."""
+    """Wei moved in this epoch by each kind of transfer (fees, issuance and so on), indexed by `FLOW_INDEX`."""
     banked: int = 0
-    """Wei in the genesis accounts that back the developer controls."""
+    """Wei reserved at genesis so that developer controls can set account balances. It does not count as supply."""
     rewards: dict[int, Reward] = field(default_factory=dict)
     """Rewards of the epoch that is ending, by validator."""
     sent: list[Payment | Settlement] = field(default_factory=list)
-    """Payments and settlements to send to the shards."""
+    """Payments and end-of-epoch staking results that wait to be sent to the shards as receipts."""
 
     @property
     def coins(self) -> int:
-        """Total supply in wei, excluding the developer accounts that exist only to set balances."""
+        """Total supply in wei, excluding the reserve from which developer controls set account balances."""
         return self.genesis_wei - self.banked + self.issued - self.burned
 
     def move(self, name: str, wei: int) -> None:
-        """Move wei along the named flow, and record it in the epoch's accounts."""
+        """Move wei between the two balances that the transfer kind `name` connects, and add it to the epoch's total for that kind."""
         flow = FLOWS[FLOW_INDEX[name]]
         self.flows[FLOW_INDEX[name]] += wei
         if flow.source is None:
@@ -97,20 +96,22 @@ class Ledger:
             self.terms[flow.target] += wei
 
     def note(self, name: str, wei: int) -> None:
-        """Add wei to the named subtotal without moving any."""
+        """Add wei to a subtotal that is kept only for reporting. No balance changes."""
         self.flows[FLOW_INDEX[name]] += wei
 
     def change(self, validator: int, **values: Any) -> None:
-        """Update fields of a validator's record."""
         self.validators[validator] = replace(self.validators[validator], **values)
 
     def bond(self) -> int:
-        """Return a new validator's minimum own stake: at least half the seated validators' median, so that seats never get cheap."""
+        """Return the minimum own stake of a new validator, in wei.
+
+        It is at least half the median own stake of the validators eligible for shard committees, so that a seat never becomes cheap.
+        """
         stakes = sorted(v.stake for v in self.validators if v.works and v.seated)
         return max(self.rules.bond_min, stakes[(len(stakes) - 1) // 2] // 2) if stakes else self.rules.bond_min
 
     def surplus(self) -> list[int]:
-        """Return, per staking term, the wei by which its balance exceeds the sum of its records. All values should be 0."""
+        """Return the wei by which each staking balance exceeds the sum of the records behind it. All values should be 0."""
         found = {
             Term.STAKES: sum(v.stake for v in self.validators),
             Term.DELEGATED: sum(v.pool for v in self.validators),

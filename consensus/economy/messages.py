@@ -1,4 +1,7 @@
-"""Receipts from Staking contracts: batched delegations (orders) and owners' calls (docs/reference/protocol/economy.md#staking-messages)."""
+"""Processing of receipts from the shards' Staking contracts (docs/reference/protocol/economy.md#staking-messages).
+
+A receipt is either a call by a validator's owner, or an "order": one shard's batch of delegations and undelegations for an epoch.
+"""
 
 from __future__ import annotations
 
@@ -18,14 +21,14 @@ from primitives.receipts import CrossShardReceipt
 from primitives.types import ZERO_ADDRESS, Address
 
 _ENTRY = Struct(">I12s16s")
-"""Binary layout of one order entry: validator, wei to delegate, and shares to undelegate."""
+"""Binary layout of one entry in a shard's batch of delegation requests: validator, wei to delegate, and shares to undelegate."""
 ORDERS_MAX = 2**32 - 1
-"""Highest number of a shard's staking order. Orders are numbered from 1."""
+"""Highest sequence number of a shard's batch of delegation requests (an "order"). Numbers start at 1."""
 DEPOSIT_BYTES = 48 + 96 + 4 + 20
 """Size of a deposit's data: public key, signature, commission and fee address."""
 
 Proves = Callable[[bytes, bytes, int, bytes], bool]
-"""A callback (key, signature, shard, owner) that returns whether the signature registers the key for that owner."""
+"""A callback (key, signature, shard, owner) that verifies a deposit's BLS proof of possession, which is bound to the owner."""
 
 
 class Message(IntEnum):
@@ -35,7 +38,7 @@ class Message(IntEnum):
     DEPOSIT = 2
     TOP_UP = 3
     LEAVE = 4
-    """An owner's request to withdraw a slashed or idle validator. It needs no validator key, which may be lost."""
+    """An owner's request to withdraw a slashed or idle validator. It works without the validator's key, which may have been lost."""
 
 
 class Outcome(IntEnum):
@@ -67,7 +70,7 @@ class ReceiptResult(NamedTuple):
 
 
 def apply_receipt(ledger: Ledger, receipt: CrossShardReceipt, proves: Proves) -> ReceiptResult:
-    """Apply a staking receipt and return the result. If it is rejected, refund its value, less any call fee, to `refund_to`."""
+    """Apply a staking receipt and return the result. If it is rejected, refund its value, less any call fee, to its refund address."""
     wei, result = receipt.amount + receipt.fee, ReceiptResult(Outcome.NOT_FROM_STAKING)
     is_call = receipt.sender == STAKING and receipt.data[:1] != bytes([Message.ORDER])
     if is_call:
@@ -84,7 +87,7 @@ def apply_receipt(ledger: Ledger, receipt: CrossShardReceipt, proves: Proves) ->
 
 
 def encode_order(number: int, entries: list[tuple[int, int, int]]) -> bytes:
-    """Encode a shard's staking order. Each entry is (validator, wei to delegate, shares to undelegate)."""
+    """Encode a shard's batch of delegation requests. Each entry is (validator, wei to delegate, shares to undelegate)."""
     packed = (_ENTRY.pack(validator, wei.to_bytes(12, "big"), shares.to_bytes(16, "big")) for validator, wei, shares in entries)
     return bytes([Message.ORDER]) + number.to_bytes(8, "big") + b"".join(packed)
 
@@ -167,7 +170,7 @@ def _deposit(ledger: Ledger, owner: tuple[int, bytes], body: bytes, wei: int, pr
 def new_validator(
     key: bytes, fee_address: bytes, owner: tuple[int, bytes], stake: int, shards: int, commission: int, *, entered: int, trust: int = 0
 ) -> Validator:
-    """Return the record of a validator without delegations. With `trust` above 0, it is eligible for shard seats from the start."""
+    """Return the record of a new validator without delegations. If `trust` is above 0, it may join shard committees at once."""
     return Validator(
         public_key=key, stake=stake, fee_address=fee_address, slashed_at=0, home=owner[0], owner=owner[1], pool=0, shares=0,
         held=(0,) * shards, commission=commission, next_commission=0, commission_from=0, entered=entered, leaving=0, trust=trust,

@@ -1,6 +1,6 @@
-"""Changes to a validator's own stake that need its key's signature (docs/reference/protocol/economy.md#instructions-and-decisions).
+"""Stake and commission changes that the validator's key must sign (docs/reference/protocol/economy.md#instructions-and-decisions).
 
-A corrupted shard can forge calls from owners who live on it, so such calls must not be able to make validators leave.
+A call from the owner's account is not enough: a dishonest committee of the owner's shard could forge it and make the validator leave.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ def reduce(ledger: Ledger, validator: int, wei: int) -> None:
 
 
 def leave(ledger: Ledger, validator: int) -> None:
-    """Queue the withdrawal of the owner's whole stake. Raise `InvalidBlock` (BAD_OPERATION) if already leaving, or the last voter."""
+    """Mark a validator as leaving. Raise `InvalidBlock` (BAD_OPERATION) if it already is, or no other voting validator would remain."""
     v = ledger.validators[validator]
     if v.leaving:
         raise _bad(f"validator {validator} is leaving already")
@@ -31,7 +31,7 @@ def leave(ledger: Ledger, validator: int) -> None:
 
 
 def set_commission(ledger: Ledger, validator: int, rate: int) -> None:
-    """Lower a commission now, or raise it once delegators have had time to leave. Raise `InvalidBlock` if that is not allowed."""
+    """Set a validator's commission: a cut applies now, a rise after a notice period. Raise `InvalidBlock` if it is not allowed."""
     v = require_working(ledger, validator)
     if not 0 <= rate <= ledger.policy.commission_max_bp:
         raise _bad(f"a commission is at most {ledger.policy.commission_max_bp} basis points")

@@ -1,4 +1,4 @@
-"""The economy's records in the beacon state: validators, requests, unbonding lots, results and proposals."""
+"""The staking records in the beacon state: validators, queued stake changes and their results, unbonding stake, and proposals."""
 
 from __future__ import annotations
 
@@ -13,9 +13,9 @@ from primitives.genesis import VALIDATORS_MAX
 from primitives.ssz import Bytes20, Container, Repeated, Uint8, Uint32, Uint64, Uint256
 
 RESULTS_MAX = 124
-"""Maximum number of results per settlement. The rest wait for the next one."""
+"""Maximum number of delegation results sent to a shard at the end of an epoch. The rest wait for the next epoch."""
 ORDER_ENTRIES_MAX = RESULTS_MAX // 2
-"""Maximum number of validators in one shard's order. Each can cause two results, and settlements must keep up with orders."""
+"""Maximum validators in a shard's batch of delegation requests. Each can yield two results, which must fit in `RESULTS_MAX`."""
 PROPOSALS_MAX = 8
 """Maximum number of governance proposals at a time."""
 
@@ -32,18 +32,18 @@ class Validator(ValidatorRecord):
     shares: Uint256
     """Total shares issued to this validator's delegators."""
     held: Annotated[tuple[Uint256, ...], Repeated(SHARDS_MAX)]
-    """Delegation shares that each shard's accounts own."""
+    """This validator's delegation shares, split by the shard on which their holders' accounts are."""
     commission: Uint32
     """The owner's commission on all rewards, in basis points."""
     next_commission: Uint32
     commission_from: Uint64
     """Epoch from which `next_commission` applies, or 0 if no change is announced."""
     entered: Uint64
-    """Epoch in which the validator was registered."""
+    """The epoch after the one in which the validator's deposit arrived, or 0 for a genesis validator."""
     leaving: Uint8
     """1 once the owner has requested the withdrawal of its whole stake."""
     trust: Uint8
-    """Number of idle epochs left before the validator's stake stops counting as voting weight. At 0 it does not count."""
+    """Countdown of idle epochs, reset when the validator votes enough. At 0, its stake no longer counts as voting weight."""
     seated: Uint8
     """1 while the validator is eligible for seats on shard committees."""
     operations: Uint64
@@ -77,7 +77,7 @@ WEI_REQUESTS = (RequestKind.DELEGATE, RequestKind.ADD)
 
 @dataclass(frozen=True)
 class Request(Container):
-    """A queued stake change: one entry of a shard's order, or an owner's total top-up or withdrawal in this epoch."""
+    """A queued stake change: a shard's delegation or undelegation, or an owner's total top-up or withdrawal in this epoch."""
 
     caches_root: ClassVar[bool] = True
 
@@ -85,7 +85,7 @@ class Request(Container):
     validator: Uint32
     shard: Uint32
     order: Uint64
-    """Number of the shard order that contained this request, or 0 for an owner's request."""
+    """Number of the shard's batch of delegation requests that contained this one, or 0 for an owner's request."""
     amount: Uint256
 
 
@@ -100,12 +100,12 @@ class Lot(Container):
     validator: Uint32
     shard: Uint32
     order: Uint64
-    """Number of the shard order that undelegated this stake, or 0 for the owner's own stake."""
+    """Number of the shard's batch of requests that undelegated this stake, or 0 for the owner's own stake."""
     wei: Uint256
 
 
 class ResultKind(IntEnum):
-    """The outcome of one entry of a shard's staking order."""
+    """The outcome of a shard's delegation or undelegation request."""
 
     MINTED = 1
     """The delegation was accepted. The result's amount is in shares, not wei."""
@@ -115,7 +115,7 @@ class ResultKind(IntEnum):
 
 @dataclass(frozen=True)
 class Result(Container):
-    """The outcome of a delegation or undelegation, reported to its shard in the next settlement."""
+    """The outcome of a delegation or undelegation, reported to the requesting shard at the end of an epoch."""
 
     caches_root: ClassVar[bool] = True
 
@@ -140,9 +140,7 @@ class Proposal(Container):
     number: Uint64
     """The proposal's id. Ids start at 1 and are never reused."""
     validator: Uint32
-    """Index of the validator that made the proposal."""
     opened: Uint64
-    """Epoch in which the proposal was opened."""
     passed: Uint8
     subject: Uint8
     value: Uint256

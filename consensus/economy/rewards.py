@@ -7,7 +7,7 @@ from consensus.economy.ledger import Ledger, Reward
 from primitives.economy import BP, COINS_LIMIT
 
 FULL_VOTES = 2, 3
-"""Fraction of certificates that a validator must sign to earn full rewards. It is below 1 because a quorum omits some votes."""
+"""Fraction of certificates that a validator must sign for full rewards. Below 1, because a certificate may omit timely votes."""
 
 
 def issuance(ledger: Ledger, staked: int) -> int:

@@ -16,7 +16,7 @@ SHARES_PER_WEI = 10**9
 
 
 def queue_owner_request(ledger: Ledger, kind: RequestKind, validator: int, amount: int) -> None:
-    """Queue an owner's top-up or withdrawal. Requests of one kind are merged per epoch, so that one owner cannot fill the state."""
+    """Queue an owner's top-up or withdrawal. It is merged with an earlier one of the same kind, so that spam cannot bloat the state."""
     home = ledger.validators[validator].home
     for place, request in enumerate(ledger.requests):
         if (request.kind, request.validator) == (kind, validator):
@@ -26,7 +26,7 @@ def queue_owner_request(ledger: Ledger, kind: RequestKind, validator: int, amoun
 
 
 def apply_requests(ledger: Ledger) -> None:
-    """Apply the epoch's queued stake requests, at the share prices after its rewards."""
+    """Apply the epoch's queued stake changes. Delegation shares are priced after the epoch's rewards have been paid."""
     requests, ledger.requests = ledger.requests, []
     for request in requests:
         match request.kind:
@@ -76,7 +76,7 @@ def _with(held: tuple[int, ...], shard: int, more: int) -> tuple[int, ...]:
 
 
 def _unbond(ledger: Ledger, validator: int, shard: int, order: int, wei: int) -> None:
-    """Put wei into the exit queue. Each epoch releases at most `churn_bp` of all stake, including stake that is unbonding."""
+    """Put wei into the exit queue. Each epoch releases at most `churn_bp` basis points of all bonded and unbonding stake."""
     everything = ledger.terms[Term.STAKES] + ledger.terms[Term.DELEGATED] + ledger.terms[Term.UNBONDING]
     room = max(everything * ledger.rules.churn_bp // BP, ledger.rules.bond_min)
     first = ledger.epoch + ledger.rules.unbonding
@@ -98,7 +98,7 @@ def leave(ledger: Ledger) -> None:
 
 
 def release(ledger: Ledger, on_duty: Container[int]) -> None:
-    """Pay out stake that has finished unbonding. A leaving owner waits while its validator still has a seat on a shard.
+    """Pay out stake that has finished unbonding. A leaving validator's own stake is held while it still serves on a shard committee.
 
     Each owner gets one combined payment, because a block can send only a limited number of receipts.
     """
@@ -120,9 +120,9 @@ def release(ledger: Ledger, on_duty: Container[int]) -> None:
 
 
 def slash(ledger: Ledger, validator: int, proposer: int, height: int, percent: int, reward_percent: int) -> None:
-    """Cut a validator's own, delegated and unbonding stake by `percent`. Reward the proposer from the owner's part only.
+    """Cut a validator's own, delegated and unbonding stake by `percent`, and reward the proposer that included the evidence.
 
-    Otherwise an owner with much delegated stake would profit from reporting its own validator.
+    The reward is a share of the owner's loss only. Otherwise an owner could profit at its delegators' expense by reporting itself.
     """
     v = ledger.validators[validator]
     own, pool = v.stake * percent // 100, v.pool * percent // 100

@@ -1,4 +1,4 @@
-"""Voting weights and seat eligibility, which follow stakes slowly and in rare steps (docs/reference/protocol/economy.md#voting-weights)."""
+"""Voting weights and shard committee eligibility, which lag behind stake changes (docs/reference/protocol/economy.md#voting-weights)."""
 
 from __future__ import annotations
 
@@ -7,13 +7,13 @@ from consensus.shuffling import compute_shuffled_index
 from primitives.economy import BP
 
 DRIFT = 10
-"""Weights are updated only if one would change by more than 1/DRIFT, because every update creates a new committee."""
+"""Voting weights are updated only if one would change by more than 1/DRIFT of its value, as each update forces a committee change."""
 UNTRUSTED = 1
-"""Voting weight, in wei, of an idle validator, or of a new one that has not yet cast half of an epoch's votes."""
+"""Nominal voting weight (1 wei) of a validator that is idle, or is new and has not yet cast half of its votes in any epoch."""
 
 
 def update_trust(ledger: Ledger) -> None:
-    """Restore the trust of validators that cast at least half of their votes. Lower it by one for those below a quarter."""
+    """Update each validator's idle countdown (`trust`): reset it if it cast half of its votes, and decrement it below a quarter."""
     for i, v in enumerate(ledger.validators):
         due, seen = ledger.votes_due[i], ledger.votes_seen[i]
         if due and 2 * seen >= due:
@@ -25,7 +25,7 @@ def update_trust(ledger: Ledger) -> None:
 
 
 def update_seating(ledger: Ledger, seed: bytes) -> None:
-    """Make a few more trusted validators eligible for shard seats, and remove those that are inactive or idle."""
+    """Make a limited number of actively voting validators eligible for shard committees. Remove idle, leaving and slashed ones."""
     for i, v in enumerate(ledger.validators):
         if v.seated and not (v.works and v.trust):
             ledger.change(i, seated=0)
@@ -38,7 +38,7 @@ def update_seating(ledger: Ledger, seed: bytes) -> None:
 
 
 def next_weights(ledger: Ledger) -> dict[int, int]:
-    """Return the beacon voting weights, by validator, for the next epoch to be frozen."""
+    """Return the beacon voting weights, by validator index, for the epoch after next."""
     old = ledger.weights
     able = {i: v.total if v.trust else UNTRUSTED for i, v in enumerate(ledger.validators) if v.works}
     kept = {i: weight if able[i] > UNTRUSTED else UNTRUSTED for i, weight in old.items() if i in able}
@@ -52,9 +52,10 @@ def next_weights(ledger: Ledger) -> dict[int, int]:
 
 
 def _handed_over(weights: dict[int, int], stakes: dict[int, int]) -> dict[int, int]:
-    """Return the weights for the case that no validator with real weight remains. Empty if none is trusted: the committee stays.
+    """Return new voting weights when every remaining committee member has only the nominal weight `UNTRUSTED`.
 
-    Trusted validators get equal weights at once. Otherwise a deposit without a node would weigh as much, and no weight could grow.
+    Members that do vote get equal, real weights at once. Otherwise a deposit with no node behind it would weigh as much as they do, and
+    weights, which grow by a fraction of their total, would stay tiny. If none votes, return an empty dict, which keeps the old committee.
     """
     trusted = {i: stakes[i] for i in weights if stakes[i] > UNTRUSTED}
     return weights | dict.fromkeys(trusted, min(trusted.values())) if trusted else {}
@@ -65,7 +66,7 @@ def _grows(ledger: Ledger) -> bool:
 
 
 def _grown(weights: dict[int, int], stakes: dict[int, int], ledger: Ledger) -> dict[int, int]:
-    """Raise weights towards stakes. The total growth is capped and shared equally, and unused shares go to the other validators."""
+    """Raise voting weights towards stakes. The total increase is capped and split equally, and what one does not need goes to others."""
     kept = sum(weights.values())
     most = kept * ledger.rules.weight_max_bp // BP if len(stakes) >= 4 else max(stakes.values(), default=0)
     rest = kept // ledger.rules.growth

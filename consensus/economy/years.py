@@ -19,7 +19,7 @@ OWN_PERCENT = 10
 """Percentage of all stake that belongs to the validators' owners."""
 ROWS_PER_YEAR = 12
 ADJUSTMENT_EPOCHS = 30
-"""Yield-driven delegators close 1/ADJUSTMENT_EPOCHS of the gap to their target stake in each epoch."""
+"""Speed of simulated delegators: each epoch they close 1/ADJUSTMENT_EPOCHS of the gap between actual and desired stake."""
 
 Curve = tuple[tuple[float, float], ...]
 """Points of a demand curve: (yield, share of all coins staked at that yield), both in percent, sorted by yield."""
@@ -37,7 +37,7 @@ class Scenario:
     staked: float
     """Percentage of all coins that is staked at the start."""
     follows: Curve = ()
-    """The curve by which staking responds to the yield. If empty, stakers stay and compound their rewards."""
+    """Demand curve that gives the share of coins staked at each yield. If empty, stakers stay and compound their rewards."""
 
 
 @dataclass(frozen=True)

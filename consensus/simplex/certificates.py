@@ -1,4 +1,4 @@
-"""Certificate storage for one instance, and the choice of a proposal's parent (docs/reference/protocol/consensus.md#simplex)."""
+"""Certificate storage for a consensus instance, and the choice of a proposal's parent (docs/reference/protocol/consensus.md#simplex)."""
 
 from __future__ import annotations
 
@@ -10,10 +10,10 @@ from primitives.votes import Certificate, Instance, VoteKind, base_certificate
 
 
 class CertificateBook:
-    """Certificates by view: at most one notarization or finalization, and at most one nullification. The base block is view 0."""
+    """Certificates by view. A view has at most one for a block and one nullification. View 0 stands for the starting block."""
 
     def __init__(self, instance: Instance, base: Root, first_view: int = 1) -> None:
-        """Treat views below `first_view` as nullified unless they have a certificate (docs/decisions/0015-developer-controls.md)."""
+        """Start from block `base`. Views below `first_view` predate a snapshot revert, and count as nullified unless certified."""
         self.base = base_certificate(instance, base)
         self._first_view = first_view
         self.notarized: dict[int, Certificate] = {0: self.base}
@@ -22,11 +22,11 @@ class CertificateBook:
         self.newest = 0
         """Newest notarized or finalized view."""
         self.final = 0
-        """View of the newest finalization, even if its blocks are still missing. 0 means the base block."""
+        """View of the newest finalization, even if its blocks have not arrived. 0 until this consensus instance finalizes a block."""
         self._first_seen_ms: dict[Root, int] = {}
 
     def start(self, now_ms: int) -> None:
-        """Record `now_ms` as the time at which the base block was first seen."""
+        """Record `now_ms` as the time at which this consensus instance's starting block was first seen."""
         self._first_seen_ms[Root(self.base.root)] = now_ms
 
     def has(self, view: int, kind: int) -> bool:
@@ -37,7 +37,6 @@ class CertificateBook:
         return held is not None and (kind == VoteKind.NOTARIZE or held.kind in (VoteKind.FINALIZE, VoteKind.BASE))
 
     def add(self, certificate: Certificate, now_ms: int) -> None:
-        """Store a new, verified certificate."""
         view = certificate.view
         if certificate.kind == VoteKind.NULLIFY:
             self.nullified[view] = certificate
@@ -50,7 +49,7 @@ class CertificateBook:
 
     @property
     def newest_finalization(self) -> Certificate | None:
-        """The newest finalization, or None while only the base block is final."""
+        """The newest finalization certificate, or None if this consensus instance has not finalized a block yet."""
         return self.notarized[self.final] if self.final else None
 
     def first_seen_ms(self, root: bytes, default: int) -> int:
@@ -58,11 +57,14 @@ class CertificateBook:
         return self._first_seen_ms.get(Root(root), default)
 
     def missing_nullification(self, above: int, below: int) -> int | None:
-        """Return the highest view strictly between `above` and `below` that is not known to be nullified, or None."""
+        """Return the highest view `v` with `above < v < below` for which no nullification is known, or None."""
         return next((view for view in range(below - 1, max(above, self._first_view - 1), -1) if view not in self.nullified), None)
 
     def parent_for(self, view: int) -> Certificate | None:
-        """Return the certificate of the newest notarized block below `view`, or None while a view in between is not nullified."""
+        """Return the certificate of the block that a proposal in `view` must extend: the newest notarized one before it.
+
+        Return None if a view between that block and `view` is not known to be nullified.
+        """
         below = view - 1
         while below in self.nullified and below not in self.notarized:
             below -= 1
@@ -71,11 +73,11 @@ class CertificateBook:
         return self.notarized.get(below)
 
     def newest_below(self, view: int) -> Certificate:
-        """Return the newest notarization below `view`, whether or not the views in between are nullified."""
+        """Return the newest notarization before `view`, even if the views after it are not known to be nullified."""
         return self.notarized[max(v for v in self.notarized if v < view)]
 
     def prune(self, below: int) -> Iterator[Certificate]:
-        """Remove and yield the certificates of all views below `below`."""
+        """Remove and yield the certificates of all views less than `below`."""
         for book in (self.notarized, self.nullified):
             for view in sorted(view for view in book if view < below):
                 yield book.pop(view)
@@ -83,7 +85,7 @@ class CertificateBook:
         self._first_seen_ms = {root: held for root, held in self._first_seen_ms.items() if root in roots}
 
     def overflow(self) -> Iterator[Certificate]:
-        """Evict and yield the oldest certificates beyond `CERTIFIED_VIEWS_MAX`, sparing the final view and the newest notarized one."""
+        """Evict and yield the oldest certificates beyond `CERTIFIED_VIEWS_MAX`. Keep the newest finalized and notarized views."""
         while len(self.notarized) + len(self.nullified) > CERTIFIED_VIEWS_MAX:
             oldest = min(v for book in (self.notarized, self.nullified) for v in book if v not in (self.final, self.newest))
             for book in (self.notarized, self.nullified):

@@ -16,7 +16,7 @@ from primitives.votes import Certificate, Proposal, VoteKind, Wake
 
 
 def act(state: State, turn: Turn) -> None:
-    """Perform the duties that are due and set the next deadline. Calling it twice changes nothing."""
+    """Propose, vote and fire timers as the current view requires, then set the next deadline. The call is idempotent."""
     state.deadline_ms = None
     if state.ended:
         return
@@ -77,9 +77,10 @@ def _may_propose(state: State) -> bool:
 
 
 def _propose(state: State, turn: Turn, schedule: Schedule, parent: Certificate, block: BlockInfo, sees_work: bool) -> None:
-    """Request a block once it is due, or propose the boundary block again, without its body.
+    """Act as the view's leader: once it is time to propose, emit `Build` to request a block.
 
-    Before that, emit `Prepare` if there is work, so that the block can be filled while the leader waits.
+    Until then, emit `Prepare` if there is something to include, so that the block can be filled early. If the parent is the committee's
+    last block, propose that block again, without its body, instead of a new one.
     """
     if not _may_propose(state):
         return
@@ -113,7 +114,7 @@ def publish(state: State, turn: Turn, parent: Certificate, root: Root, block: by
 def on_built(state: State, turn: Turn, view: int, parent_root: Root, block: bytes | None, info: BlockInfo | None) -> None:
     """Propose a freshly built block, unless the view has changed or this node has voted in it.
 
-    The parent may turn out to be the boundary block only once it is executed. Then the new block is dropped, and the boundary is proposed
+    Executing the parent may have revealed that it is the committee's last block. The new block is then dropped, and the parent is proposed
     again.
     """
     parent = state.building_on
@@ -156,7 +157,7 @@ def _reject(state: State, turn: Turn, entry: Entry, reason: ConsensusReason) -> 
 
 
 def _try_check(state: State, turn: Turn, entry: Entry) -> None:
-    """Request validation of a proposal once its parent and all nullifications in between are present (rule 1). Fetch missing ones."""
+    """Request validation of a proposal, or fetch what it still needs: its parent, and a nullification of every view since then."""
     info = state.block(entry.vote.root)
     if info is not None and not _fits(state, turn, entry, info):
         return
@@ -178,9 +179,9 @@ def _try_check(state: State, turn: Turn, entry: Entry) -> None:
 
 
 def _fits(state: State, turn: Turn, entry: Entry, info: BlockInfo) -> bool:
-    """Return whether the block may be proposed in this view, and drop parent certificates that it does not build on.
+    """Return whether the block may be proposed in this view. Drop attached parent certificates that do not match its parent.
 
-    After a boundary block, only that block may be proposed again, with its own notarization as the parent.
+    Nothing may be built on a committee's last block. That block can only be proposed again, with its own notarization attached.
     """
     again = info.view != state.view
     if again and not state.is_boundary(info):
@@ -199,7 +200,7 @@ def _fits(state: State, turn: Turn, entry: Entry, info: BlockInfo) -> bool:
 
 
 def on_checked(state: State, turn: Turn, root: Root, view: int, verdict: Verdict) -> None:
-    """Vote according to the verdict, if the view is still current and the block was validated against the parent that it names."""
+    """Vote on a proposal once it is validated. Do not if the view has passed, or validation used the wrong parent certificate."""
     entry = state.proposals.find(view, root)
     if state.ended or view != state.view or entry is None or entry.stage != Stage.CHECKING:
         return
@@ -221,7 +222,7 @@ def on_checked(state: State, turn: Turn, root: Root, view: int, verdict: Verdict
 
 
 def _timers(state: State, turn: Turn, schedule: Schedule, leads: bool, sees_work: bool) -> list[int]:
-    """Fire expired timers and return the timers' deadlines. A block under validation has until the advance timer."""
+    """Fire the view's expired timers, and return all deadlines. The proposal timeout is suspended while a block is being validated."""
     now, moments = turn.now_ms, []
     proposals = state.proposals.of(state.view)
     if leads and _may_propose(state):
@@ -249,7 +250,7 @@ def _timers(state: State, turn: Turn, schedule: Schedule, leads: bool, sees_work
 
 
 def _resend_ms(state: State, schedule: Schedule) -> int:
-    """Return when to retransmit (rule 6): 4 delta after the block was due, or after a notarization that is not final yet."""
+    """Return when to retransmit: 4 network delays after the proposal time or, if earlier, after a still unfinalized notarization."""
     interval = RESEND_DELTAS * schedule.delta
     moment = max(schedule.due, state.resent_ms) + interval
     newest = state.certificates.notarized[state.certificates.newest]
@@ -260,7 +261,7 @@ def _resend_ms(state: State, schedule: Schedule) -> int:
 
 
 def _follow(state: State, turn: Turn, schedule: Schedule) -> int:
-    """On a non-voting node, fetch certificates when the view is overdue. Return the time of the next attempt."""
+    """On a non-voting node, fetch certificates if the current view has lasted too long. Return the time of the next attempt."""
     interval = RESEND_DELTAS * schedule.delta
     if turn.now_ms >= max(schedule.due, state.resent_ms) + interval:
         state.resent_ms = turn.now_ms

@@ -1,4 +1,4 @@
-"""The Simplex engine: one instance on one node, turning events into effects (docs/reference/protocol/consensus.md#simplex)."""
+"""The Simplex engine, which runs consensus for one chain and committee on one node (docs/reference/protocol/consensus.md#simplex)."""
 
 from __future__ import annotations
 
@@ -55,15 +55,15 @@ class Simplex:
         first_view: int = 1,
         careful_below: int = 0,
     ) -> None:
-        """Create an instance that starts from the finalized block `base`.
+        """Create the engine for a consensus instance that starts from the finalized block `base`.
 
-        `local` lists the validators that vote here: none on a follower, or after the vote log was lost. `records` holds what `Persist`
-        wrote in this instance before a restart. `verified` may be shared with other code that verifies certificates.
-        Views below `first_view` were reverted, and are neither voted in nor waited for (docs/decisions/0015-developer-controls.md).
-        Below `careful_below` only nullify votes are cast, because earlier votes may have been lost.
+        `local` lists the validators that vote on this node. It is empty on a non-validator, or after the vote log was lost. `records` holds
+        what the engine persisted before a restart. `verified` is a certificate cache that other code may share.
+        Views below `first_view` were undone by a snapshot revert and are skipped (docs/decisions/0015-developer-controls.md).
+        In views below `careful_below` only nullify votes are cast, because the record of earlier votes may have been lost.
 
         Raises:
-            InvalidEncoding: the records are damaged or not of this instance.
+            InvalidEncoding: the records are damaged or belong to another instance.
         """
         verified = VerifiedCache() if verified is None else verified
         self._state = State(
@@ -82,7 +82,6 @@ class Simplex:
 
     @property
     def committee(self) -> Committee:
-        """The validators that vote in this instance."""
         return self._state.committee
 
     @property
@@ -92,7 +91,7 @@ class Simplex:
 
     @property
     def ended(self) -> bool:
-        """Whether the instance's boundary block is final. An ended instance casts no votes, but still responds to lagging peers."""
+        """Whether this committee's last block is final. The engine then casts no more votes, but still responds to lagging peers."""
         return self._state.ended
 
     @property
@@ -107,7 +106,7 @@ class Simplex:
 
     @property
     def silent(self) -> tuple[ValidatorIndex, ...]:
-        """Committee members without a vote in the recent views. For display only, because unverified votes count too."""
+        """Committee members that cast no vote in the recent views. For display only: a forged, unverified vote can hide a member."""
         state = self._state
         views = range(max(1, state.view - state.parameters.skip_views), state.view + 1)
         return tuple(
@@ -118,7 +117,7 @@ class Simplex:
 
     @property
     def newest_finalization(self) -> Certificate | None:
-        """The newest finalization, even if its blocks are still missing. None while only the base block is final."""
+        """The newest finalization, even if its blocks have not arrived. None until this consensus instance finalizes a block."""
         return self._state.certificates.newest_finalization
 
     def with_all_votes(self, certificate: Certificate) -> Certificate:
@@ -134,7 +133,7 @@ class Simplex:
 
     @property
     def newest_notarization(self) -> Certificate:
-        """The newest notarization or finalization, or else the base certificate."""
+        """The newest notarization or finalization. Before the first one, the unsigned certificate of the starting block."""
         return self._state.certificates.notarized[self._state.certificates.newest]
 
     def certificates(self, first: int, last: int) -> tuple[Certificate, ...]:
@@ -192,7 +191,7 @@ class Simplex:
         return self.handle_all(deque((event,)), now_ms)
 
     def handle_all(self, events: deque[Event], now_ms: int) -> list[Effect]:
-        """Pop and handle a batch of events, and return their effects. Stop after a peer's fault, leaving the rest in `events`."""
+        """Pop and handle `events`, and return the effects. Stop early if a peer misbehaves, so the caller can drop its other events."""
         assert self._state.view > 0, "start comes first"
         turn = Turn(now_ms)
         while events:
@@ -223,7 +222,7 @@ class Simplex:
                 pass
 
     def _settle(self, turn: Turn) -> None:
-        """Alternate between counting votes and performing duties until no new vote is cast."""
+        """Alternate between counting votes and acting on the result (proposing, voting) until no new vote is cast."""
         state = self._state
         intake.form_certificates(state, turn)
         duties.act(state, turn)
@@ -232,7 +231,7 @@ class Simplex:
             duties.act(state, turn)
 
     def _on_finalized(self, turn: Turn, certificate: Certificate) -> None:
-        """Prune all records below a block that became final (rule 5). End the instance if the block is its boundary."""
+        """Delete the votes and certificates that a newly final block makes obsolete. End the instance if that was its last block."""
         state = self._state
         assert certificate.instance == state.instance
         view = certificate.view

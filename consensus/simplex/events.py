@@ -13,7 +13,7 @@ from primitives.types import Height, Root, ValidatorIndex, View
 from primitives.votes import Certificate, Proposal, Vote, Wake
 
 Peer = str
-"""The node's name for the peer that delivered a message."""
+"""The ID of the peer that delivered a message. The engine treats it as opaque."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -39,7 +39,7 @@ class ChainView(Protocol):
         """Return the block's info if this node has its body, executed or not."""
 
     def sees_work(self, parent: Root) -> bool:
-        """Return whether a child of `parent` would have anything to include (docs/reference/protocol/consensus.md#pacing)."""
+        """Return whether a block on `parent` would have anything to include, such as transactions. Idle chains build less often."""
 
     def wants_now(self, parent: Root) -> bool:
         """Return whether a developer has requested a child of `parent` immediately. Only single-node networks allow this."""
@@ -49,12 +49,12 @@ class ChainView(Protocol):
 
 
 class Verdict(Enum):
-    """The result of validating a proposed block. An undecided block has no verdict yet."""
+    """The result of validating a proposed block. None is given while validation still waits for data."""
 
     VALID = "valid"
     INVALID = "invalid"
     REFUSED = "refused"
-    """The block may be valid, but a voting rule forbids voting for it."""
+    """The block may be valid, but this node will not vote for it, for example because its timestamp is in the future."""
 
 
 # Events ------------------------------------------------------------------------------------------
@@ -91,7 +91,7 @@ class CertificateReceived:
 
 @dataclass(frozen=True, slots=True)
 class WakeReceived:
-    """A peer reports that it has work for the next block."""
+    """Event: a peer has something to include in the next block, so the leader of an idle chain should propose early."""
 
     peer: Peer
     wake: Wake
@@ -99,7 +99,7 @@ class WakeReceived:
 
 @dataclass(frozen=True, slots=True)
 class BlockBuilt:
-    """The response to a `Build` effect."""
+    """Event: the block requested by a `Build` effect is ready, or building it failed."""
 
     view: View
     parent_root: Root
@@ -111,7 +111,7 @@ class BlockBuilt:
 
 @dataclass(frozen=True, slots=True)
 class BlockChecked:
-    """The response to a `Check` effect. From now on `ChainView.block` knows the block if it was decodable, whatever the verdict."""
+    """Event: a `Check` effect has a verdict. `ChainView.block` now returns the block, even if invalid, unless it was undecodable."""
 
     root: Root
     view: View
@@ -120,12 +120,12 @@ class BlockChecked:
 
 @dataclass(frozen=True, slots=True)
 class ChainChanged:
-    """Event: blocks arrived or the pending work changed, so the engine should re-evaluate its duties."""
+    """Event: blocks or transactions have arrived, so the engine should check again whether it can propose or vote."""
 
 
 @dataclass(frozen=True, slots=True)
 class BlockFinalized:
-    """Event: this node has the block of a finalization and all its ancestors, and they are final."""
+    """Event: the block that `certificate` finalizes, and all its ancestors, are now stored and final on this node."""
 
     certificate: Certificate
 
@@ -140,16 +140,15 @@ Event = (
 
 @dataclass(frozen=True, slots=True)
 class Persist:
-    """Effect: write a record, or delete it if `value` is None. It must be synced before any message of the same turn is sent."""
+    """Effect: write a record, or delete it if `value` is None. Sync it to disk before sending messages from the same batch of effects."""
 
     key: bytes
-    """The record's key, unique within the instance."""
     value: bytes | None
 
 
 @dataclass(frozen=True, slots=True)
 class PersistBlock:
-    """Effect: write a block's body. It must be synced before any message of the same turn is sent."""
+    """Effect: store a block that this node votes for. Sync it to disk before sending messages from the same batch of effects."""
 
     root: Root
 
@@ -171,13 +170,13 @@ class SendTo:
 
 @dataclass(frozen=True, slots=True)
 class Prepare:
-    """Effect: start filling a block, because `Build` will follow when it is due. There is no response."""
+    """Effect: start adding transactions to a block early. `Build` follows when it is time to propose. There is no response."""
 
     parent_root: Root
     view: View
     leader: ValidatorIndex
     due_ms: int
-    """Expected time at which the block is due, in local monotonic ms."""
+    """Expected time of the proposal, in local monotonic ms."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -200,10 +199,10 @@ class Check:
     """The encoded block. If it is empty or does not match `root`, the block must be fetched by its root."""
     view: View
     parent: Certificate
-    """Certificate of the parent, or of the block itself for a re-proposal."""
+    """Certificate of the parent block. If an already notarized block is proposed again, that block's own certificate."""
     leader: ValidatorIndex
     is_reproposal: bool
-    """Whether this is the boundary block proposed again, which is valid without being executed again."""
+    """Whether the committee's last block, already notarized, is being proposed again to finalize it. It needs no second execution."""
     peer: Peer | None
     """The peer that delivered the block. It is penalized if the bytes do not match `root`."""
 

@@ -21,7 +21,7 @@ _OUTCOMES = {VoteKind.NOTARIZE: "notarized", VoteKind.NULLIFY: "nullified", Vote
 
 
 def _is_ours(state: State, turn: Turn, peer: Peer, instance: Instance) -> bool:
-    """Return whether a message belongs to this running instance. If the instance has ended, send the peer its finalization."""
+    """Return whether a message is for this consensus instance and it still runs. If it has ended, send the peer its finalization."""
     if instance != state.instance:
         later = instance.chain == state.instance.chain and instance.epoch > state.instance.epoch
         turn.reject(peer, ConsensusReason.FUTURE_INSTANCE if later else ConsensusReason.OTHER_INSTANCE)
@@ -42,7 +42,7 @@ def _is_near(state: State, turn: Turn, peer: Peer, view: int) -> bool:
 
 
 def apply(turn: Turn, outcome: Outcome) -> None:
-    """Turn the vote book's findings into effects: penalties, limit hits and evidence."""
+    """Emit the effects for the result of adding or counting votes: peer penalties, limit metrics and slashing evidence."""
     for peer in outcome.blamed:
         turn.reject(peer, ConsensusReason.BAD_VOTE_SIGNATURE)
     if outcome.over_limit:
@@ -53,7 +53,7 @@ def apply(turn: Turn, outcome: Outcome) -> None:
 
 
 def on_vote(state: State, turn: Turn, peer: Peer, vote: Vote) -> None:
-    """Handle a peer's vote. Its signature is verified together with its quorum, or at once if it contradicts another vote."""
+    """Handle a peer's vote. Signatures are verified in aggregate once a quorum exists, or at once if two votes contradict."""
     if not _is_ours(state, turn, peer, vote.instance):
         return
     if vote.kind not in _OUTCOMES or vote.view < 1 or (vote.kind == VoteKind.NULLIFY) != (vote.root == ZERO_ROOT):
@@ -72,7 +72,7 @@ def on_vote(state: State, turn: Turn, peer: Peer, vote: Vote) -> None:
 
 
 def add_vote(state: State, turn: Turn, vote: Vote, position: int, peer: Peer, verified: bool) -> None:
-    """Add a vote to the vote book and queue it for counting."""
+    """Store a vote, and queue its view to be checked for a quorum."""
     outcome = state.votes.add(vote, position, peer, verified)
     apply(turn, outcome)
     if outcome.kept:
@@ -96,7 +96,7 @@ def form_certificates(state: State, turn: Turn) -> None:
 
 
 def on_certificate(state: State, turn: Turn, peer: Peer, certificate: Certificate) -> bool:
-    """Handle a peer's certificate of any view. Return True if it, or a stronger one, is now stored."""
+    """Handle a peer's certificate. Return True if it is now stored, or is a notarization of a view that is already finalized."""
     if not _is_ours(state, turn, peer, certificate.instance):
         return False
     if certificate.kind in _OUTCOMES and certificate.view < state.certificates.final:
@@ -119,7 +119,7 @@ def on_certificate(state: State, turn: Turn, peer: Peer, certificate: Certificat
 
 
 def accept(state: State, turn: Turn, certificate: Certificate, stored: bool = False) -> None:
-    """Store a new, verified certificate and act on it (rules 3 to 5). `stored` means that it was read from disk after a restart."""
+    """Store a new, verified certificate, then vote to finalize or enter the next view. `stored` is True if it was read from disk."""
     view, kind = certificate.view, VoteKind(certificate.kind)
     state.certificates.add(certificate, turn.now_ms)
     state.activity.certificate(view, positions_of(certificate.participation))
@@ -143,7 +143,7 @@ def accept(state: State, turn: Turn, certificate: Certificate, stored: bool = Fa
 
 
 def delete_certificates(turn: Turn, certificates: Iterable[Certificate]) -> None:
-    """Delete the persisted records of these certificates."""
+    """Emit the effects that delete these certificates from disk."""
     turn.add(*(Persist(journal.certificate_key(certificate), None) for certificate in certificates))
 
 
@@ -165,7 +165,10 @@ def request_check(state: State, turn: Turn, entry: Entry, parent: Certificate) -
 
 
 def on_proposal(state: State, turn: Turn, peer: Peer, proposal: Proposal) -> None:
-    """Handle a peer's proposal. Queue it if its view is current or near. From a past view, use only the body of a notarized block."""
+    """Handle a peer's proposal, and queue it if it is for the current or an upcoming view.
+
+    A proposal for a past view is used only to obtain the body of a notarized block that this node lacks.
+    """
     vote = proposal.vote
     if not _is_ours(state, turn, peer, vote.instance):
         return
@@ -197,7 +200,7 @@ def on_proposal(state: State, turn: Turn, peer: Peer, proposal: Proposal) -> Non
 
 
 def _check_proposal(state: State, proposal: Proposal) -> int:
-    """Check a proposal's form and that the view's leader signed it. Return the leader's committee position.
+    """Check a proposal's form, and that it names the view's leader. Return the leader's committee position. No signature is checked.
 
     Raises:
         InvalidConsensusMessage: PROPOSAL_WITHOUT_VOTE, PARENT_MISMATCH, NOT_IN_COMMITTEE or NOT_THE_LEADER.
@@ -221,6 +224,6 @@ def _add_proposal(state: State, turn: Turn, peer: Peer, proposal: Proposal) -> N
 
 
 def on_wake(state: State, turn: Turn, peer: Peer, wake: Wake) -> None:
-    """Record that a peer has work for the current view or a near one."""
+    """Handle a wake message, which asks the leader of the current or an upcoming view not to wait out the idle block time."""
     if _is_ours(state, turn, peer, wake.instance) and wake.view >= state.view and _is_near(state, turn, peer, wake.view):
         state.woken.add(wake.view)

@@ -1,7 +1,11 @@
 """The engine's on-disk records, and how to read them back after a restart (docs/reference/protocol/consensus.md#simplex).
 
-Keys: `w` is the entered view, `p` this node's newest proposal, `v/` + view + kind + validator a vote, and `c/` + view + 0 a notarization or
-finalization (1: a nullification). Numbers are big-endian. Values are SSZ.
+Values are SSZ, and numbers in keys are big-endian. The keys are:
+
+- `w`: the current view
+- `p`: this node's newest proposal
+- `v/` + view + kind + validator: a vote
+- `c/` + view + flag: a notarization or finalization (flag 0), or a nullification (flag 1)
 """
 
 from __future__ import annotations
@@ -36,7 +40,6 @@ class Restored:
     votes: tuple[Vote, ...]
     """This node's own votes, sorted by view, kind and validator."""
     certificates: tuple[Certificate, ...]
-    """Stored certificates, sorted by view."""
     proposal: Proposal | None
 
 
@@ -52,12 +55,12 @@ def certificate_key(certificate: Certificate) -> bytes:
 
 
 def binds(key: bytes) -> bool:
-    """Return whether `key` is a vote or the entered view. These must be deleted last, or a validator could contradict itself."""
+    """Return whether `key` stores a vote or the current view. Deleting these records too early could let a validator vote twice."""
     return key == VIEW_KEY or key.startswith(VOTE_PREFIX)
 
 
 def persist_view(view: int) -> Persist:
-    """Return the effect that persists the entered view."""
+    """Return the effect that persists the number of the view that this node has entered."""
     return Persist(VIEW_KEY, EnteredView(view).encode())
 
 
@@ -77,10 +80,10 @@ def persist_certificate(certificate: Certificate) -> Persist:
 
 
 def read_records(records: Mapping[bytes, bytes]) -> Restored:
-    """Decode the persisted records of one instance.
+    """Decode the persisted records of one consensus instance.
 
     Raises:
-        InvalidEncoding: the records are damaged; the validators must then stay silent until the next instance.
+        InvalidEncoding: the records are damaged. The local validators must then not vote until the next instance.
     """
     view, votes, certificates, proposal = 0, [], [], None
     for key, value in sorted(records.items()):

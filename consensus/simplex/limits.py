@@ -1,19 +1,19 @@
-"""Bounds on one engine's memory and traffic. `simplex_limit_hits_total` counts the hits by limit name."""
+"""Limits on a consensus engine's memory and traffic. The metric `simplex_limit_hits_total` counts how often each is reached."""
 
 from __future__ import annotations
 
 VIEWS_AHEAD_MAX = 16
-"""How many views ahead votes, proposals and wake messages are accepted. Certificates are accepted at any distance."""
+"""Votes, proposals and wake messages are accepted at most this many views ahead of the current one. Certificates have no such limit."""
 VOTE_VIEWS_BEHIND_MAX = 64
-"""How many past views retain their votes while nothing becomes final."""
+"""Maximum number of past views whose votes are kept in memory. It bounds memory use while finality is stalled."""
 ROOTS_PER_VOTER_MAX = 2
 """Maximum number of conflicting votes stored per validator, kind and view. Two are enough as evidence."""
 PROPOSALS_PER_VIEW_MAX = 3
 """Maximum number of distinct proposals stored per view."""
 PARENTS_PER_PROPOSAL_MAX = 4
-"""Maximum number of parent certificates stored per proposed block. The leader does not sign them, so a relay could swap them."""
+"""Maximum candidate parent certificates per proposal. Several are kept because a relaying peer could swap in a wrong one."""
 PROPOSAL_BYTES_HELD_MAX = 16 * 1024 * 1024
-"""Maximum total size of the blocks in pending proposals. Further blocks are dropped from their proposals and fetched later by root."""
+"""Maximum total bytes of the blocks in pending proposals. Beyond it, a proposal is stored without its block, which is fetched later."""
 CERTIFIED_VIEWS_MAX = 65_536
 """Maximum number of certificates stored above the newest finalization. The oldest are evicted first."""
 RESEND_VIEWS_MAX = 64

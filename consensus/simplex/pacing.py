@@ -9,10 +9,13 @@ from typing import NamedTuple
 from primitives.parameters import Parameters
 
 DELTA_MAX_MS = 16_000
-"""Cap on the back-off of delta. Views must grow until slow machines can execute a block within one, and a cap of 4 s was too low."""
+"""Cap on the assumed network delay, from which view timeouts derive. It is high so that slow machines can execute a block in one view."""
 SETBACKS_PER_DOUBLING = 3
 LATE_SETBACKS = 2
-"""Back-off steps added by a view that was notarized but never finalized. Under a third of the leaders cannot keep delta high this way."""
+"""Back-off steps that a notarized but unfinalized view adds to the assumed network delay.
+
+A timely finalization removes one step. So faulty leaders cannot keep timeouts high this way while they lead under a third of the views.
+"""
 BOUNDARY_WAIT_DELTAS = 2
 PROPOSAL_TIMER_DELTAS = 2
 ADVANCE_TIMER_DELTAS = 3
@@ -20,7 +23,7 @@ RESEND_DELTAS = 4
 
 
 def delta_ms(parameters: Parameters, setbacks: int) -> int:
-    """Return the assumed network delay in ms: the base value, doubled for every `SETBACKS_PER_DOUBLING` setbacks."""
+    """Return the assumed network delay in ms: the configured value, doubled for every `SETBACKS_PER_DOUBLING` back-off steps."""
     base: int = parameters.delta_ms
     if setbacks < SETBACKS_PER_DOUBLING:
         return base
@@ -34,32 +37,31 @@ class EndedView(NamedTuple):
     view: int
     nullified: bool
     lasted_ms: int
-    """Time from when the view's block was due until the view ended."""
+    """Time from the view's scheduled proposal until the view ended."""
 
 
 class Backoff:
-    """Adapts the assumed network delay (delta) to how recent views ended.
+    """Adapts the assumed network delay (delta), from which all view timeouts derive, to how recent views ended.
 
-    A nullified view is one setback. A view that was notarized but never finalized is two, because some validators timed out before its
-    votes arrived. A finalization within delta removes one setback, so delta stays near what the network needs.
+    Delta grows with the number of back-off steps ("setbacks"). A nullified view adds one. A notarized but unfinalized view adds two,
+    because some validators timed out before its votes arrived. A finalization within delta removes one.
     """
 
     def __init__(self, parameters: Parameters) -> None:
         self._parameters = parameters
         self._settled = 0
-        """Number of setbacks accumulated up to the newest finalization."""
+        """Number of back-off steps accumulated up to the newest finalization."""
         self._ended: list[EndedView] = []
         """Views that have ended since the newest finalization."""
         self._max = SETBACKS_PER_DOUBLING * ((DELTA_MAX_MS - 1) // parameters.delta_ms).bit_length()
-        """Number of setbacks at which delta reaches its cap. Counting more would only delay recovery."""
+        """Number of back-off steps at which the assumed network delay reaches its cap. Counting more would only slow recovery."""
 
     def leave(self, ended: EndedView) -> None:
-        """Record that a view has ended."""
         self._ended.append(ended)
         del self._ended[: -self._max - 1]
 
     def finalize(self, view: int) -> None:
-        """Record a view's finalization, and remove one setback if the view took no longer than delta."""
+        """Record a view's finalization. Undo one back-off step if the view took no longer than the assumed network delay."""
         lasted_ms = next((ended.lasted_ms for ended in self._ended if ended.view == view), 0)
         setbacks = self._sum(ended for ended in self._ended if ended.view < view)
         self._ended = [ended for ended in self._ended if ended.view > view]
@@ -70,7 +72,7 @@ class Backoff:
 
     @property
     def delta_ms(self) -> int:
-        """Delta for the current view. A notarized previous view is no setback yet, because its finalization may still arrive."""
+        """The assumed network delay in ms. If the previous view was notarized, it adds no back-off yet: it may still be finalized."""
         pending = bool(self._ended) and not self._ended[-1].nullified
         return delta_ms(self._parameters, self._sum(self._ended[:-1] if pending else self._ended))
 
@@ -82,7 +84,7 @@ class Schedule:
     due: int
     """Time at which the leader should propose."""
     wake: int
-    """Time at which a validator that has work but no proposal sends the leader a wake message."""
+    """Time at which a validator with something to include, but no proposal received, asks the leader to propose."""
     proposal_timer: int
     advance_timer: int
     delta: int
@@ -94,9 +96,9 @@ def compute_schedule(
 ) -> Schedule:  # fmt: skip
     """Compute the deadlines of a view.
 
-    `delta` includes back-off. `parent_seen_ms` is when the parent's notarization was first seen. `work_seen_ms` is when this node first saw
-    work, if any, so that `due` is never set in the past. `requested_ms` is when a developer requested an immediate block, if at all.
-    `interval_ms` overrides both `block_time_ms` and `idle_block_time_ms`.
+    `delta` is the assumed network delay. `parent_seen_ms` is when this node first saw the parent's notarization, and `work_seen_ms` when it
+    first had something to include. `above_boundary` means that the parent is the committee's last block.
+    Developer controls set `requested_ms`, when an immediate block was requested, and `interval_ms`, which replaces both block times.
     """
     if above_boundary:
         wait = min(parameters.block_time_ms, BOUNDARY_WAIT_DELTAS * delta)
@@ -128,17 +130,18 @@ class Activity:
         self._last_seen: dict[int, int] = {}
 
     def certificate(self, view: int, positions: Iterable[int]) -> None:
-        """Record a certificate of `view`, signed by the members at these positions."""
         self._certified.add(view)
         for position in positions:
             self.vote(view, position)
 
     def vote(self, view: int, position: int) -> None:
-        """Record a verified vote in `view` by the member at `position`."""
         self._last_seen[position] = max(self._last_seen.get(position, 0), view)
 
     def span(self, view: int) -> range:
-        """Return the views in which a leader must have been silent for `view` to be skipped. Empty if a certificate for one is missing."""
+        """Return the recent views to check for votes by the leader of `view`. If it cast none in them, `view` is skipped.
+
+        Return an empty range if this node lacks a certificate for any of them, because it then cannot tell who voted.
+        """
         views = range(view - self._skip_views, view)
         return views if self._certified.issuperset(views) else range(0)
 
@@ -147,5 +150,5 @@ class Activity:
         return self._last_seen.get(position, 0) >= view
 
     def enter(self, view: int) -> None:
-        """Drop the views that are too old to matter from `view` on."""
+        """Drop the views that are too old to be checked for a silent leader, now that `view` has started."""
         self._certified = {v for v in self._certified if v >= view - self._skip_views}

@@ -16,34 +16,34 @@ class Stage(Enum):
     """The processing stage of a proposal on this node."""
 
     WAITING = "waiting"
-    """The parent block or a nullification in between is missing. The proposal is undecided, not invalid."""
+    """The parent block, or the nullification of a view since the parent, is missing. The proposal may still be valid."""
     CHECKING = "checking"
     SETTLED = "settled"
-    """The proposal was voted for, invalid or refused. The vote log records which votes followed."""
+    """Processing has finished: this node has voted for the proposal or rejected it."""
 
 
 @dataclass(slots=True)
 class Entry:
     """A proposed block with its leader's vote, and the parent certificates that came with it.
 
-    The leader does not sign the parent certificate, so a relay could swap it. All candidates are stored until the block shows which one is
-    right.
+    The leader does not sign the parent certificate, so a relaying peer could swap it. All candidates are therefore kept until the block is
+    decoded and its real parent is known.
     """
 
     vote: Vote
     block: bytes
-    """The encoded block. Empty once it was passed on for validation, or if it must be fetched by its root."""
+    """The encoded block. Empty once a `Check` effect has taken it for validation, or if it must be fetched by its root."""
     parents: list[tuple[Certificate, Peer | None]]
     """Candidate parent certificates, newest first, each with the peer that delivered it (None: this node)."""
     block_from: Peer | None
-    """The peer that delivered the block, penalized if it does not match the vote. Parent certificates may come from other peers."""
+    """The peer that delivered the block. It is penalized if the block is not the one that the leader signed."""
     stage: Stage = Stage.WAITING
     checked: Certificate | None = None
     """The parent certificate against which the block is being validated."""
 
 
 def check_form(proposal: Proposal, base: Certificate) -> None:
-    """Check a proposal's structure. This checks neither signatures nor the leader, and needs no state but the base certificate.
+    """Check a proposal's structure, but neither its signatures nor its leader. `base` is the certificate of the starting block.
 
     Raises:
         InvalidConsensusMessage: PROPOSAL_WITHOUT_VOTE or PARENT_MISMATCH.
@@ -76,11 +76,10 @@ class ProposalBook:
         return next((entry for entry in self.of(view) if entry.vote.root == root), None)
 
     def full(self, view: int) -> bool:
-        """Return whether the view already has the maximum number of proposals."""
         return len(self.of(view)) >= PROPOSALS_PER_VIEW_MAX
 
     def add(self, proposal: Proposal, peer: Peer | None) -> bool:
-        """Store a proposal whose leader's vote is verified. Return False if its body was dropped for `PROPOSAL_BYTES_HELD_MAX`."""
+        """Store a proposal whose leader's vote is verified. Return False if it was stored without its block, for lack of memory."""
         entry = self.find(proposal.vote.view, proposal.vote.root)
         if entry is not None:
             self._add_parent(entry, proposal.parent, peer)
@@ -106,6 +105,5 @@ class ProposalBook:
         return block
 
     def prune(self, below: int) -> None:
-        """Drop the proposals of all views below `below`."""
         for view in [view for view in self._entries if view < below]:
             self._bytes -= sum(len(entry.block) for entry in self._entries.pop(view))

@@ -42,7 +42,7 @@ class State:
         self.instance, self.committee, self.seed, self.base = instance, committee, seed, base
         self.scheme, self.genesis_root, self.parameters, self.chain, self.verified = scheme, genesis_root, parameters, chain, verified
         self.local = {index: p for index in local if (p := committee.position(index)) is not None and scheme.can_sign(index)}
-        """Committee positions of the validators that vote on this node, by registry index."""
+        """Maps the registry index of each validator that votes on this node to its position in the committee."""
         self.votes = VoteBook(instance, committee, scheme, parameters.fork_version, genesis_root)
         self.certificates = CertificateBook(instance, base.root, first_view)
         self.first_view, self.careful_below = first_view, careful_below
@@ -53,12 +53,12 @@ class State:
         self.entered_ms = 0
         self.entered_by: Certificate | None = None
         self.due_ms = 0
-        """Time at which the current view's block is due, as last computed."""
+        """Time at which the current view's leader should propose, as last computed."""
         self.backoff = pacing.Backoff(parameters)
         self.ended = False
-        """Whether this instance's boundary block is final."""
+        """Whether the last block of this consensus instance is final."""
         self.decided: dict[tuple[int, int], Root] = {}
-        """Roots that this node voted for above the newest finalization, by (kind, view). All local validators vote alike."""
+        """Block root that this node voted for, by (vote kind, view), in unfinalized views. All its validators vote the same way."""
         self.own_votes: dict[tuple[int, int, int], Vote] = {}
         """This node's signed votes above the newest finalization, by (view, kind, validator)."""
         self.own_proposal: Proposal | None = None
@@ -67,7 +67,7 @@ class State:
         """Time at which a developer requested an immediate block, or None."""
         self.woken: set[int] = set()
         self.sent_wake = False
-        """Whether this node has sent a wake message in the current view."""
+        """Whether this node has already asked the current view's leader to propose (a wake message)."""
         self.building_on: Certificate | None = None
         """Parent certificate of the block that this node requested with `Build` in the current view."""
         self.prepared: Root | None = None
@@ -89,12 +89,11 @@ class State:
 
     @property
     def vote_floor(self) -> int:
-        """The lowest view whose votes are stored. Late votes still show which validators are alive and which contradict themselves."""
+        """The lowest view whose votes are stored. Votes of past views are kept to detect silent validators and double votes."""
         late = self.view - self.parameters.skip_views
         return max(self.view - VOTE_VIEWS_BEHIND_MAX, min(self.certificates.final, late))
 
     def leader(self, view: int) -> Member:
-        """Return the leader of a view."""
         if self._leader is None or self._leader[0] != view:
             self._leader = (view, self.committee.leader(self.seed, self.instance.chain, view))
         return self._leader[1]
@@ -104,17 +103,16 @@ class State:
         return (kind, self.view if view is None else view) in self.decided
 
     def block(self, root: bytes) -> BlockInfo | None:
-        """Return the block's info if this node has its body."""
         return self.base if root == self.base.root else self.chain.block(Root(root))
 
     def is_boundary(self, block: BlockInfo) -> bool:
-        """Return whether the block is the last of this instance. The base block, which may have ended the previous instance, is not."""
+        """Return whether the block is the last of this consensus instance. False for the starting block, which ended the previous one."""
         return block.is_boundary and block.epoch == self.instance.epoch and block.root != self.base.root
 
     # Rate-limited traffic ------------------------------------------------------------------------
 
     def send_finalization(self, turn: Turn, peer: Peer) -> None:
-        """Send the newest finalization to a lagging peer, at most once per delta (rule 7)."""
+        """Send the newest finalization to a lagging peer, at most once per `delta_ms` (the assumed network delay)."""
         finalization = self.certificates.newest_finalization
         if finalization is not None and _rate_limit(self._responded, peer, turn.now_ms, self.parameters.delta_ms, RESPONDED_PEERS_MAX):
             turn.add(SendTo(peer, finalization))

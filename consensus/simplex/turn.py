@@ -7,7 +7,7 @@ from primitives.errors import Fault, Reason
 
 
 class Turn:
-    """Collects the effects of one batch of events, and returns disk writes ahead of all others."""
+    """Collects the effects of one batch of events, and orders disk writes before all other effects."""
 
     def __init__(self, now_ms: int) -> None:
         self.now_ms = now_ms
@@ -15,10 +15,10 @@ class Turn:
         self._visible: list[Effect] = []
         self._sent: set[Broadcast] = set()
         self.blames = False
-        """Whether a peer was found at fault in this turn."""
+        """Whether a peer was caught misbehaving in this batch of events."""
 
     def add(self, *effects: Effect) -> None:
-        """Append effects in order. A message is broadcast at most once per turn."""
+        """Append effects in order, skipping a broadcast of a message that is already queued."""
         for effect in effects:
             if isinstance(effect, (Persist, PersistBlock)):
                 self._durable.append(effect)
@@ -30,7 +30,6 @@ class Turn:
             self._visible.append(effect)
 
     def count(self, name: str, value: int = 1, **labels: str) -> None:
-        """Emit a metric update."""
         self._visible.append(Observe(name, value, labels))
 
     def reject(self, peer: Peer | None, reason: Reason) -> None:
@@ -41,7 +40,7 @@ class Turn:
             self.blames = self.blames or reason.fault is Fault.PEER
 
     def limit(self, name: str) -> None:
-        """Count a hit of the named limit."""
+        """Count in the metric `simplex_limit_hits_total` that the resource limit `name` was reached."""
         self.count("simplex_limit_hits_total", limit=name)
 
     def effects(self) -> list[Effect]:

@@ -1,4 +1,4 @@
-"""Vote storage and counting. Votes are aggregated and verified together, and searched for bad signatures only on failure."""
+"""Vote storage and counting. Signatures are verified as one aggregate. Only if that fails are the invalid ones searched for."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from primitives.types import Root
 from primitives.votes import Certificate, Instance, Vote, vote_signing_root
 
 Ballot = tuple[int, bytes]
-"""The kind and block root of a vote. Votes with equal ballots in one view form a certificate."""
+"""The subject of a vote: its kind and block root. A certificate aggregates votes with the same ballot in one view."""
 
 
 @dataclass(slots=True)
@@ -31,7 +31,7 @@ class Entry:
 
 @dataclass(slots=True)
 class Outcome:
-    """The findings from adding or counting votes."""
+    """The result of adding or counting votes: whether a vote was stored, any double-vote evidence, and peers to penalize."""
 
     kept: bool = False
     over_limit: bool = False
@@ -41,7 +41,7 @@ class Outcome:
 
 
 class VoteBook:
-    """The votes of one instance. The committee size, `ROOTS_PER_VOTER_MAX` and the engine's window of views bound their number."""
+    """The votes of one consensus instance, by view and member. At most `ROOTS_PER_VOTER_MAX` are kept per member, view and kind."""
 
     def __init__(self, instance: Instance, committee: Committee, scheme: SignatureScheme, fork_version: int, genesis_root: Root) -> None:
         self._instance, self._committee, self._scheme = instance, committee, scheme
@@ -74,7 +74,7 @@ class VoteBook:
         return entry.verified
 
     def add(self, vote: Vote, position: int, peer: Peer | None, verified: bool = False) -> Outcome:
-        """Store a member's vote unless it is a duplicate, forged or over the limit. Verify contradicting votes before trusting either."""
+        """Store a vote unless it is a duplicate or over the limit. If it contradicts a stored vote, verify both and drop forgeries."""
         outcome = Outcome()
         entry = Entry(vote, position, peer, verified)
         mine = self._votes.setdefault(vote.view, {}).setdefault(position, [])
@@ -166,7 +166,6 @@ class VoteBook:
         return bool(self._of(view, position))
 
     def prune(self, below: int) -> None:
-        """Drop the votes of all views below `below`."""
         for book in (self._votes, self._signing_roots):
             for view in [view for view in book if view < below]:
                 del book[view]
@@ -176,7 +175,6 @@ class VoteBook:
 
 
 def _same_ballot(entries: list[Entry], vote: Vote) -> Entry | None:
-    """Return the entry with the same kind and root as `vote`, or None."""
     for entry in entries:
         if entry.vote.kind == vote.kind and entry.vote.root == vote.root:
             return entry

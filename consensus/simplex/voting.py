@@ -1,4 +1,4 @@
-"""Casting votes and entering views: rules 1 to 4 and 6 of the protocol (docs/reference/protocol/consensus.md#simplex)."""
+"""Casting and retransmitting votes, and entering views (docs/reference/protocol/consensus.md#simplex)."""
 
 from __future__ import annotations
 
@@ -43,20 +43,20 @@ def cast(state: State, turn: Turn, kind: VoteKind, view: int, root: Root) -> Non
 
 
 def notarize(state: State, turn: Turn, root: Root) -> None:
-    """Vote to notarize a block, at most once per view (rule 1). This is allowed after a nullify vote."""
+    """Vote to notarize a block, at most once per view. This is allowed even after voting to nullify the view."""
     if not state.has_voted(VoteKind.NOTARIZE) and state.view >= state.careful_below:
         cast(state, turn, VoteKind.NOTARIZE, state.view, root)
 
 
 def nullify(state: State, turn: Turn, cause: str) -> None:
-    """Vote to nullify the current view (rule 2). This is allowed after a notarize vote, never after a finalize vote."""
+    """Vote to nullify (skip) the current view. This is allowed after a notarize vote, but never after a finalize vote."""
     if state.local and not state.has_voted(VoteKind.NULLIFY) and not state.has_voted(VoteKind.FINALIZE):
         turn.count("simplex_nullify_votes_total", cause=cause)
         cast(state, turn, VoteKind.NULLIFY, state.view, ZERO_ROOT)
 
 
 def finalize(state: State, turn: Turn, notarization: Certificate) -> None:
-    """Vote to finalize a notarized block, even of a past view, unless this node voted to nullify that view (rule 3)."""
+    """Vote to finalize a notarized block, even of a past view, unless this node voted to nullify that view."""
     view = notarization.view
     if view < max(state.first_view, state.careful_below) or view <= state.certificates.final:
         return
@@ -80,7 +80,7 @@ def enter(state: State, turn: Turn, view: int, certificate: Certificate | None) 
 
 
 def resend(state: State, turn: Turn) -> None:
-    """Retransmit this node's certificates, proposal and votes unchanged, so that lost messages cannot stall the chain (rule 6)."""
+    """Retransmit this node's certificates, proposal and votes unchanged, so that lost messages cannot stall the chain."""
     state.resent_ms = turn.now_ms
     turn.count("simplex_resends_total")
     certificates, votes = state.certificates, state.own_votes

@@ -1,4 +1,4 @@
-"""Routing of receipt bundles to the chains that this node follows."""
+"""Routing of bundles (batches of cross-shard receipts) to the chains that this node follows."""
 
 from __future__ import annotations
 
@@ -14,10 +14,10 @@ from primitives.receipts import Bundle
 
 
 class BundleRouter:
-    """Passes receipt bundles from peers and local executors to the inbound channels of their destination chain."""
+    """Passes batches of cross-shard receipts from peers and local executors to their destination chain."""
 
     def __init__(self, context: Context, shards: Mapping[int, ShardChain], beacon: BeaconChain) -> None:
-        """`shards` is the core's live mapping of hosted shards."""
+        """Create the router. `shards` is the core's own mapping of hosted shards, so later changes to it are visible here."""
         self._shards, self._beacon = shards, beacon
         self.inbox = BeaconInbound(context, shards, beacon.final_state)
         beacon.pages = self.inbox.pages
@@ -27,12 +27,12 @@ class BundleRouter:
         return [*(shard.inbound for shard in self._shards.values()), self.inbox]
 
     def add(self, peer: Peer | None, bundle: Bundle) -> bool:
-        """Add a bundle from gossip or a peer's response. Return whether it proved new receipts."""
+        """Add a batch of cross-shard receipts from a peer. Return whether it contained new receipts that could be verified."""
         inbound = self._channels_to(bundle.destination)
         return inbound is not None and self._wake_if_new(bundle.destination, inbound.offer(peer, bundle))
 
     def read(self, event: OutgoingRead) -> None:
-        """Add a bundle that a local executor has read from the source shard."""
+        """Add a batch of cross-shard receipts that the source shard's local executor has read."""
         inbound = self._channels_to(event.destination)
         if inbound is not None:
             self._wake_if_new(event.destination, inbound.read(event.source, event.bundle))
@@ -49,15 +49,15 @@ class BundleRouter:
         return is_new
 
     def fetch(self) -> None:
-        """Request the missing receipts of every channel again."""
+        """Request again all cross-shard receipts that are recorded as sent but have not reached this node."""
         for inbound in self._channels:
             inbound.fetch()
 
     @property
     def is_waiting(self) -> bool:
-        """True if any channel lacks receipts that the beacon chain has recorded."""
+        """True if this node lacks any cross-shard receipts that the beacon chain has recorded as sent."""
         return any([inbound.is_waiting for inbound in self._channels])
 
     def missing(self, now_ms: int) -> list[MissingReceipts]:
-        """Return the missing receipts of each channel. `now_ms` is monotonic."""
+        """Return the receipts that each inbound channel is still waiting for, and for how long. `now_ms` is monotonic."""
         return [missing for inbound in self._channels for missing in inbound.missing(now_ms)]

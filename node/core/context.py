@@ -1,4 +1,4 @@
-"""State shared by all chains of a core: the node's identity, the time and the effects of the current turn."""
+"""State shared by all chains in a node's `Core`: its validator keys, the time, and the effects collected for the current events."""
 
 from __future__ import annotations
 
@@ -47,19 +47,19 @@ ConsensusMessage = Proposal | Vote | Certificate | Wake | Evidence
 
 @dataclass
 class Context:
-    """State shared by all chains of a core. `effects` and `broadcasts` are drained after each turn."""
+    """State shared by all chains in a node's `Core`. `effects` and `broadcasts` are emptied after each batch of events."""
 
     genesis: Genesis
     scheme: SignatureScheme
     local: tuple[ValidatorIndex, ...]
     """Registry indexes of the validators whose keys this node has."""
     read: Callable[[bytes], bytes | None]
-    """Function that reads a record from the node's store, as of the last completed turn."""
+    """Function that reads a record from the node's store. It does not see writes from the batch of events being handled."""
     scan: Callable[[bytes], Mapping[bytes, bytes]]
     """Function that returns all stored records whose key starts with a prefix."""
     now: Now
     transition: Transition = process_block
-    """Beacon state transition. A driver that runs many cores can pass a cached one."""
+    """Beacon state transition function. The simulator, which runs many nodes in one process, can pass a memoized one."""
     automine: bool = False
     """True if a developer wants blocks built as soon as there is work, regardless of the block time."""
     interval_ms: int | None = None
@@ -67,15 +67,15 @@ class Context:
     incarnation: int = 0
     """Number of times that a developer has reverted the chains to a snapshot. Always 0 if validators run on several nodes."""
     replay_blocks_max: int | None = None
-    """Maximum length of a newly hosted shard chain that is replayed from genesis instead of state-synced. None means no limit."""
+    """A newly hosted shard with at most this many blocks is replayed from genesis, a longer one is state-synced. None means no limit."""
     verified: VerifiedCache = field(default_factory=VerifiedCache)
     fetcher: Fetcher = field(default_factory=Fetcher)
     timings: MessageTimings = field(default_factory=MessageTimings)
     effects: list[Effect] = field(default_factory=list)
     broadcasts: dict[int, list[ConsensusMessage]] = field(default_factory=dict)
-    """Consensus messages to gossip at the end of this turn, by chain."""
+    """Consensus messages, by chain, to gossip once the current batch of events has been handled."""
     new_evidence: list[Evidence] = field(default_factory=list)
-    """Slashing evidence that the consensus engines found in this turn."""
+    """Slashing evidence that the consensus engines found while handling the current batch of events."""
     imbalance: str = ""
     """Description of the first failed supply check, or an empty string if none has failed. Only a restart clears it."""
     on_imbalance: Callable[[], None] = lambda: None
@@ -86,34 +86,31 @@ class Context:
 
     @property
     def parameters(self) -> Parameters:
-        """Network parameters from the genesis file."""
         return self.genesis.parameters
 
     @property
     def verifier(self) -> Verifier:
-        """Signature verifier for this network."""
         return Verifier(self.scheme, self.genesis.root, self.parameters.fork_version, self.verified)
 
     @property
     def is_dev_node(self) -> bool:
-        """True if development controls are on and this node runs every validator, so that no peer can have valid blocks it lacks."""
+        """True if developer controls are on and this node runs every validator. Such a node never needs to sync blocks from peers."""
         return self.parameters.developer_controls and len(self.local) == len(self.genesis.validators)
 
     @property
     def first_view(self) -> int:
-        """Lowest view number since the last snapshot revert. It is above every view that was voted in before the revert."""
+        """First view number to use after the last snapshot revert. It exceeds all earlier views, so no view is voted in twice."""
         return (self.incarnation << INCARNATION_VIEW_BITS) + 1
 
     def emit(self, effect: Effect) -> None:
-        """Add an effect to the current turn."""
         self.effects.append(effect)
 
     def persist(self, key: bytes, value: bytes | None, durable: bool = True) -> None:
-        """Write a record to the node's store in this turn's batch. A value of None deletes the key."""
+        """Emit an effect that writes a record to the node's store. A value of None deletes the key."""
         self.effects.append(Persist(key, value, durable))
 
     def broadcast(self, chain: int, message: ConsensusMessage) -> None:
-        """Gossip a consensus message of a chain at the end of this turn."""
+        """Queue a chain's consensus message, to be gossiped once the current batch of events has been handled."""
         self.broadcasts.setdefault(chain, []).append(message)
 
     def report_imbalance(self, problem: str) -> None:
@@ -124,7 +121,7 @@ class Context:
             self.on_imbalance()
 
     def request(self, need: tuple[object, ...], request: Request, prefer: Peer | None = None, interval_ms: int | None = None) -> None:
-        """Send a request for `need` to a peer, at most once per `interval_ms` (default: twice `delta_ms`)."""
+        """Send `request` to a peer, at most once per `interval_ms` (default: twice `delta_ms`) for the deduplication key `need`."""
         interval = 2 * self.parameters.delta_ms if interval_ms is None else interval_ms
         self.effects.extend(self.fetcher.request(need, request, self.now.monotonic_ms, interval, prefer))
 

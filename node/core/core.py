@@ -109,7 +109,7 @@ class Core:
         self._by_number = {chain.number: chain for chain in self.chains}
 
     def host(self, shard: int, head: HeadInfo, pool: Pool, now: fx.Now) -> list[fx.Effect]:
-        """Start following a shard whose executor has just started at `head`, and return the turn's effects."""
+        """Start following a shard whose executor has just started at `head`, and return the resulting effects."""
         self.context.now = now
         state = self.beacon.final_state
         chain = self.shards[shard] = ShardChain(self.context, shard, self.beacon, head, pool, self.shards)
@@ -121,7 +121,7 @@ class Core:
     def release(self, shard: int, now: fx.Now, *, is_resync: bool = False) -> list[fx.Effect]:
         """Stop following a shard and delete its records. Later events for it are ignored.
 
-        Its vote records go too, because their instances are closed. With `is_resync` they stay: the node will return with a newer state.
+        With `is_resync`, its stored votes are kept: the node will rejoin with a newer state, and must not contradict them.
         """
         self.context.now = now
         del self.shards[shard]
@@ -131,12 +131,10 @@ class Core:
         return self._finish_turn()
 
     def chain(self, number: int) -> Chain[Any] | None:
-        """Return the followed chain with this number, or None."""
         return self._by_number.get(number)
 
     @property
     def pools(self) -> dict[int, Pool]:
-        """Transaction pool of each hosted shard."""
         return {number: shard.pool for number, shard in self.shards.items()}
 
     @property
@@ -146,9 +144,9 @@ class Core:
         return committee.has_quorum([position for index in self.context.local if (position := committee.position(index)) is not None])
 
     def has_caught_up(self, shards: Container[int]) -> bool:
-        """Return whether the beacon chain and the given shards are close to the heights that peers report and crosslinks record.
+        """Return whether the beacon chain and the given shards are nearly synced, judging by peers' reported heights and by crosslinks.
 
-        This requires a status from at least one peer, unless the local validators form a quorum.
+        Return False until some peer has reported its heights, unless the local validators form a quorum on their own.
         """
         if not self._has_peer_status and not self.has_local_quorum:
             return False
@@ -158,7 +156,7 @@ class Core:
         )
 
     def start(self) -> list[fx.Effect]:
-        """Start every chain from its stored state, and return the turn's effects."""
+        """Start every chain from its stored state, and return the resulting effects."""
         state = self.beacon.final_state
         for chain in self.chains:
             chain.start()
@@ -168,11 +166,11 @@ class Core:
         return self._finish_turn()
 
     def handle(self, event: fx.Event, now: fx.Now) -> list[fx.Effect]:
-        """Process one event as a turn, and return the effects for the driver to perform."""
+        """Process one event, and return the effects that the caller must perform."""
         return self.handle_all((event,), now)
 
     def handle_all(self, events: Iterable[fx.Event], now: fx.Now) -> list[fx.Effect]:
-        """Process several events in order as one turn, and return the effects for the driver to perform."""
+        """Process several events in order as one batch (a "turn"), and return the effects that the caller must perform."""
         self.context.now = now
         self.beacon.start_turn()
         for event in events:
@@ -235,10 +233,10 @@ class Core:
     def submit(
         self, shard: int, root: bytes, submissions: Iterable[fx.Submission], now: fx.Now
     ) -> tuple[list[Added | InvalidTransaction], list[fx.Effect]]:
-        """Add validated transactions to a shard's pool in one turn, and gossip those from local clients.
+        """Add validated transactions to a shard's pool, and gossip those from local clients.
 
-        `root` is the block at which the senders' accounts were read. It must be the current final head: the pool trusts these accounts, so
-        stale ones would reset senders to used nonces. Return each transaction's pool result or rejection, and the turn's effects.
+        Return each transaction's pool result or rejection, and the effects. `root` is the block at which the senders' accounts were read.
+        It must be the current final head, because the pool trusts these accounts, and stale ones would reset senders to used nonces.
         """
         self.context.now = now
         chain = self.shards[shard]
@@ -277,7 +275,7 @@ class Core:
 
     @property
     def deadline_ms(self) -> int:
-        """Monotonic time at which the driver must deliver the next `Tick`."""
+        """Monotonic time at which the caller must deliver the next `Tick` event."""
         if self.beacon.has_more and not self.beacon.halted:
             return self.context.now.monotonic_ms
         own = (self._next_status_ms, self._retry_ms, self._batcher.due_ms)
@@ -391,7 +389,7 @@ class Core:
                 self.context.emit(fx.Publish(Topic(TopicKind.RECEIPTS, event.destination), event.bundle))
 
     def _proposed_head(self, source: int) -> bool:
-        """Return whether a local validator proposed the shard's newest final block. That node gossips the block's bundles and head."""
+        """Return whether a local validator proposed the shard's newest final block. If so, this node gossips its header and receipts."""
         return source in self.shards and self.shards[source].tree.head.info.proposer in self.context.local
 
     # -- between the chains
@@ -421,7 +419,7 @@ class Core:
             shard.follow_beacon(state)
 
     def _announce_readiness(self) -> bool:
-        """Announce the shards that local validators are ready to serve. Return whether that gives the beacon chain work."""
+        """Announce the shards that local validators have synced for an upcoming committee. Return whether beacon events were queued."""
         has_announced = self.readiness.announce(self.shards)
         if has_announced:
             self.beacon.post(simplex.ChainChanged())
@@ -436,7 +434,7 @@ class Core:
         return any([chain.is_waiting for chain in self.chains]) or self.bundles.is_waiting
 
     def _recover_votes(self) -> None:
-        """Restart the engine of each chain on which vote recovery now lets the local validators vote."""
+        """Restart the consensus engine of each chain on which it has become safe to vote again after a lost vote log."""
         progress = [ChainProgress(c.instance, c.engine.view, c.tree.head.info.height, c.is_behind) for c in self.chains]
         for number in self.context.vote_recovery.update(progress, self.beacon.final_state, self.context.now.monotonic_ms):
             chain = self._by_number[number]

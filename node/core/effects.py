@@ -1,7 +1,7 @@
 """Events that the core receives and effects that it returns (docs/contributing/architecture.md#core-and-driver).
 
-The driver first writes all of a turn's `Persist` effects in one batch, synced if any is durable. It then performs the other effects in
-order. So no vote or finalization leaves the node before it is on disk.
+The driver (daemon or simulator) first writes all `Persist` effects of one call in one batch, synced if any is durable. It then performs the
+other effects in order. So no vote or finalization leaves the node before it is on disk.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ Peer = str
 
 @dataclass(frozen=True, slots=True)
 class Now:
-    """Readings of the driver's two clocks at the time of an event."""
+    """The monotonic and wall-clock time of an event. The core reads no clock itself."""
 
     monotonic_ms: int
     """Monotonic time in milliseconds, used for all timeouts."""
@@ -38,7 +38,6 @@ class Submission(NamedTuple):
 
     transaction: Transaction
     sender: Address
-    """Sender's address, recovered from the signature."""
     nonce: int
     """Sender's next nonce."""
     balance: int
@@ -87,7 +86,7 @@ class ResponseReceived:
 
 @dataclass(frozen=True, slots=True)
 class BlockExecuted:
-    """Event: an `Execute` job has finished. `result` is None if the executor was lost."""
+    """Event: an `Execute` job has finished. `result` is None if the executor crashed."""
 
     shard: int
     root: bytes
@@ -96,17 +95,17 @@ class BlockExecuted:
 
 @dataclass(frozen=True, slots=True)
 class ExecutionWithdrawn:
-    """Event: an `Execute` job was cancelled before it reached a verdict on the block."""
+    """Event: an `Execute` job was cancelled before it could determine whether the block is valid."""
 
     shard: int
     root: bytes
     lacks_storage: bool = False
-    """True if the execution stopped because the block needs a moved contract's storage that has not arrived yet."""
+    """True if execution stopped because a contract has moved here from another shard and its storage has not arrived yet."""
 
 
 @dataclass(frozen=True, slots=True)
 class BlockFilled:
-    """Event: a `Build` step has finished without sealing the block. `filled` is None if the partial block was lost."""
+    """Event: a `Build` step has added transactions without sealing the block. `filled` is None if the executor lost the block."""
 
     shard: int
     parent: bytes
@@ -126,7 +125,7 @@ class BlockBuilt:
 
 @dataclass(frozen=True, slots=True)
 class ShardFinalized:
-    """Event: a `Finalize` job has synced `blocks`, in order, to disk. `blocks` is None if the executor was lost."""
+    """Event: a `Finalize` job has written `blocks`, oldest first, to disk. `blocks` is None if the executor crashed."""
 
     shard: int
     root: bytes
@@ -135,7 +134,7 @@ class ShardFinalized:
 
 @dataclass(frozen=True, slots=True)
 class OutgoingRead:
-    """Event: a `ReadOutgoing` job has finished. `bundle` is None if the executor does not have the receipts yet."""
+    """Event: a `ReadOutgoing` job has read a batch of cross-shard receipts. `bundle` is None if the executor does not have them yet."""
 
     source: int
     destination: int
@@ -149,9 +148,9 @@ class ShardTruncated:
     shard: int
     root: bytes
     result: BlockResult | None
-    """Execution result of the new head block, or None if the executor was lost."""
+    """Execution result of the new head block, or None if the executor crashed."""
     accounts: Mapping[bytes, tuple[int, int]]
-    """Nonce and balance at the new head of each account in the `BlockResult.senders` of a removed block."""
+    """(nonce, balance) after the rollback, for each account that a removed block lists in `BlockResult.senders`."""
     transactions: tuple[bytes, ...]
     """Raw signed user transactions of the removed blocks."""
 
@@ -164,9 +163,9 @@ class Mine:
     until: int
     """Height of the last block to mine."""
     interval_s: int
-    """Seconds between the timestamps of consecutive mined shard blocks. The first block uses the clock."""
+    """Seconds between the timestamps of consecutive mined shard blocks. The first of them gets the current time."""
     is_operation: bool = False
-    """True if the blocks are for a development operation. In manual mining they then take only the developer account's transactions."""
+    """True if the blocks carry a developer's state change. In manual mining, they then leave users' transactions in the pool."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -175,7 +174,7 @@ class SetTimestamp:
 
     shard: int
     timestamp: int
-    """Unix time in seconds."""
+    """Timestamp for the next block, in Unix seconds."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -183,14 +182,14 @@ class SetMining:
     """Event: a developer changes when blocks are produced."""
 
     automine: bool
-    """True to build a block on any chain as soon as it has work."""
+    """True to build a block on any chain as soon as there is something to include, without waiting for the block time."""
     interval_ms: int | None = None
     """Fixed interval between shard blocks, empty or not. None means the network's block time."""
 
 
 @dataclass(frozen=True, slots=True)
 class AwaitWork:
-    """Event: a developer requests that a shard build no block on its current head until there is work."""
+    """Event: a developer requests that a shard skip empty blocks until it has a transaction or receipt to include."""
 
     shard: int
 
@@ -235,7 +234,7 @@ class Persist:
 
 @dataclass(frozen=True, slots=True)
 class Publish:
-    """Effect: gossip a message on a topic. The driver encodes it if needed."""
+    """Effect: gossip a message on a topic."""
 
     topic: Topic
     message: GossipPayload
@@ -287,7 +286,7 @@ class Build:
     parent: bytes
     context: BuildContext
     candidates: tuple[tuple[bytes, bytes], ...]
-    """Further transactions to try, in order, as (raw signed bytes, sender) pairs."""
+    """Transactions to try adding to the block, in order, after those of earlier steps. Each is (raw signed bytes, sender)."""
     budget_ms: int
     """Wall-clock time allowed for executing transactions in this step."""
     is_sealed: bool
@@ -303,7 +302,7 @@ class Finalize:
 
 @dataclass(frozen=True, slots=True)
 class Truncate:
-    """Effect: roll a shard's canonical chain back to the block `root`, after a forced close or a fork."""
+    """Effect: roll a shard's canonical chain back to the block `root`, after a fork or a forced committee handover."""
 
     shard: int
     root: bytes
@@ -311,7 +310,7 @@ class Truncate:
 
 @dataclass(frozen=True, slots=True)
 class MarkCrosslinked:
-    """Effect: move a shard's `finalized` tag to `height`. `taken` counts the shard's receipts that each destination has processed."""
+    """Effect: move a shard's `finalized` block tag to `height`. `taken` counts, by destination, its receipts that were delivered."""
 
     shard: int
     height: int
@@ -320,7 +319,7 @@ class MarkCrosslinked:
 
 @dataclass(frozen=True, slots=True)
 class ReadOutgoing:
-    """Effect: read receipts [first_nonce, end_nonce) of a channel from the local executor of its source shard."""
+    """Effect: read the cross-shard receipts [first_nonce, end_nonce) for `destination` from the source shard's local executor."""
 
     source: int
     destination: int
@@ -330,9 +329,9 @@ class ReadOutgoing:
 
 @dataclass(frozen=True, slots=True)
 class Admit:
-    """Effect: validate transactions from rolled-back blocks or from a peer outside the core loop, then pass them to `Core.submit`.
+    """Effect: validate raw transactions outside the core, then pass them to `Core.submit`.
 
-    The driver creates one itself for each gossiped batch of transactions, which bypasses the core.
+    The core emits it for the transactions of rolled-back blocks. The driver creates one itself for each batch gossiped by a peer.
     """
 
     shard: int

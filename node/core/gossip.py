@@ -17,7 +17,7 @@ _ROOM_BYTES = GOSSIP_BYTES_MAX - 16 * 1024
 
 
 def consensus_batches(messages: Iterable[Proposal | Vote | Certificate | Wake | Evidence]) -> Iterator[ConsensusBatch]:
-    """Yield one chain's consensus messages in batches, without duplicates. A block too large for gossip is left out of its proposal."""
+    """Yield a chain's consensus messages in batches, without duplicates. Oversized proposals go without the block, which peers fetch."""
     certificates: list[Certificate] = []
     proposals: list[Proposal] = []
     votes: list[Vote] = []
@@ -85,7 +85,6 @@ class TransactionBatcher:
         """Monotonic time at which the collected transactions are gossiped, or None if there are none."""
 
     def add(self, shard: int, raw: bytes, now_ms: int) -> None:
-        """Queue a raw transaction for the next batch."""
         self._raws.setdefault(shard, []).append(raw)
         if self.due_ms is None:
             self.due_ms = now_ms + TRANSACTION_BATCH_DELAY_MS

@@ -1,6 +1,6 @@
-"""Timing of each step of cross-shard messages, as this node observes it (docs/guide/cross-shard.md#following-a-message).
+"""Latency of each step of cross-shard messages, as this node observes it (docs/guide/cross-shard.md#following-a-message).
 
-Steps are derived from channel counts: a count of n covers all receipts below nonce n. Blocks imported long after creation are not timed.
+Messages are tracked by nonce range: once a channel's count at a step is n, all nonces below n have reached it. Old blocks are not timed.
 """
 
 from __future__ import annotations
@@ -14,55 +14,55 @@ from node.core.effects import Now, Observe
 from primitives.receipts import Summary
 
 BLOCK_AGE_SECONDS_MAX = 60
-"""Maximum age of a block, when it becomes final locally, for its messages to be timed. Older blocks come from catching up."""
+"""Cross-shard latency is not measured for blocks older than this when they become final here, as the node is then catching up."""
 HEIGHTS_REMEMBERED_MAX = 4096
 """Number of final blocks per chain whose time of finalization is cached."""
 QUEUED_REMEMBERED_MAX = 16_384
-"""Number of message-sending transactions, over all shards, whose time of entering the pool is cached."""
+"""Number of cross-shard transactions, over all shards, for which the time of entering the pool is cached."""
 MARKS_MAX = 1024
-"""Maximum timed nonce ranges per channel and step. Beyond it, the oldest go unmeasured."""
+"""Maximum nonce ranges whose time is kept, per receipt channel and delivery step. Beyond it, the oldest get no latency metric."""
 
 Key = TypeVar("Key")
 STEPS = ("included", "shard_final", "crosslinked", "beacon_final", "bundle", "delivered")
-"""Names of a message's steps, in order. Each step is timed from the previous one."""
+"""Names of the steps in delivering a cross-shard message, in order. Each step's latency is measured from the previous one."""
 PAGES_REMEMBERED_MAX = 1024
-"""Number of receipt pages per channel, delivered or not, whose arrival time is cached."""
+"""Number of batches of cross-shard receipts per channel, delivered or not, whose arrival time is cached."""
 Run = tuple[int, int]
-"""A number of receipts, and the monotonic time in ms at which they reached a step."""
+"""A pair (number of receipts, monotonic time in ms at which they reached a step of cross-shard delivery)."""
 
 
 @dataclass(slots=True)
 class _Marks:
-    """Times at which a channel's receipts reached one step, by nonce range."""
+    """Times at which a channel's receipts reached one step of cross-shard delivery, such as being crosslinked, by nonce range."""
 
     end: int = 0
     marks: deque[tuple[int, int, int]] = field(default_factory=lambda: deque(maxlen=MARKS_MAX))
-    """Timed ranges as (first nonce, end nonce, monotonic ms), in ascending order."""
+    """(first nonce, end nonce, monotonic ms) for each range of receipts that reached this delivery step, in ascending order."""
 
     def reach(self, end: int, at_ms: int | None) -> list[Observe]:
-        """Record that all receipts below nonce `end` have reached this step. `at_ms` is None if the time is unknown."""
+        """Record that all receipts below nonce `end` have reached this delivery step. `at_ms` is None if the time is unknown."""
         first, self.end = self.end, max(self.end, end)
         return self.add(first, end, at_ms) if end > first and at_ms is not None else []
 
     def truncate(self, end: int) -> None:
-        """Discard the marks from nonce `end` on, after a rollback."""
+        """Discard the recorded times of receipts from nonce `end` on, after a rollback."""
         self.end = min(self.end, end)
         while self.marks and self.marks[-1][0] >= end:
             self.marks.pop()
 
     def runs(self, first: int, end: int) -> Iterator[Run]:
-        """Yield (count, time) for each timed range that overlaps the nonces [first, end)."""
+        """Yield (number of receipts, time at which they reached this delivery step) for the nonces in [first, end)."""
         for start, stop, at in self.marks:
             count = min(stop, end) - max(start, first)
             if count > 0:
                 yield count, at
 
     def prune(self, below: int) -> None:
-        """Discard the marks of receipts before nonce `below`, which have moved on to a later step."""
+        """Discard the recorded times of receipts before nonce `below`, which have reached a later delivery step."""
         self.marks = deque((mark for mark in self.marks if mark[1] > below), maxlen=MARKS_MAX)
 
     def add(self, first: int, end: int, at_ms: int) -> list[Observe]:
-        """Record that receipts [first, end) reached this step at `at_ms`. Return a limit metric if an older mark was evicted."""
+        """Record that receipts [first, end) reached this delivery step. Return a `limit_hits` metric if that evicted an older range."""
         is_full = len(self.marks) == MARKS_MAX
         self.marks.append((first, end, at_ms))
         return [Observe("limit_hits", {"limit": "message_marks_max"})] if is_full else []
@@ -75,11 +75,11 @@ class _Channel:
     proven: _Marks = field(default_factory=_Marks)
     delivered: int = 0
     arrivals: deque[tuple[int, int, int]] = field(default_factory=lambda: deque(maxlen=PAGES_REMEMBERED_MAX))
-    """Proven pages, delivered or not, as (first nonce, end nonce, Unix ms of arrival)."""
+    """(first nonce, end nonce, Unix ms of arrival) for each verified batch of receipts, delivered or not."""
 
 
 class MessageTimings:
-    """Tracks when cross-shard messages reach each step, for all channels, and produces latency metrics."""
+    """Tracks when cross-shard messages reach each delivery step (final, crosslinked and so on), and produces latency metrics."""
 
     def __init__(self) -> None:
         self._channels: dict[tuple[int, int], _Channel] = {}
@@ -89,14 +89,13 @@ class MessageTimings:
         """Unix time in ms at which each transaction entered the pool, by hash."""
 
     def channel(self, source: int, destination: int) -> _Channel:
-        """Return the timing state of a channel, creating it on first use."""
         known = self._channels.get((source, destination))
         if known is None:
             known = self._channels[source, destination] = _Channel()
         return known
 
     def reset_shard(self, shard: int, summary: Summary, height: int) -> None:
-        """Set a shard's channel counts to those of its head block, without timing them, at startup or after a rollback."""
+        """Reset a shard's counts of sent and delivered receipts to those of its head block, at startup or after a rollback."""
         for other, (sent, taken) in enumerate(zip(summary.outgoing, summary.incoming, strict=True)):
             outgoing = self.channel(shard, other).final
             outgoing.truncate(sent.count)
@@ -107,7 +106,7 @@ class MessageTimings:
             del heights[void]
 
     def init_beacon(self, summaries: Mapping[int, Summary]) -> None:
-        """Set the crosslinked channel counts from the beacon state at startup, without timing them."""
+        """Load each channel's count of crosslinked receipts from the beacon state at startup. No latency is measured for them."""
         for source, summary in summaries.items():
             for destination, sent in enumerate(summary.outgoing):
                 self.channel(source, destination).recorded.reach(sent.count, None)
@@ -115,12 +114,12 @@ class MessageTimings:
     # -- events
 
     def on_queued(self, transaction: bytes, arrived_ms: int, received_ms: int, now: Now) -> Observe:
-        """Record a finalized Outbox transaction, and return its wait from entering the pool (`arrived_ms`) to its block's arrival."""
+        """Record a finalized cross-shard transaction. Return a metric of the time from entering the pool to its block's arrival."""
         self._cache(self._queued, transaction, now.wall_ms - (now.monotonic_ms - arrived_ms), QUEUED_REMEMBERED_MAX)
         return _step("included", 1, received_ms - arrived_ms)
 
     def on_shard_block(self, shard: int, height: int, timestamp: int, received_ms: int, summary: Summary, now: Now) -> list[Observe]:
-        """Return step metrics for the messages that a newly final shard block sent and delivered."""
+        """Return latency metrics for the cross-shard messages that a newly final shard block sent and delivered."""
         at = self._record_height(shard, height, timestamp, now)
         observations = []
         for other, (sent, taken) in enumerate(zip(summary.outgoing, summary.incoming, strict=True)):
@@ -141,7 +140,7 @@ class MessageTimings:
     def on_beacon_block(
         self, beacon: int, height: int, timestamp: int, received_ms: int, summaries: Mapping[int, Summary], now: Now
     ) -> list[Observe]:
-        """Return step metrics for the messages that a newly final beacon block crosslinks, given the shards' `summaries`."""
+        """Return latency metrics for the cross-shard messages that a newly final beacon block crosslinks."""
         at = self._record_height(beacon, height, timestamp, now)
         observations = []
         for source, summary in summaries.items():
@@ -158,7 +157,7 @@ class MessageTimings:
         return observations
 
     def on_bundle(self, source: int, destination: int, first: int, end: int, now: Now) -> list[Observe]:
-        """Record that receipts [first, end) have arrived and are proven, and return their step metrics. Pages may arrive in any order."""
+        """Record that receipts [first, end) have arrived and are verified, and return latency metrics. Batches may come in any order."""
         channel = self.channel(source, destination)
         observations = [_step("bundle", n, now.monotonic_ms - since) for n, since in channel.recorded.runs(first, end)]
         if observations:
@@ -186,11 +185,11 @@ class MessageTimings:
         return self._heights.get(chain, {}).get(height)
 
     def queued_ms(self, transaction: bytes) -> int | None:
-        """Return the Unix time in ms at which a message-sending transaction entered the pool, or None if unknown."""
+        """Return the Unix time in ms at which a cross-shard transaction entered the pool, or None if unknown."""
         return self._queued.get(transaction)
 
     def arrived_ms(self, source: int, destination: int, nonce: int) -> int | None:
-        """Return the Unix time in ms at which a receipt arrived and was proven, or None if unknown."""
+        """Return the Unix time in ms at which a cross-shard receipt reached this node and was verified, or None if unknown."""
         arrivals = self.channel(source, destination).arrivals
         return next((at for first, end, at in reversed(arrivals) if first <= nonce < end), None)
 

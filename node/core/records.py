@@ -26,7 +26,7 @@ CLOCK_KEY = b"k"
 INCARNATION_KEY = b"j"
 """Store key for the number of times that a developer has reverted to a snapshot (8 bytes)."""
 INCARNATION_VIEW_BITS = 32
-"""Number of low bits of a view number that count views. The higher bits count snapshot reverts."""
+"""Number of low bits in a view number that count views. The high bits count snapshot reverts, so views never repeat after one."""
 
 
 def _key(kind: bytes, chain: int, rest: bytes = b"") -> bytes:
@@ -34,22 +34,22 @@ def _key(kind: bytes, chain: int, rest: bytes = b"") -> bytes:
 
 
 def engine_key(chain: int, epoch: int | None = None, key: bytes = b"") -> bytes:
-    """Return the key of a consensus engine record in a chain's instance `epoch`, or without an epoch the prefix for the whole chain."""
+    """Return the store key of a consensus engine's record. If `epoch` is None, return the prefix of all of the chain's records."""
     return _key(b"e", chain) if epoch is None else _key(b"e", chain, epoch.to_bytes(8, "big") + key)
 
 
 def instance_key(chain: int, epoch: int | None = None) -> bytes:
-    """Return the key of the `Opening` of a chain's instance `epoch`, or without an epoch the prefix for the whole chain."""
+    """Return the key of the `Opening` of the consensus instance that starts in `epoch`. If that is None, return the chain's prefix."""
     return _key(b"o", chain, b"" if epoch is None else epoch.to_bytes(8, "big"))
 
 
 def running_key(chain: int) -> bytes:
-    """Return the key that stores the epoch of a chain's running instance (8 bytes). It is absent during the first instance."""
+    """Return the key for the first epoch (8 bytes) of a chain's current consensus instance. Unset until the first committee change."""
     return _key(b"n", chain)
 
 
 def body_key(chain: int, root: bytes = b"") -> bytes:
-    """Return the key of an unfinalized block that this node voted for, or without a root the prefix for the whole chain."""
+    """Return the key of an unfinalized block that this node voted for. Without `root`, return the prefix of all such blocks."""
     return _key(b"b", chain, root)
 
 
@@ -84,22 +84,22 @@ def reference_key(shard: int, beacon_root: bytes) -> bytes:
 
 
 def set_proof_key(chain: int, epoch: int) -> bytes:
-    """Return the key of the `SetProof` that proves the members of a chain's instance `epoch` against its base block."""
+    """Return the key of the Merkle proof (`SetProof`) of the committee that took over a chain in `epoch`."""
     return _key(b"p", chain, epoch.to_bytes(8, "big"))
 
 
 def careful_key(chain: int, epoch: int) -> bytes:
-    """Return the key that stores the first view (8 bytes) in which an instance may vote normally again after votes were lost."""
+    """Return the key for the first view (8 bytes) of a consensus instance in which it is safe to vote fully after a lost vote log."""
     return _key(b"m", chain, epoch.to_bytes(8, "big"))
 
 
 def evidence_key(validator: int | None = None) -> bytes:
-    """Return the key of pending `Evidence` against a validator, or without a validator the prefix for all evidence."""
+    """Return the key of pending `Evidence` against a validator. If `validator` is None, return the prefix of all evidence."""
     return b"v" if validator is None else b"v" + validator.to_bytes(4, "big")
 
 
 def crosslink_key(shard: int, height: int) -> bytes:
-    """Return the key that stores the beacon height and timestamp (8 bytes each) of the crosslink to the shard block at `height`."""
+    """Return the key for the height and timestamp (8 bytes each) of the beacon block that crosslinked a shard's block `height`."""
     return _key(b"x", shard, height.to_bytes(8, "big"))
 
 
@@ -109,17 +109,17 @@ def surplus_key(shard: int) -> bytes:
 
 
 def branch_key(shard: int, height: int | None = None) -> bytes:
-    """Return the key of the root of a final shard block that awaits its crosslink, or without a height the prefix for the shard."""
+    """Return the key for the root of a final shard block that is not crosslinked yet. Without `height`, return the shard's prefix."""
     return _key(b"y", shard, b"" if height is None else height.to_bytes(8, "big"))
 
 
 def silent_key(chain: int) -> bytes:
-    """Return the key that stores the epoch (8 bytes) of the instance in which this node stopped voting after following a losing branch."""
+    """Return the key for the first epoch (8 bytes) of the consensus instance in which this node stopped voting because of a fork."""
     return _key(b"z", chain)
 
 
 def released_keys(scan: Callable[[bytes], Iterable[bytes]], shard: int, *, is_resync: bool) -> list[bytes]:
-    """Return the keys to delete when the node stops hosting a shard. With `is_resync` its votes stay, as their instance may continue."""
+    """Return the keys to delete when the node stops hosting a shard. With `is_resync`, votes are kept to prevent double voting."""
     places = head_key(shard), running_key(shard), body_key(shard), surplus_key(shard), branch_key(shard)
     votes = engine_key(shard)
     return [key for place in places for key in scan(place)] + [
@@ -128,12 +128,12 @@ def released_keys(scan: Callable[[bytes], Iterable[bytes]], shard: int, *, is_re
 
 
 def sent_key(shard: int, nonce: int | None = None) -> bytes:
-    """Return the key of an undelivered receipt from the beacon chain to a shard, or without a nonce the prefix for the shard."""
+    """Return the key of an undelivered receipt from the beacon chain to a shard. Without `nonce`, return the shard's prefix."""
     return _key(b"q", shard, b"" if nonce is None else nonce.to_bytes(8, "big"))
 
 
 def accounts_key(epoch: int) -> bytes:
-    """Return the key of the economic accounts of a completed epoch."""
+    """Return the key of a completed epoch's bookkeeping: its opening balances, transfers and rewards."""
     return b"u" + epoch.to_bytes(8, "big")
 
 
@@ -157,17 +157,17 @@ class ReferenceRecord(Container):
 
     reference: ShardReference
     instance_epoch: Uint64
-    """First epoch of the shard's open consensus instance."""
+    """First epoch of the shard's current consensus instance, according to this beacon block."""
     closing: Uint8
-    """1 if the shard's instance is closing, so that a shard block referencing this beacon block is its last, otherwise 0."""
+    """1 if the shard's committee is handing over, otherwise 0. A shard block that references this beacon block is then its last."""
 
 
 @dataclass(frozen=True, slots=True)
 class Opening(Container):
-    """Committee and base block of a consensus instance that the beacon chain has opened."""
+    """The start of a consensus instance (one committee's term): its members, and the block on which they start building."""
 
     members: EpochSet
-    """Committee and leader seed, taken from the instance's first epoch."""
+    """The committee's members and the seed for leader selection, as of the first epoch of its term."""
     base_height: Uint64
     base_root: Bytes32
-    """Root of the final block from which the instance starts."""
+    """Root of the final block on which the committee starts building."""

@@ -1,4 +1,4 @@
 """Shard block building, and scheduling of executor jobs.
 
-`Builder` opens a `PendingBlock` within an `ExecutionBudget`. `ExecutorScheduler` interleaves its build steps with other blocks' execution.
+`Builder` creates a `PendingBlock`, whose CPU time `ExecutionBudget` limits. `ExecutorScheduler` alternates building and block execution.
 """

@@ -1,6 +1,6 @@
-"""Adaptive limit on the work in a shard block, so that other validators can execute it before the view times out.
+"""Adaptive limit on the execution time of a shard block, so that other validators can execute it before the view times out.
 
-They may be slower or busier than this node. The only feedback is that an overloaded block does not end up in the chain.
+They may be slower or busier than this node. The only sign that a block was too heavy for them is that it does not end up in the chain.
 """
 
 from __future__ import annotations
@@ -12,10 +12,10 @@ MIN_BUDGET_DIVISOR = 32
 
 
 class ExecutionBudget:
-    """Execution time allowed per locally built block of one shard. Grows by half after an accepted block and halves after a lost one."""
+    """CPU time allowed for a shard block built here. It grows by half if the chain accepts the block, and halves if it does not."""
 
     def __init__(self, max_ms: int) -> None:
-        """Start at half of `max_ms`, the budget that applies when all validators keep up."""
+        """Start at half of `max_ms`. The budget grows to `max_ms` while other validators keep accepting this node's blocks."""
         self._max_ms, self._min_ms = max_ms, max(1, max_ms // MIN_BUDGET_DIVISOR)
         self.work_ms = max(1, max_ms // 2)
         """CPU time allowed for the transactions of one block."""
@@ -23,7 +23,7 @@ class ExecutionBudget:
         """Hash of the last locally built block, until it is known whether the chain accepted it."""
 
     def on_built(self, block_hash: bytes) -> None:
-        """Remember a locally built block, whose fate decides the next budget adjustment."""
+        """Remember a locally built block. The next budget depends on whether the chain accepts it."""
         self._last = block_hash
 
     def on_final(self, block_hash: bytes) -> None:
@@ -32,7 +32,10 @@ class ExecutionBudget:
             self._adjust(was_accepted=True)
 
     def next(self, above_head: Collection[bytes]) -> int:
-        """Return the next block's budget in ms, adjusted by whether the last local block is among the unfinalized `above_head`."""
+        """Return the next block's budget in ms. `above_head` has the hashes of that block's unfinalized ancestors.
+
+        The budget grows if this node's previous block is among them, and shrinks if that block was orphaned.
+        """
         if self._last is not None:
             self._adjust(was_accepted=self._last in above_head)
         return self.work_ms

@@ -1,4 +1,4 @@
-"""Opening and closing a shard's pending block, and removing transactions that the executor rejects from the pool."""
+"""Starting and discarding the shard block under construction, and removing rejected transactions from the pool."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from shard.pool import DropReason, Pool
 from shard.results import BlockResult, BuildContext, BuiltBlock, FillProgress
 
 RETRYABLE_REJECTIONS = frozenset({"nonce_too_low", "nonce_too_high", "fee_below_base"})
-"""Rejection codes that depend on the parent block. A transaction rejected with one of them stays in the pool."""
+"""Transaction rejections that depend on the parent block's state. The transaction may be valid later, so it stays in the pool."""
 
 
 class Builder:
@@ -30,7 +30,8 @@ class Builder:
     ) -> PendingBlock:
         """Start a block on `parent`, replacing any pending block. If `only` is given, include only that sender's transactions.
 
-        `above_head` lists the unfinalized ancestors, whose transactions are still pooled. A dev node has no execution budget.
+        `above_head` lists the unfinalized ancestors. Their transactions are still in the pool and must be skipped. The block's CPU time is
+        limited, except on a dev node.
         """
         nonces = {Address(sender): nonce for result in above_head for sender, (nonce, _) in result.senders.items()}
         draw = self._pool.draw(int.from_bytes(parent.next_base_fee, "big"), nonces, only)
@@ -46,7 +47,7 @@ class Builder:
             self.close()
 
     def close(self) -> None:
-        """Discard the pending block and stop drawing transactions for it."""
+        """Discard the pending block, and stop selecting pool transactions for it."""
         self.pending_block = None
         self._pool.end_draw()
 

@@ -1,4 +1,4 @@
-"""A shard block under construction. The leader executes transactions as they arrive, so little work remains when the block is due."""
+"""A shard block under construction. The leader executes transactions as they arrive, so the block is nearly done at proposal time."""
 
 from __future__ import annotations
 
@@ -7,13 +7,13 @@ from shard.pool import Draw
 from shard.results import BuildContext, FillProgress
 
 CANDIDATES_WAITING_MAX = 4096
-"""Maximum number of candidate transactions queued at the executor. More are sent as it progresses."""
+"""Maximum number of transactions queued at the executor for the block being built. More are sent as it works through them."""
 FILL_MS = 40
 """Time slice that the executor spends on a pending block before it checks for other jobs."""
 SEAL_MS = 40
-"""Minimum time that the executor gets for transactions in the step that seals a block."""
+"""Minimum time that the executor gets for transactions in the last build step, which seals the block."""
 RESTART_WORKED_MS_MAX = 100
-"""A due block with at most this much work in it is rebuilt if more receipts have become deliverable since it was started."""
+"""A block is rebuilt to include receipts that arrived while it was being built, unless that wastes more execution time than this."""
 
 
 class PendingBlock:
@@ -33,7 +33,7 @@ class PendingBlock:
 
     @property
     def is_due(self) -> bool:
-        """True once the block has a deadline for sealing."""
+        """True once consensus has requested the block, so that it has a deadline for sealing."""
         return self._seal_by_ms is not None
 
     def seal_by(self, moment_ms: int) -> None:
@@ -41,9 +41,9 @@ class PendingBlock:
         self._seal_by_ms = moment_ms
 
     def is_outdated(self, fresh: BuildContext, *, is_time_ordered: bool) -> bool:
-        """Return whether the block, now due, should be rebuilt with the `fresh` context to get more receipts or a new timestamp.
+        """Return whether the block should be rebuilt before it is proposed, because `fresh` has more receipts or another timestamp.
 
-        The timestamp matters only if `is_time_ordered`, which means that a developer may have set it.
+        Timestamps are compared only if `is_time_ordered` is true, as on a dev node, where a developer may have set the time.
         """
         if is_time_ordered and not 0 <= fresh.timestamp - self.context.timestamp <= 1:
             return True

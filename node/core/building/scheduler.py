@@ -1,8 +1,8 @@
 """Scheduling of a shard's executor: one job at a time, and none that consensus no longer needs.
 
 If blocks take longer than a view, an executor that ran every job would never catch up. A dishonest proposer can also build a block that
-takes minutes. So an execution is cancelled when its view ends without a certificate. That is not a verdict: the block runs again if it is
-certified later. A fixed time limit would stop slow machines for good, whereas view timeouts grow.
+takes minutes. So an execution is cancelled when its view ends without a certificate. The block is not marked invalid, and runs again if it
+is certified later. A fixed time limit would stop slow machines for good, whereas view timeouts grow until blocks fit.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ from node.core.effects import Build, Execute
 
 
 class ExecutorScheduler:
-    """Queue of one shard's build and execute jobs, with at most one execution per stored block. Runs one job at a time."""
+    """Queue of one shard's jobs for building and executing blocks. It runs one job at a time, and queues each block only once."""
 
     def __init__(self) -> None:
         self._running: Build | Execute | None = None
@@ -22,15 +22,17 @@ class ExecutorScheduler:
         self._executions: dict[bytes, Execute] = {}
 
     def add(self, execution: Execute) -> None:
-        """Queue a block for execution."""
         self._executions[execution.root] = execution
 
     def on_done(self) -> None:
-        """Mark the executor as idle: its job has finished, was cancelled or was lost."""
+        """Mark the executor as idle, because its job finished, was cancelled, or ended with an executor crash."""
         self._running, self._is_withdrawn = None, False
 
     def withdraw(self, needed: Callable[[], Iterable[bytes]]) -> bytes | None:
-        """Return, only once, the root of the running execution if it is neither final nor in `needed` and should be cancelled."""
+        """Return the root of the block being executed if the job should be cancelled, or None. Each job is reported only once.
+
+        A job is cancelled if its block is neither final nor among the roots that `needed` returns.
+        """
         running = self._running
         if not isinstance(running, Execute) or running.certified or self._is_withdrawn or running.root in needed():
             return None
@@ -42,7 +44,8 @@ class ExecutorScheduler:
     ) -> Build | Execute | None:
         """Return the executor's next job, or None if it is busy or there is nothing to do.
 
-        A due `pending_block` comes first, then executions in the order of the roots in `needed`, then a pending block that is not due yet.
+        Sealing a block that consensus has requested comes first, then executing the blocks in `needed` in order, then filling a block
+        early.
         Queued executions of blocks for which `is_stored` is false are dropped. `now_ms` is monotonic.
         """
         if self._running is not None:

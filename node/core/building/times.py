@@ -13,11 +13,11 @@ class BlockTimes:
     """A developer's timestamp and mining settings for one shard. Unused on networks without development controls."""
 
     next: int | None = None
-    """Unix time in seconds for the next mined or non-empty block. It stops applying once a block has reached it."""
+    """Unix timestamp that a developer has set for the next mined or non-empty block. Ignored once the chain has reached it."""
     is_operation: bool = False
-    """True if the last mining request was made to include a development operation."""
+    """True if the last mining request was for a developer's state change, such as setting a balance."""
     _mined_from: int = 0
-    """Height of the newest started block at the time of the last mining request."""
+    """Height of the newest block, finished or not, when mining was last requested. The requested blocks go above it."""
     _interval_s: int = 1
 
     def set_spacing(self, started_height: int, interval_s: int) -> None:
@@ -27,8 +27,8 @@ class BlockTimes:
     def child_timestamp(self, height: int, timestamp: int, clock: int, *, is_mined: bool, has_work: bool) -> int:
         """Return the timestamp for a child of the block with this `height` and `timestamp`. All times, including `clock`, are Unix seconds.
 
-        A block mined on request (`is_mined`) is at least a second later than its parent. An idle block leaves a developer's chosen
-        timestamp to the next block that is mined or has work.
+        A block mined on request (`is_mined`) is at least a second later than its parent. A timestamp set by a developer is reserved for the
+        next block that is mined on request or has content, so idle empty blocks stay below it.
         """
         if self.next is not None and timestamp < self.next:
             return self.next if is_mined or has_work else min(clock, self.next - 1)

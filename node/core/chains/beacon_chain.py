@@ -43,7 +43,7 @@ BLOCKS_DECODED_MAX = 16
 REFERENCES_CACHED_MAX = 64
 """Size of the LRU cache of decoded `ReferenceRecord`s. Each is read several times per shard block that references it."""
 VALIDATED_PER_TURN_MAX = 8
-"""Maximum beacon blocks validated per turn. Each takes a few milliseconds, and a syncing node must keep serving its peers."""
+"""Maximum beacon blocks validated per call into the core. Each takes a few ms, and a syncing node must keep serving its peers."""
 
 
 @functools.lru_cache(BLOCKS_DECODED_MAX)
@@ -59,7 +59,7 @@ def _decode_reference(data: bytes) -> records.ReferenceRecord:
 
 
 class BeaconChain(Chain[BeaconState]):
-    """The beacon chain on this node: validates, builds and stores beacon blocks. The core sets its callbacks after creating the shards."""
+    """Validates, builds and stores beacon blocks. `Core` sets the callback attributes once it has created the shard chains."""
 
     def __init__(self, context: Context, genesis_block: BeaconBlock, genesis_state: BeaconState) -> None:
         number = context.parameters.beacon
@@ -68,23 +68,23 @@ class BeaconChain(Chain[BeaconState]):
         self.chain_of: Callable[[int], Chain[Any] | None] = lambda number: None
         """Callback that returns a followed chain by its number, or None."""
         self.operations: Callable[[BeaconState], tuple[Ready, ...]] = lambda state: ()
-        """Callback that returns the readiness announcements to include in a block on top of a state."""
+        """Callback that returns the `Ready` messages (a validator has synced a shard) to include in a block on top of a state."""
         self.pages: Callable[[BeaconState], tuple[Inbound, ...]] = lambda state: ()
-        """Callback that returns the pages of receipts to include in a block on top of a state."""
+        """Callback that returns the batches of staking receipts to include in a block on top of a state."""
         self.instructions: Callable[[BeaconState], tuple[Instruction, ...]] = lambda state: ()
         """Callback that returns the validator instructions to include in a block on top of a state."""
         self.evidence = EvidencePool(context)
         self.listener: Callable[[BeaconState, list[tuple[int, records.Opening]]], None] = lambda state, openings: None
-        """Callback invoked with each new final state and the shard instances opened since the previous one."""
+        """Callback invoked with each new final beacon state, and the shards' consensus instances that have started since the last call."""
         self.first_members = tuple(members_in(genesis_state, chain, 0) for chain in range(number + 1))
         """Members of each chain's first consensus instance, indexed by chain number."""
         self._open = tuple(shard.instance_epoch for shard in state.shards)
-        """First epoch of each shard's open instance, as of the final head."""
+        """First epoch of each shard's current consensus instance, according to the newest final beacon block."""
         self.has_more = False
-        """True if blocks were deferred to the next turn because this turn has validated or built enough."""
+        """True if validating or building blocks was deferred to the next call into the core, to keep this call short."""
         self._validated = 0
         self._head_references: tuple[BlockEntry[BeaconState] | None, dict[int, records.ReferenceRecord]] = None, {}
-        """Cache of the final head's reference records by shard, paired with the head they belong to."""
+        """Cached `ReferenceRecord` of each shard for the newest final beacon block, stored with that block to detect staleness."""
         context.report_imbalance(state_imbalance(state))
         self.outgoing = Outgoing(context, state)
         context.timings.init_beacon({shard: record.summary for shard, record in enumerate(state.shards)})
@@ -112,14 +112,14 @@ class BeaconChain(Chain[BeaconState]):
 
     @staticmethod
     def _info(block: BeaconBlock, root: Root) -> simplex.BlockInfo:
-        """Return a block's consensus fields. `is_boundary` stays false until the block is executed."""
+        """Return a block's consensus fields. `is_boundary` is false here, because only execution shows if it is a committee's last."""
         return simplex.BlockInfo(
             root, Root(block.parent_root), Height(block.height), View(block.view), block.parent_certificate.instance.epoch,
             ValidatorIndex(block.proposer), is_boundary=False,
         )  # fmt: skip
 
     def start_turn(self) -> None:
-        """Reset the per-turn validation limit and resume the work that the previous turn deferred."""
+        """Begin a new call into the core: reset the count of validated blocks, and resume any work that the last call deferred."""
         self._validated = 0
         if self.has_more:
             self.has_more = False
@@ -127,7 +127,7 @@ class BeaconChain(Chain[BeaconState]):
             self.post(simplex.ChainChanged())
 
     def mine(self, until: int) -> None:
-        """Mine up to height `until`, one block per turn, so that a long request cannot monopolize a single turn."""
+        """Mine up to height `until`, one block per call into the core, so that a long request cannot block other events."""
         super().mine(until)
         self.has_more = True
 
@@ -140,7 +140,7 @@ class BeaconChain(Chain[BeaconState]):
         return self._info(*decode_block(data))
 
     def validate(self, entry: BlockEntry[BeaconState], parent: BlockEntry[BeaconState]) -> None:
-        """Run the state transition on a block, or defer it if this turn has reached its validation limit."""
+        """Run the state transition on a block, or defer it if this call into the core has reached `VALIDATED_PER_TURN_MAX`."""
         if self._validated >= VALIDATED_PER_TURN_MAX:
             self.has_more = True
         else:
@@ -168,7 +168,7 @@ class BeaconChain(Chain[BeaconState]):
             self.blocks.set_outcome(entry, state)
 
     def vote_refusal(self, entry: BlockEntry[BeaconState]) -> BlockReason | None:
-        """Return `AHEAD_OF_CLOCK` if the block's timestamp is too far in the future, else None. Beacon blocks have no other vote rule."""
+        """Return `AHEAD_OF_CLOCK` if the block's timestamp is too far in the future to vote for it, otherwise None."""
         parent = self.tree.get(entry.info.parent)
         before = None if parent is None or parent.outcome is None else parent.outcome.timestamp
         return BlockReason.AHEAD_OF_CLOCK if is_ahead_of_clock(self.context, decode_block(entry.data)[0].timestamp, before) else None
@@ -201,7 +201,6 @@ class BeaconChain(Chain[BeaconState]):
         self.built(build.parent_root, build.view, entry)
 
     def _timestamp(self, state: BeaconState) -> int:
-        """Return the timestamp, in seconds, for a block built now on `state`."""
         return max(state.timestamp, self.context.now.wall_ms // 1000)
 
     def _timely_crosslinks(self, state: BeaconState) -> tuple[Crosslink, ...]:
@@ -212,12 +211,12 @@ class BeaconChain(Chain[BeaconState]):
         )
 
     def _with_all_votes(self, link: Crosslink) -> Crosslink:
-        """Return the crosslink with late votes added to its finalization, if this node follows the shard."""
+        """Return the crosslink with votes that arrived after the quorum added to its certificate, if this node follows the shard."""
         chain = self.chain_of(link.shard)
         return link if chain is None else replace(link, finalization=chain.engine.with_all_votes(link.finalization))
 
     def commit(self, path: list[BlockEntry[BeaconState]], certificate: Certificate) -> None:
-        """Write the final blocks to the node's store in this turn's batch."""
+        """Write newly final beacon blocks to the node's store, and complete the commit at once."""
         for entry in path:
             self._persist_final(entry)
         self.committed(path, certificate)
@@ -249,7 +248,7 @@ class BeaconChain(Chain[BeaconState]):
         )
 
     def on_peer_evidence(self, pieces: tuple[Evidence, ...], peer: Peer) -> None:
-        """Add evidence from one peer. At the first invalid piece, penalize the peer and ignore the rest."""
+        """Add slashing evidence from one peer. At the first invalid piece, penalize the peer and ignore the rest."""
         for evidence in pieces:
             try:
                 self.add_evidence(evidence, peer)
@@ -276,7 +275,7 @@ class BeaconChain(Chain[BeaconState]):
         return self.final_state if entry is None or entry.outcome is None else entry.outcome
 
     def _openings(self, entry: BlockEntry[BeaconState]) -> list[tuple[int, records.Opening]]:
-        """Return the shard instances that a final block opened, as (shard, opening) pairs."""
+        """Return (shard, `Opening`) for each shard to which a final beacon block gave a new consensus instance."""
         state = entry.outcome
         assert state is not None
         before, self._open = self._open, tuple(shard.instance_epoch for shard in state.shards)
@@ -287,7 +286,7 @@ class BeaconChain(Chain[BeaconState]):
         ]
 
     def ends_instance(self, entry: BlockEntry[BeaconState]) -> bool:
-        """Return whether a block is the last of its instance because the next epoch has a different committee."""
+        """Return whether a block is the current beacon committee's last, because the next epoch has a different committee."""
         assert entry.outcome is not None
         return is_boundary(entry.outcome, self.instance)
 
@@ -295,22 +294,22 @@ class BeaconChain(Chain[BeaconState]):
         return self.has_run(self.number, epoch)
 
     def has_run(self, chain: int, epoch: int) -> bool:
-        """Return whether an instance of `chain` is known to start in `epoch`. Validator sets are fixed one epoch ahead."""
+        """Return whether a consensus instance of `chain` is known to start in `epoch`. This is known one epoch in advance."""
         return any(members.runs[chain] == epoch for members in self.final_state.epoch_sets)
 
     def reaches(self, opening: records.Opening) -> bool:
-        """Return True: a beacon instance opens only after its base, the boundary block, has become the final head."""
+        """Return True: a new beacon committee always starts from the final head, which is its predecessor's last block."""
         assert opening.base_root == self.tree.head.info.root, "a beacon instance starts from the head"
         return True
 
     def on_view(self) -> None:
-        """Do nothing: no beacon vote rule depends on when a view started."""
+        """Do nothing. Unlike shards, the beacon chain need not record when a view starts in order to vote."""
 
     def has_work(self, parent: BlockEntry[BeaconState]) -> bool:
-        """Return whether a child block is needed: as the first block, or for evidence, receipts, instructions or crosslinks.
+        """Return whether a block on `parent` is needed: as the chain's first block, or for evidence, receipts, instructions or crosslinks.
 
-        A crosslink counts if it is a shard's first, closes an instance or changes more than the height. Readiness announcements
-        count if they let an instance close.
+        A crosslink counts if it is a shard's first, ends a committee's term, or reports new receipts, fees or burns. `Ready` messages count
+        if they let a new shard committee take over.
         """
         state = parent.outcome
         assert state is not None

@@ -1,4 +1,4 @@
-"""The block store and the pacer of a chain: handling of unfinalized blocks, and the decision when to build the next one."""
+"""`BlockStore`, which handles a chain's unfinalized blocks, and `Pacer`, which decides when to build the next block."""
 
 from __future__ import annotations
 
@@ -20,9 +20,9 @@ from primitives.types import Root
 
 Outcome = TypeVar("Outcome")
 CHECKS_WAITING_MAX = 64
-"""Maximum number of proposals per chain that await a verdict."""
+"""Maximum number of proposed blocks per chain that wait to be validated."""
 REQUIRED_BLOCKS_MAX = 64
-"""Maximum number of certified blocks per chain that await their body or their execution."""
+"""Maximum number of notarized or finalized blocks per chain that wait to be downloaded or executed."""
 
 
 class BlockHandler(ABC, Generic[Outcome]):
@@ -34,7 +34,7 @@ class BlockHandler(ABC, Generic[Outcome]):
 
     @abstractmethod
     def validate(self, entry: BlockEntry[Outcome], parent: BlockEntry[Outcome]) -> None:
-        """Validate a block on its executed parent, then call `BlockStore.set_outcome`. One left unchecked is retried after `mark_dirty`."""
+        """Validate a block on its executed parent, and report to `BlockStore.set_outcome`. If it cannot yet, it is called again later."""
 
     @abstractmethod
     def vote_refusal(self, entry: BlockEntry[Outcome]) -> BlockReason | None:
@@ -42,11 +42,11 @@ class BlockHandler(ABC, Generic[Outcome]):
 
     @abstractmethod
     def ends_instance(self, entry: BlockEntry[Outcome]) -> bool:
-        """Return whether an executed block is the boundary (last block) of the running consensus instance."""
+        """Return whether an executed block is the last block of the current committee (its "boundary" block)."""
 
     @abstractmethod
     def has_work(self, parent: BlockEntry[Outcome]) -> bool:
-        """Return whether a child of this executed block would have anything to do (docs/reference/protocol/consensus.md#pacing)."""
+        """Return whether a block on `parent` would have anything to include, such as transactions. Idle chains build less often."""
 
     @abstractmethod
     def post(self, event: simplex.Event) -> None:
@@ -60,8 +60,8 @@ class BlockHandler(ABC, Generic[Outcome]):
 def is_ahead_of_clock(context: Context, timestamp: int, parent_timestamp: int | None) -> bool:
     """Return whether a block's timestamp (seconds) is too far ahead of the local clock to vote for it.
 
-    A block may not be older than its parent. So a timestamp no later than the parent's is accepted: it shows only that clocks were set
-    back, not that the proposer's is wrong (docs/reference/protocol/beacon.md#beacon-blocks).
+    A timestamp no later than the parent's always passes. Timestamps may not decrease, so after clocks are set back, an honest proposer has
+    no earlier one to choose (docs/reference/protocol/beacon.md#beacon-blocks).
     """
     if parent_timestamp is not None and timestamp <= parent_timestamp:
         return False
@@ -75,7 +75,7 @@ class BlockStore(Generic[Outcome]):
         self._context, self._number, self._tree, self._handler = context, number, tree, handler
         self._checks: dict[bytes, PendingCheck] = {}
         self._required: dict[bytes, int] = {}
-        """Certified blocks that must be executed even without a pending proposal: root to the view that certified it."""
+        """Blocks to execute because they have a certificate, even without a proposal. Maps each root to its certificate's view."""
 
     @property
     def is_waiting(self) -> bool:
@@ -96,7 +96,7 @@ class BlockStore(Generic[Outcome]):
             self._context.persist(body_key(self._number, root), entry.data)
 
     def reset(self) -> None:
-        """Discard all unfinalized blocks and pending checks, and make the final head the base of a new consensus instance."""
+        """Discard all unfinalized blocks and pending validations, so that a new consensus instance can start from the final head."""
         for entry in self._tree:
             self._context.persist(body_key(self._number, entry.info.root), None, durable=False)
         head = self._tree.head
@@ -106,7 +106,7 @@ class BlockStore(Generic[Outcome]):
         self._required.clear()
 
     def finalize(self, head: BlockEntry[Outcome], view: int) -> None:
-        """Make `head`, finalized in `view`, the final head, and drop the blocks and checks that it makes obsolete."""
+        """Make `head`, finalized in `view`, the final head. Drop the stored blocks and pending validations that are now obsolete."""
         for entry in self._tree.advance(head):
             self._context.persist(body_key(self._number, entry.info.root), None, durable=False)
             self._checks.pop(entry.info.root, None)
@@ -126,7 +126,7 @@ class BlockStore(Generic[Outcome]):
             self._handler.mark_dirty()
 
     def insert(self, root: bytes, data: bytes, peer: Peer | None = None) -> bool:
-        """Store a block received from `peer`. Return False if the data is not the block `root` or the tree does not accept it."""
+        """Store a block from `peer`. Return False if it does not match `root`, is not above the final head, or there is no room."""
         if self._tree.get(root) is not None:
             return True
         try:
@@ -148,7 +148,6 @@ class BlockStore(Generic[Outcome]):
             return False
 
     def fetch_block(self, root: bytes, prefer: Peer | None = None) -> None:
-        """Request a missing block from a peer by its root."""
         self._context.request(("block", self._number, root), BlocksByRoot(self._number, (root,)), prefer)
 
     def start_check(self, check: simplex.Check) -> None:
@@ -167,7 +166,7 @@ class BlockStore(Generic[Outcome]):
             self.advance(root)
 
     def advance(self, root: bytes) -> None:
-        """Execute the chain of blocks leading to `root` as far as possible, fetch a missing ancestor, and report any verdicts."""
+        """Execute the blocks from the final head up to `root`, fetching any that is missing, and report the results to consensus."""
         path, missing = self._tree.path(root)
         if missing is not None:
             if path and path[0].info.height <= self._tree.head.info.height + 1:
@@ -193,7 +192,7 @@ class BlockStore(Generic[Outcome]):
             self._report_verdict(self._tree.head)
 
     def fetch_parent(self, path: list[BlockEntry[Outcome]], missing: bytes) -> None:
-        """Request the `missing` parent of `path`, unless it is so far ahead that range sync will bring it."""
+        """Request the `missing` parent of the first block in `path`, unless it is so far above the head that range sync will fetch it."""
         if not path or not is_far(path[0].info.height - 1, self._tree.head.info.height):
             self.fetch_block(missing)
 
@@ -214,7 +213,10 @@ class BlockStore(Generic[Outcome]):
             entry.info = replace(entry.info, is_boundary=self._handler.ends_instance(entry))
 
     def needed(self, view: int) -> Iterator[bytes]:
-        """Yield the roots to execute, by priority: final blocks, certified blocks, then proposals from `view` on. Ancestors come first."""
+        """Yield the roots of the blocks that consensus needs executed, most urgent first, and each after its ancestors.
+
+        Finalized blocks come first, then notarized blocks, then the proposals of `view` and later views.
+        """
         yield from (entry.info.root for entry in self._tree if entry.certified)
         proposed = [root for root, check in self._checks.items() if check.view >= view]
         for root in (*self._required, *proposed):
@@ -250,10 +252,10 @@ class Pacer(Generic[Outcome]):
         self.mine_until = 0
         """Height up to which blocks are mined back to back, even without work, at a developer's request."""
         self.idle_on: int | None = None
-        """Height of a block that gets no empty child, so that a developer's settings apply to the next transaction's block."""
+        """Height at which the chain waits for a transaction, so that no empty block uses up a developer's next-block settings."""
 
     def sees_work(self, parent: Root) -> bool:
-        """Return whether `parent` is executed and a child of it would have anything to do."""
+        """Return whether `parent` is executed and a block on it would have anything to include, such as transactions."""
         entry = self._tree.get(parent)
         return entry is not None and entry.status is Status.VALID and self._handler.has_work(entry)
 

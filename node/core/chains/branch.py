@@ -8,7 +8,7 @@ from node.core.context import Context
 from node.core.records import branch_key
 
 ROOTS_MAX = 65_536
-"""Maximum number of final block roots tracked above a shard's newest crosslink. A fork beyond them goes unnoticed."""
+"""Maximum number of final block roots tracked above a shard's newest crosslink. A fork at a greater height is not detected."""
 
 
 class BlockId(NamedTuple):
@@ -19,7 +19,7 @@ class BlockId(NamedTuple):
 
 
 class Branch:
-    """Roots of a shard's final blocks by height, from the newest crosslink on. Persisted, so that a restart cannot hide a fork."""
+    """Roots of a shard's locally final blocks since its newest crosslink, by height. Persisted to detect forks after a restart too."""
 
     def __init__(self, context: Context, shard: int, head: BlockId) -> None:
         self._context, self._shard = context, shard
@@ -27,7 +27,7 @@ class Branch:
         self.truncate(head.height)
         self.add(head)
         self.base = BlockId(min(self._roots), self._roots[min(self._roots)])
-        """Newest crosslinked block on this branch, or else the oldest known block."""
+        """Newest locally final block that is known to be crosslinked, or else the oldest tracked block. Forks roll back to it."""
 
     def add(self, block: BlockId) -> None:
         """Record a block that has become final on this node."""
@@ -42,7 +42,7 @@ class Branch:
         return self._roots.get(block.height, block.root) != block.root
 
     def set_base(self, block: BlockId) -> None:
-        """Make a newly crosslinked local block the base of the branch, and delete the older roots."""
+        """Record that a locally final block has been crosslinked, and delete the roots below it."""
         self.add(block)
         self._delete([height for height in self._roots if height < block.height])
         self.base = block

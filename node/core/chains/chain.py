@@ -30,7 +30,7 @@ EXECUTIONS_LOST_MAX = 3
 
 
 class Chain(BlockHandler[Outcome]):
-    """A chain that this node follows, with its consensus engine. Subclasses define the blocks. `Outcome` is a block's execution result."""
+    """Base class of the beacon and shard chains that a node follows. The type parameter `Outcome` is a block's execution result."""
 
     def __init__(
         self, context: Context, number: int, instances: Instances, head: BlockEntry[Outcome], certificate: Certificate | None
@@ -48,7 +48,7 @@ class Chain(BlockHandler[Outcome]):
         self.pending_finalization: Certificate | None = None
         """Newest finalization whose blocks are not all fetched and executed yet."""
         self.committing: simplex.BlockInfo | None = None
-        """Last block of the commit in progress, or the head during a rollback. Nothing else is finalized meanwhile."""
+        """Newest block being written as final (or the head, during a rollback). While it is set, no other block is finalized."""
         self._ranges = RangeSync(context.replay_blocks_max if number != context.parameters.beacon else None)
         self._build: simplex.Prepare | simplex.Build | None = None
         self._inbox: deque[simplex.Event] = deque()
@@ -68,22 +68,20 @@ class Chain(BlockHandler[Outcome]):
         )  # fmt: skip
 
     def start_engine(self, records: Mapping[bytes, bytes]) -> None:
-        """Create and start the running instance's consensus engine from its persisted records."""
+        """Create and start the engine of the current consensus instance from its persisted records."""
         self.engine = self._make_engine(records)
         self._apply(self.engine.start(self.context.now.monotonic_ms))
 
     @property
     def instance(self) -> Instance:
-        """The consensus instance that is running on this node."""
         return self.engine.instance
 
     @property
     def committee(self) -> Committee:
-        """Committee of the running consensus instance."""
         return self.engine.committee
 
     def open_next(self, opening: Opening) -> None:
-        """Queue an instance that the beacon chain has opened, and stop voting in the running one, which is now closed."""
+        """Queue the chain's next consensus instance, which the beacon chain has announced, and stop voting in the current one."""
         self.instances.announce(opening)
         self.engine.abstain()
 
@@ -94,11 +92,11 @@ class Chain(BlockHandler[Outcome]):
 
     @abstractmethod
     def build_block(self, parent: BlockEntry[Outcome], build: simplex.Build) -> None:
-        """Build a block on `parent`, and pass it to `built`, now or later."""
+        """Build a block on `parent`, and pass it to the `built` method, either at once or when the executor has finished."""
 
     @abstractmethod
     def commit(self, path: list[BlockEntry[Outcome]], certificate: Certificate) -> None:
-        """Durably finalize a path of executed blocks, and call `committed`, now or later."""
+        """Write the executed blocks in `path` to disk as final. Call the `committed` method when done, which may be asynchronously."""
 
     @abstractmethod
     def on_final(self, path: list[BlockEntry[Outcome]]) -> None:
@@ -110,11 +108,11 @@ class Chain(BlockHandler[Outcome]):
 
     @abstractmethod
     def is_coming(self, epoch: int) -> bool:
-        """Return whether an instance of this chain is known to start in `epoch`."""
+        """Return whether a consensus instance of this chain is known to start in `epoch`."""
 
     @abstractmethod
     def reaches(self, opening: Opening) -> bool:
-        """Return whether the final head is the base block of a newly opened instance. Start a rollback if the head is beyond it."""
+        """Return whether the final head is the block from which the next committee starts. If the head is past it, start a rollback."""
 
     # -- queries from the engine
 
@@ -147,7 +145,10 @@ class Chain(BlockHandler[Outcome]):
         self.drain()
 
     def receive(self, instance: Instance, event: Message) -> None:
-        """Pass a peer's consensus message to the engine. Buffer it if its instance is yet to start, or reply if that has ended."""
+        """Pass a peer's consensus message to the engine, if it is for the current consensus instance.
+
+        Buffer a message for an upcoming instance. Answer one for an ended instance with the finalization that ended it.
+        """
         if instance.chain != self.number or instance == self.instance:
             self.post(event)
         elif instance.epoch < self.instance.epoch:
@@ -195,7 +196,7 @@ class Chain(BlockHandler[Outcome]):
         self._retry_build()
 
     def _enter_next(self) -> None:
-        """Switch to the next consensus instance, whose base is the current final head."""
+        """Switch to the next consensus instance, which starts from the current final head."""
         self.instances.enter()
         self.start_instance(self.instances.engine_records())
         for event in self.instances.pop_early():
@@ -203,7 +204,7 @@ class Chain(BlockHandler[Outcome]):
         self._fetch_range()
 
     def start_instance(self, records: Mapping[bytes, bytes]) -> None:
-        """Discard all unfinalized blocks and pending work, then start the running instance's engine from `records`."""
+        """Discard all unfinalized blocks and pending work, then start the consensus engine from the persisted `records`."""
         self.blocks.reset()
         self._inbox.clear()
         self.pending_finalization = self._build = None
@@ -299,7 +300,7 @@ class Chain(BlockHandler[Outcome]):
             self.try_final()
 
     def try_final(self) -> None:
-        """Commit the lowest verified range, or else the pending finalization, once all of its blocks are fetched and executed."""
+        """Finalize the next blocks once they are fetched and executed: those from range sync first, else `pending_finalization`."""
         if self.committing is not None or self.halted:
             return
         certificate = self._ranges.front(self.tree.head.info.height)
@@ -314,7 +315,7 @@ class Chain(BlockHandler[Outcome]):
             self.pending_finalization = None
 
     def _finalize(self, certificate: Certificate, *, is_range: bool) -> bool:
-        """Fetch, execute and commit the blocks that `certificate` finalizes. Return True once they are being committed, or are void."""
+        """Fetch, execute and commit the blocks that `certificate` finalizes. Return True once committing, or if they must be dropped."""
         path, missing = self.tree.path(certificate.root)
         if missing is not None:
             if path and path[0].info.height <= self.tree.head.info.height + 1:
@@ -346,7 +347,7 @@ class Chain(BlockHandler[Outcome]):
         return True
 
     def _is_void(self, blocks: Sequence[simplex.BlockInfo]) -> bool:
-        """Return whether the beacon chain has closed the running instance below the last of `blocks`, which can then never be final."""
+        """Return whether `blocks` go past the height at which the next committee takes over. Such blocks can never become final."""
         return bool(self.instances.next) and blocks[-1].height > self.instances.next[0].base_height
 
     def committed(self, path: list[BlockEntry[Outcome]], certificate: Certificate) -> None:
@@ -375,14 +376,14 @@ class Chain(BlockHandler[Outcome]):
         self.post(simplex.BlockFinalized(certificate))
 
     def commit_failed(self, certificate: Certificate) -> None:
-        """Schedule a commit to be retried after the executor was lost."""
+        """Schedule a retry of a commit that failed because the executor crashed."""
         self.committing = None
         if self.pending_finalization is None:
             self.pending_finalization = certificate
         self._dirty = True
 
     def _halt(self, certificate: Certificate, why: str) -> None:
-        """Stop the chain on this node because it cannot follow a finalization."""
+        """Stop the chain on this node, because a finalized block is invalid here or conflicts with the local final chain."""
         self.halted = why
         self.context.observe("chain_halted", chain=str(self.number), why=why)
 
@@ -408,11 +409,10 @@ class Chain(BlockHandler[Outcome]):
         return self._ranges.has_failed or is_far(self._ranges.height, self.tree.head.info.height)
 
     def range_failed(self) -> None:
-        """Record that a range request got no usable response."""
         self._ranges.fail()
 
     def abandon_ranges(self) -> None:
-        """Discard the verified ranges and the peer's claimed height, because they lead to void blocks."""
+        """Discard the block ranges fetched by range sync and the peer's reported height, because they are on an abandoned branch."""
         self._ranges.fail()
         self._ranges.clear()
 

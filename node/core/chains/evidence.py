@@ -14,21 +14,21 @@ from primitives.blocks import EVIDENCE_PER_BLOCK_MAX, Evidence
 from primitives.errors import Busy
 
 EVIDENCE_CHECKED_PER_SECOND_MAX = 16
-"""Pieces of evidence verified per second, for peers and for clients separately. Peers resend dropped pieces, and clients get "busy"."""
+"""Maximum slashing evidence verified per second from peers, and as much from RPC clients. Peers' excess is dropped, clients get `Busy`."""
 
 CLIENT = "client"
-"""Pseudo peer ID for evidence submitted over JSON-RPC, which is verified like a peer's."""
+"""Stand-in peer ID for slashing evidence submitted over JSON-RPC, so that it is verified like evidence from a peer."""
 
 
 class EvidencePool:
-    """Pending slashing evidence, at most one piece per validator because a second would change nothing."""
+    """Pending slashing evidence, at most one piece per validator, because a validator can be slashed only once."""
 
     def __init__(self, context: Context) -> None:
         self._context = context
         stored = (Evidence.decode(record) for record in context.scan(evidence_key()).values())
         self._by_validator = {evidence.first.validator: evidence for evidence in stored}
         self._checked = {is_client: deque[int](maxlen=EVIDENCE_CHECKED_PER_SECOND_MAX) for is_client in (False, True)}
-        """Monotonic times in ms of the latest verifications, keyed by whether the evidence came from a client."""
+        """Monotonic times in ms of recent signature checks, for rate limiting. The key is True for RPC clients and False for peers."""
 
     def add(self, state: BeaconState, evidence: Evidence, peer: Peer | None) -> bool:
         """Store and gossip evidence if it is new given the final `state`, and return whether it was.

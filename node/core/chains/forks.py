@@ -1,6 +1,6 @@
 """Fork resolution for shards: the branch that the beacon chain crosslinks wins (docs/reference/protocol/beacon.md#epochs-and-committees).
 
-A committee in which a third or more are dishonest can finalize two blocks at one height, or an invalid block.
+Forks arise if a third or more of a shard's committee is dishonest. It may then finalize two blocks at one height, or an invalid block.
 """
 
 from __future__ import annotations
@@ -19,15 +19,15 @@ from primitives.votes import Certificate
 
 
 class ForkHandler:
-    """Compares a shard's final blocks with the beacon chain's crosslinks, and rolls back a branch that lost."""
+    """Compares a shard's locally final blocks with the beacon chain's crosslinks, and rolls them back if they conflict."""
 
     def __init__(self, chain: Chain[ShardOutcome], beacon: BeaconChain, marked_height: int) -> None:
         self._context, self._chain, self._beacon = chain.context, chain, beacon
         self.branch = Branch(chain.context, chain.number, BlockId(chain.tree.head.info.height, chain.tree.head.info.root))
         self.is_lost = False
-        """True if the local state cannot lead to the crosslinked block, so the node must sync the shard's state from peers."""
+        """True if no rollback can bring the shard onto the crosslinked branch, so the node must sync the shard's state from peers."""
         self._recorded = self.branch.base
-        """Newest crosslinked block of the running instance, which this node may not have yet."""
+        """Newest crosslinked block of the shard's current committee. This node may not have the block yet."""
         self._marked_height = marked_height
         """Height of the shard's `finalized` block tag."""
         self._followed: BlockId | None = None
@@ -36,16 +36,19 @@ class ForkHandler:
 
     @property
     def is_enabled(self) -> bool:
-        """True if the network's rules resolve forks. In version 1 a fork halts the chain on this node instead."""
+        """True if the network's rules resolve shard forks. Under version 1 of the rules, a fork halts the shard on this node."""
         return self._context.parameters.rules.resolves_forks
 
     def follow_crosslink(self, crosslinked: BlockId) -> None:
-        """Record the newest crosslink. While a later instance is pending, use its base: local blocks above that may be void."""
+        """Record the newest crosslinked block, which the local chain must lead to.
+
+        If a new committee is about to take over, record its starting block instead, because local blocks above that may be rolled back.
+        """
         following = self._chain.instances.next
         self._recorded = BlockId(following[0].base_height, following[0].base_root) if following else crosslinked
 
     def check_crosslink(self) -> None:
-        """Compare the final head with the newest crosslink: catch up to it, leave a losing branch, or advance the `finalized` tag."""
+        """Compare the final head with the newest crosslink. Catch up if behind, roll back on a conflict, else move the `finalized` tag."""
         recorded, height = self._recorded, self._chain.tree.head.info.height
         if recorded.height > height:
             if self.is_enabled and self._chain.pending_finalization is None and recorded != self._followed:
@@ -58,7 +61,7 @@ class ForkHandler:
             self._mark_crosslinked(recorded.height)
 
     def _follow(self, recorded: BlockId) -> None:
-        """Finalize a crosslinked block using the crosslink's certificate, which a corrupted committee may have withheld from gossip."""
+        """Finalize a crosslinked block with the certificate in its crosslink, since a dishonest committee may never have gossiped it."""
         stored = self._context.read(certificate_key(self._chain.number, recorded.height))
         certificate = None if stored is None else Certificate.decode(stored)
         if certificate is not None and certificate.root == recorded.root:
@@ -72,7 +75,7 @@ class ForkHandler:
             self._context.emit(MarkCrosslinked(shard, height, taken))
 
     def reaches(self, opening: Opening) -> bool:
-        """Return whether the final head is the new instance's base. Start a rollback if a forced close or a fork has voided the head."""
+        """Return whether the final head is the block from which the next committee starts. Roll back if it is past it or on a fork."""
         head, base = self._chain.tree.head.info, BlockId(opening.base_height, opening.base_root)
         if head.root == base.root:
             return True
@@ -88,7 +91,7 @@ class ForkHandler:
         return self.is_enabled and any(info.height == self._recorded.height and info.root != self._recorded.root for info in blocks)
 
     def on_conflict(self, certificate: Certificate, why: str) -> None:
-        """Drop a finalization that this node cannot follow. If it is the crosslinked one, leave the local branch too."""
+        """Drop a finalization of an invalid or conflicting block. If that block is crosslinked, also abandon the local branch."""
         self._context.observe("forks_seen", chain=str(self._chain.number), why=why)
         self._chain.pending_finalization = self._followed = None
         self._chain.abandon_ranges()
@@ -96,7 +99,7 @@ class ForkHandler:
             self._leave(why)
 
     def _leave(self, why: str) -> None:
-        """Roll back to the local branch's newest crosslink. If that is already the head, mark the shard as lost."""
+        """Roll back to the last crosslinked block on the local branch. If that is already the head, resync the shard from peers."""
         if self._chain.tree.head.info.root == self.branch.base.root:
             self.mark_lost(why)
         else:
@@ -108,7 +111,7 @@ class ForkHandler:
         self._context.emit(Truncate(self._chain.number, root))
 
     def mark_lost(self, why: str) -> None:
-        """Stop voting and finalizing on the shard's local state. The node then syncs a new state from peers."""
+        """Give up the shard's local state as unusable: stop voting and finalizing. The node then syncs a new state from peers."""
         self.is_lost = True
         self._chain.instances.stop_voting()
         self._chain.engine.abstain()

@@ -1,6 +1,6 @@
 """A chain's consensus instances.
 
-An instance is one committee's Simplex run, named by its first epoch (docs/reference/protocol/consensus.md#simplex).
+An instance is the Simplex protocol as run by one committee, identified by its first epoch (docs/reference/protocol/consensus.md#simplex).
 """
 
 from __future__ import annotations
@@ -18,30 +18,30 @@ from primitives.types import ZERO_ROOT, Height, Root, ValidatorIndex, View
 from primitives.votes import Certificate, Instance
 
 EARLY_MESSAGES_MAX = 128
-"""Maximum buffered messages per chain for instances that have not started locally. Further ones are dropped."""
+"""Maximum buffered messages per chain for consensus instances that this node has not started yet. Further ones are dropped."""
 EARLY_MESSAGES_PER_PEER_MAX = 16
-"""Maximum buffered messages per author for instances that have not started locally. Further ones are dropped."""
+"""Maximum buffered messages per peer for consensus instances that this node has not started yet. Further ones are dropped."""
 EARLY_BYTES_MAX = 2 * 1024 * 1024
-"""Maximum bytes of blocks in a chain's buffered early proposals. Further proposals are dropped, and their blocks fetched if needed."""
+"""Maximum bytes of proposed blocks buffered per chain for future consensus instances. Beyond it, they are dropped and fetched if needed."""
 
 Message = simplex.ProposalReceived | simplex.VoteReceived | simplex.CertificateReceived | simplex.WakeReceived
 """A consensus message received from a peer."""
 
 
 class Instances:
-    """Tracks a chain's running consensus instance and the upcoming ones. Each change is persisted in the turn that makes it."""
+    """Tracks a chain's current consensus instance (one committee's term) and the upcoming ones. Every change is persisted at once."""
 
     def __init__(self, context: Context, chain: int, first: Opening, head: simplex.BlockInfo) -> None:
-        """Load the instances from the store. `first` is the genesis instance, and `head` is the newest local final block."""
+        """Load a chain's consensus instances from the store. `first` is the one at genesis, and `head` is the newest final block."""
         self._context, self._chain = context, chain
         self.running = first
         self.next: deque[Opening] = deque()
-        """Instances that the beacon chain has opened but this node has not entered yet, oldest first."""
+        """Consensus instances that the beacon chain has announced but this node has not started yet, oldest first."""
         self._early: deque[tuple[Instance, Message]] = deque()
         self._notified_ms: OrderedDict[Peer, int] = OrderedDict()
         silent = context.read(silent_key(chain))
         self._silent = None if silent is None else int.from_bytes(silent, "big")
-        """Epoch of the instance in which this node has stopped voting, if any."""
+        """First epoch of the consensus instance in which this node has stopped voting, or None."""
         entered = context.read(running_key(chain))
         if entered is not None:
             self.running = self._opening(int.from_bytes(entered, "big"), first)
@@ -67,26 +67,24 @@ class Instances:
 
     @property
     def committee(self) -> Committee:
-        """Committee of the running consensus instance."""
         return self.running.members.everyone
 
     @property
     def seed(self) -> bytes:
-        """Random seed from which the running instance's leaders are drawn."""
         return self.running.members.seed
 
     @property
     def base(self) -> simplex.BlockInfo:
-        """Block from which the running instance starts. Its parent, view and proposer are placeholders that no rule reads."""
+        """Block from which the current consensus instance starts. Its parent, view and proposer fields are unused placeholders."""
         return simplex.BlockInfo(
             Root(self.running.base_root), ZERO_ROOT, Height(self.running.base_height), View(0), self.running.members.epoch,
             ValidatorIndex(0), is_boundary=False,
         )  # fmt: skip
 
     def engine_records(self) -> dict[bytes, bytes]:
-        """Return the persisted engine records of the running instance, and delete those of earlier instances.
+        """Return the persisted votes and certificates of the current consensus instance, and delete those of earlier instances.
 
-        Records of later instances stay: a node that has lost a shard's blocks may already have voted in them.
+        Records of later instances stay. A node that re-syncs a lost shard database may already have voted in them, and must not vote twice.
         """
         every, own = engine_key(self._chain), engine_key(self._chain, self.running.members.epoch)
         found = {}
@@ -99,11 +97,11 @@ class Instances:
 
     @property
     def is_silent(self) -> bool:
-        """True if the local validators must not vote in the running instance, because it is closed or they have stopped voting in it."""
+        """True if this node must not vote in the current consensus instance: a successor is announced, or `stop_voting` was called."""
         return bool(self.next) or self._silent == self.running.members.epoch
 
     def stop_voting(self) -> None:
-        """Durably stop voting in the running instance, and delete its engine records, which are then no longer needed."""
+        """Stop voting in the current consensus instance, even after a restart. Delete its stored votes, which are no longer needed."""
         epoch = self.running.members.epoch
         self._silent = max(epoch, self._silent or 0)
         self._context.persist(silent_key(self._chain), self._silent.to_bytes(8, "big"))
@@ -111,12 +109,12 @@ class Instances:
             self._context.persist(key, None)
 
     def announce(self, opening: Opening) -> None:
-        """Persist and queue an instance that the beacon chain has opened. It is entered once its base is the final head."""
+        """Persist and queue an upcoming consensus instance. The node switches to it once its starting block is the final head."""
         self._context.persist(instance_key(self._chain, opening.members.epoch), opening.encode())
         self.next.append(opening)
 
     def enter(self) -> None:
-        """Make the next queued instance the running one."""
+        """Switch to the next queued consensus instance, and persist the switch."""
         self.running = self.next.popleft()
         self._notified_ms.clear()
         self._context.persist(running_key(self._chain), self.running.members.epoch.to_bytes(8, "big"))
@@ -125,7 +123,7 @@ class Instances:
     # -- messages for other instances
 
     def buffer(self, instance: Instance, event: Message) -> None:
-        """Buffer a message for an instance that has not started locally, or drop it if a limit is reached."""
+        """Buffer a message for a consensus instance that this node has not started yet, or drop it if the buffer is full."""
         limit = self._exceeded_limit(event)
         if limit is None:
             self._early.append((instance, event))
@@ -142,13 +140,13 @@ class Instances:
         return None
 
     def pop_early(self) -> list[Message]:
-        """Remove and return the buffered messages for the running instance, and discard those for earlier ones."""
+        """Remove and return the buffered messages for the current consensus instance, and discard those for earlier ones."""
         ready = [event for instance, event in self._early if instance == self.instance]
         self._early = deque(early for early in self._early if early[0].epoch > self.instance.epoch)
         return ready
 
     def notify_ended(self, peer: Peer) -> None:
-        """Send a peer that is still in an ended instance the finalization that ended it, at most once per `delta_ms`."""
+        """Send a peer that is stuck in an ended consensus instance the finalization of its last block, at most once per `delta_ms`."""
         now_ms, delta_ms = self._context.now.monotonic_ms, self._context.parameters.delta_ms
         last_ms = self._notified_ms.get(peer)
         if last_ms is not None and now_ms - last_ms < delta_ms:

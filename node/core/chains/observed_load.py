@@ -1,4 +1,4 @@
-"""Load metrics of final shard blocks."""
+"""Metrics on the gas use and cross-shard traffic of final shard blocks."""
 
 from __future__ import annotations
 
@@ -10,11 +10,11 @@ from shard.results import FinalizedBlock
 ORIGINS = ("users", "credits", "calls")
 """Metric labels for the sources of gas use, in the order of `FinalizedBlock.gas`."""
 LIMITS = ("load_entries_max", "load_record_max")
-"""Metric labels for the limits on load records, in the order of `FinalizedBlock.load_dropped`."""
+"""Metric labels for the size limits of a block's load statistics, in the order of `FinalizedBlock.load_dropped`."""
 
 
 def observed_load(shard: int, block: FinalizedBlock) -> Iterator[Observe]:
-    """Yield a final block's metrics: gas by origin, transactions that sent messages, completed contract moves and limit hits."""
+    """Yield a final block's metrics: gas used, cross-shard transactions, contracts moved between shards, and limits reached."""
     name = str(shard)
     for origin, gas in zip(ORIGINS, block.gas, strict=True):
         if gas:

@@ -1,4 +1,4 @@
-"""A shard chain as a node follows it. The core checks beacon references, receipts and vote rules, and the executor does the rest."""
+"""A shard chain as a node follows it. The core checks each block's beacon reference and receipts, and an executor process runs it."""
 
 from __future__ import annotations
 
@@ -49,11 +49,11 @@ class ShardChain(Chain[ShardOutcome]):
         self.beacon, self.pool, self._hosted = beacon_chain, pool, hosted
         self._commit: tuple[list[BlockEntry[ShardOutcome]], Certificate] | None = None
         self._link: tuple[BeaconState, Certificate | None, BlockEntry[ShardOutcome], Crosslink | None] | None = None
-        """Cached crosslink with the state, certificate and head it was built from. It is read on every event."""
+        """Cached crosslink, with the beacon state, certificate and head it was built from. Cached because every event needs it."""
         self._reference: tuple[BlockEntry[BeaconState], ShardReference] | None = None
-        """Cached reference to the final beacon head, paired with that head."""
+        """Cached data that new shard blocks take from the newest final beacon block, stored with that block to detect staleness."""
         self._closing_since_ms: int | None = None
-        """Monotonic time at which this node first saw a final beacon block that closes the running instance."""
+        """Monotonic time at which this node first saw a final beacon block that starts the handover to the next committee."""
         self._view_start = ViewStart(context.now.monotonic_ms, beacon_chain.tree.head.info.height, is_closing=False, is_ending=False)
         self.times = BlockTimes()
         self._scheduler = ExecutorScheduler()
@@ -84,7 +84,7 @@ class ShardChain(Chain[ShardOutcome]):
         return block_info(ShardHeader.decode(decode_block(data).header))
 
     def validate(self, entry: BlockEntry[ShardOutcome], parent: BlockEntry[ShardOutcome]) -> None:
-        """Check a block's instance, view, proposer, beacon reference and inbound receipts, then queue it for the executor."""
+        """Check a block's epoch, view, proposer, referenced beacon block and inbound receipts, then queue it for the executor."""
         assert parent.outcome is not None
         block = decode_block(entry.data)
         header = ShardHeader.decode(block.header)
@@ -143,7 +143,7 @@ class ShardChain(Chain[ShardOutcome]):
         )
 
     def _check_body(self, entry: BlockEntry[ShardOutcome], header: ShardHeader, block: ShardBlock) -> bool:
-        """Return whether the body matches the header. Drop a mismatched body, so that it cannot make a valid header look invalid."""
+        """Return whether the body matches the header. If not, drop it for refetching, so that a forged body cannot invalidate a block."""
         if not entry.is_body_checked:
             try:
                 check_body(header, block, self.context.parameters.receipt_form)
@@ -163,7 +163,7 @@ class ShardChain(Chain[ShardOutcome]):
         self.mark_dirty()
 
     def executed(self, root: bytes, result: BlockResult | InvalidBlock | None) -> None:
-        """Handle the result of executing a block. None means that the executor was lost, and the block is retried up to a limit."""
+        """Handle the result of executing a block. None means that the executor crashed, and the block is retried a few times."""
         self._scheduler.on_done()
         entry = self.tree.get(root)
         if entry is None or entry.status is not Status.EXECUTING:
@@ -187,7 +187,7 @@ class ShardChain(Chain[ShardOutcome]):
         self.post(simplex.ChainChanged())
 
     def execution_withdrawn(self, root: bytes, *, lacks_storage: bool = False) -> None:
-        """Handle an execution that ended without a verdict. The block is executed again if it is still needed."""
+        """Handle a block execution that was cancelled before it finished. The block is executed again if consensus still needs it."""
         self._scheduler.on_done()
         self.context.observe("blocks_waiting_for_storage" if lacks_storage else "executions_withdrawn", shard=str(self.number))
         entry = self.tree.get(root)
@@ -196,7 +196,11 @@ class ShardChain(Chain[ShardOutcome]):
             self.mark_dirty()
 
     def vote_refusal(self, entry: BlockEntry[ShardOutcome]) -> BlockReason | None:
-        """Return why not to vote for a valid block, or None. Boundary, reference age and censorship are judged as of the view's start."""
+        """Return the reason not to vote for a valid block, or None.
+
+        The block may be from the future, ignore a due committee handover, reference a stale beacon block, or omit available receipts. The
+        last three are judged by what was known when the view started.
+        """
         assert entry.outcome is not None
         parameters, started = self.context.parameters, self._view_start
         header = ShardHeader.decode(entry.outcome.result.header)
@@ -247,7 +251,7 @@ class ShardChain(Chain[ShardOutcome]):
         return self.builder.start(parent.outcome.result, above_head, context, DEVELOPER if is_operation else None)
 
     def block_filled(self, parent_root: bytes, view: View, filled: FillProgress | None) -> None:
-        """Handle the result of a `Build` step that left the block unsealed. None means that the executor was lost."""
+        """Handle the result of a `Build` step that left the block unsealed. None means that the executor crashed."""
         self._scheduler.on_done()
         if filled is not None:
             self.builder.drop_rejected(filled)
@@ -285,7 +289,7 @@ class ShardChain(Chain[ShardOutcome]):
         self.context.emit(Finalize(self.number, path[-1].info.root))
 
     def finalized(self, root: bytes, blocks: tuple[FinalizedBlock, ...] | None) -> None:
-        """Handle the executor's response to `Finalize`. None means that the executor was lost, and the commit is retried."""
+        """Handle the executor's response to `Finalize`. None means that the executor crashed, and the commit is retried."""
         assert self._commit is not None, "only what was asked for is answered"
         assert self._commit[1].root == root
         (path, certificate), self._commit = self._commit, None
@@ -305,7 +309,7 @@ class ShardChain(Chain[ShardOutcome]):
                     self.context.emit(ReadOutgoing(self.number, destination, page, min(page + BUNDLE_RECEIPTS_MAX, end)))
 
     def dispatch(self) -> None:
-        """Cancel an obsolete execution and give the executor its next job. Called at the end of every turn."""
+        """Cancel a block execution that is no longer needed, and give the executor its next job. Runs after every batch of events."""
         if self.halted:
             return
         needed = functools.partial(self.blocks.needed, self.engine.view)
@@ -352,7 +356,7 @@ class ShardChain(Chain[ShardOutcome]):
         self._view_start = ViewStart.now(self.context, self.beacon, self.number, self.instance.epoch)
 
     def has_work(self, parent: BlockEntry[ShardOutcome]) -> bool:
-        """Return whether a child block is needed: for an executable transaction, a deliverable receipt, or as first or boundary block."""
+        """Return whether a block on `parent` is needed: for transactions or receipts, as block 1, or to end the committee's term."""
         assert parent.outcome is not None
         if self.tree.head.info.height == 0:
             return True
@@ -370,7 +374,7 @@ class ShardChain(Chain[ShardOutcome]):
     # -- beacon chain and receipts
 
     def follow_beacon(self, state: BeaconState) -> None:
-        """Update the crosslink, closing status and inbound channels from a new final beacon state."""
+        """Take the shard's newest crosslink, committee handover status and deliverable receipts from a new final beacon state."""
         record = state.shards[self.number]
         self._supply.check_record(state)
         self.forks.follow_crosslink(BlockId(record.height, record.hash))
@@ -383,12 +387,12 @@ class ShardChain(Chain[ShardOutcome]):
         self.post(simplex.ChainChanged())
 
     def _is_past_boundary(self) -> bool:
-        """Return whether the running instance is overdue to end, so that only its boundary block may get votes."""
+        """Return whether the committee handover is overdue, so that this node votes only for a block that ends the committee's term."""
         started, since_ms = self._view_start, self._closing_since_ms
         return started.is_closing or (since_ms is not None and started.at_ms - since_ms >= 2 * self.context.parameters.delta_ms)
 
     def ends_instance(self, entry: BlockEntry[ShardOutcome]) -> bool:
-        """Return whether the block references a beacon block that closes the running instance or belongs to a later one."""
+        """Return whether the block is its committee's last, because the beacon block that it references has started a handover."""
         assert entry.outcome is not None
         header = ShardHeader.decode(entry.outcome.result.header)
         if header.number == 0:
@@ -430,7 +434,7 @@ class ShardChain(Chain[ShardOutcome]):
             super()._halt(certificate, why)
 
     def truncated(self, event: ShardTruncated) -> None:
-        """Reset the chain to the block that the executor has rolled back to. If the executor was lost, the rollback is retried."""
+        """Reset the chain to the block that the executor has rolled back to. If the executor crashed, the rollback is retried."""
         self.committing = None
         self.mark_dirty()
         if event.result is None:

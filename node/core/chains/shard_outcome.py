@@ -16,9 +16,9 @@ from shard.results import BlockResult
 BLOCKS_DECODED_MAX = 4
 """Size of the cache of decoded shard blocks. A block is read on arrival and again before execution, usually right afterwards."""
 SUMMARIES_DECODED_MAX = 64
-"""Size of the cache of decoded summaries. A summary is read when its block is built or executed, and again when it becomes the head."""
+"""Size of the cache of decoded block summaries (receipt and fee totals). Each is read at execution and again at finalization."""
 BODY_REASONS = frozenset({BlockReason.BAD_BODY, BlockReason.MALFORMED})
-"""Rejection reasons that fault only a block's body. The header, which is what validators vote on, may still be valid."""
+"""Rejection reasons that concern only a block's body. The header, which is what validators vote on, may still be valid."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -50,5 +50,5 @@ def decode_block(data: bytes) -> ShardBlock:
 
 @functools.lru_cache(SUMMARIES_DECODED_MAX)
 def decode_summary(data: bytes) -> Summary:
-    """Decode a block summary produced by a local executor."""
+    """Decode a block's `Summary` (its cumulative receipt, fee and burn totals), as produced by a local executor."""
     return Summary.decode(data)

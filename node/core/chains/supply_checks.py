@@ -1,7 +1,7 @@
-"""Checks that the local supply and balances add up to the wei. A node that fails one stops voting.
+"""Checks that the coin supply and the balances on this node add up exactly. A node that fails a check stops voting.
 
-Invalid blocks are rejected elsewhere (docs/reference/protocol/beacon.md#beacon-blocks). These checks catch local numbers that a bug, a
-damaged store or faulty memory has corrupted since.
+Invalid blocks are rejected elsewhere (docs/reference/protocol/beacon.md#beacon-blocks). These checks catch local data that a bug, a damaged
+store or faulty memory has corrupted after validation.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ ABSTENTION_NOTICE = "this node casts no vote until it is restarted and passes th
 
 
 def state_imbalance(state: BeaconState) -> str:
-    """Describe the supply error in a final beacon state, or return an empty string if it adds up."""
+    """Return an error message if the coin supply in a final beacon state does not add up, otherwise an empty string."""
     wei, wrong = imbalance(state), term_mismatches(state)
     if wei:
         return f"the supply invariant is off by {wei} wei at beacon block {state.height}: {ABSTENTION_NOTICE}"
@@ -27,20 +27,20 @@ def state_imbalance(state: BeaconState) -> str:
 
 
 def record_imbalance(shard: int, state: BeaconState, genesis_supply: int) -> str:
-    """Describe the error in the supply that a final beacon state records for a shard, or return an empty string if it adds up."""
+    """Return an error message if a shard's supply in a final beacon state contradicts its transfers, otherwise an empty string."""
     record = state.shards[shard]
     wei = record.supply - genesis_supply - record.summary.net
     return f"the recorded supply of shard {shard} is off by {wei} wei at beacon block {state.height}: {ABSTENTION_NOTICE}" if wei else ""
 
 
 def block_imbalance(shard: int, number: int, supply: int, genesis_supply: int, summary: Summary) -> str:
-    """Describe the error in a shard's total balance `supply` (wei, the executor's running sum), or return an empty string if it adds up."""
+    """Return an error message unless `supply`, the sum of a shard's balances in wei, matches genesis plus its net inflow. Else ""."""
     wei = supply - genesis_supply - summary.net
     return f"the balances of shard {shard} are off by {wei} wei at block {number}: {ABSTENTION_NOTICE}" if wei else ""
 
 
 class ShardSupply:
-    """Supply checks of one shard. They tolerate wrong balances that a corrupted committee left in a state synced from peers."""
+    """Checks a shard's coin supply. An error already present in a state synced from peers is tolerated: it is not this node's fault."""
 
     def __init__(self, context: Context, shard: int, genesis_supply: int, *, is_at_genesis: bool) -> None:
         self._context, self._shard, self._genesis_supply = context, shard, genesis_supply
@@ -53,7 +53,7 @@ class ShardSupply:
         self._is_from_peers = stored is not None
 
     def accept(self, result: BlockResult, summary: Summary) -> None:
-        """Record the surplus of a finalized state that was synced from peers, so that later checks allow for it."""
+        """Record by how much the balances in a state synced from peers differ from the expected supply. Later checks allow for it."""
         self.surplus = small(result.supply) - self._genesis_supply - summary.net
         self._is_from_peers = True
         self._context.persist(surplus_key(self._shard), self.surplus.to_bytes(self.surplus.bit_length() // 8 + 1, "big", signed=True))
@@ -61,7 +61,10 @@ class ShardSupply:
             self._context.observe("supply_differs", shard=str(self._shard), height=str(result.number), wei=str(self.surplus))
 
     def is_forged(self, result: BlockResult, summary: Summary) -> bool:
-        """Return whether a block's balances are wrong on a state synced from peers, whose system contracts a committee may have altered."""
+        """Return whether a block's balances do not add up on a state synced from peers.
+
+        The cause is then probably not a local fault: a dishonest committee may have altered the system contracts in that state.
+        """
         is_wrong = small(result.supply) != self._genesis_supply + self.surplus + summary.net
         return is_wrong and self._is_from_peers and self._context.parameters.rules.checks_block_supply
 

@@ -41,13 +41,13 @@ class BlockEntry(Generic[Outcome]):
     since_ms: int = 0
     """Monotonic time at which the block's body arrived."""
     certified: bool = False
-    """True if a finalization covers this block or a descendant, so its inbound receipts need no local proof."""
+    """True if this block or a descendant has a finalization. The node then trusts its inbound receipts without verifying them."""
     peer: str | None = None
     """Peer that delivered the body, or None if it was built or loaded locally."""
     executions_lost: int = 0
-    """Number of times that an executor was lost while executing this block."""
+    """Number of times that the executor crashed while executing this block."""
     is_body_checked: bool = False
-    """True once the body is known to match the header. A mismatched body says nothing about the block's validity."""
+    """True once the body is known to match the header. Until then, a failed check may be due to a forged body, not a bad block."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -59,7 +59,7 @@ class PendingCheck:
     is_reproposal: bool
 
     def fits(self, info: BlockInfo) -> bool:
-        """Return whether the block has this proposal's view and parent. A re-proposed block keeps its original ones and always fits."""
+        """Return whether the block's view and parent match the proposal's. Always true for an old block that is proposed again."""
         return self.is_reproposal or (info.view == self.view and info.parent == self.parent.root)
 
 
@@ -89,7 +89,10 @@ class BlockTree(Generic[Outcome]):
         return True
 
     def _make_room(self, size: int) -> bool:
-        """Evict invalid, then the oldest unchecked blocks until `size` bytes fit. Finality never prunes a block with a fake height."""
+        """Evict invalid blocks, then the oldest unexecuted ones, until `size` bytes fit. Return whether they do.
+
+        Pruning at finalization is not enough, because it never reaches a block that claims a huge height.
+        """
         for status in (Status.INVALID, Status.UNCHECKED, Status.QUEUED):
             for root, entry in list(self._blocks.items()):
                 if self._has_room(size):
@@ -102,15 +105,14 @@ class BlockTree(Generic[Outcome]):
         return len(self._blocks) < BLOCKS_HELD_MAX and self._bytes + size <= BLOCK_BYTES_HELD_MAX
 
     def drop(self, root: bytes) -> None:
-        """Remove a block from the tree, if present."""
         entry = self._blocks.pop(root, None)
         if entry is not None:
             self._bytes -= len(entry.data)
 
     def path(self, root: bytes) -> tuple[list[BlockEntry[Outcome]], bytes | None]:
-        """Return the stored blocks from just above the head up to `root`, and the root of the highest missing ancestor, or None.
+        """Return (blocks, missing): the stored blocks from just above the head up to `root`, and the root of a missing ancestor or None.
 
-        If an ancestor is missing, the list has only the blocks above it. A branch that bypasses the head also ends in a missing ancestor.
+        If an ancestor is missing, the list has only the blocks above it. A branch that forks off below the head is reported the same way.
         """
         found: list[BlockEntry[Outcome]] = []
         while root != self.head.info.root:

@@ -1,4 +1,4 @@
-"""Beacon chain status at the start of a shard's view. Vote rules use it, because it is what the leader could know when building."""
+"""Beacon chain status at the start of a shard's view. Proposals are judged by it, since their leader could not know anything newer."""
 
 from __future__ import annotations
 
@@ -8,30 +8,30 @@ from node.core.chains.beacon_chain import BeaconChain
 from node.core.context import Context
 
 CROSSLINKING_BLOCKS = 2
-"""Number of beacon blocks needed to crosslink a final shard block. The next beacon leader may have started building without it."""
+"""Beacon blocks needed to crosslink a final shard block. It is two, because the next one may already be under construction."""
 
 
 @dataclass(frozen=True, slots=True)
 class ViewStart:
-    """Snapshot taken when a view starts. Vote rules use it so that build and execution time never count against a slow leader."""
+    """Beacon chain status when a shard's view started. Judging a proposal by it keeps later changes from counting against the leader."""
 
     at_ms: int
     """Monotonic time at which the view started."""
     beacon_height: int
     """Height of the local final beacon head when the view started."""
     is_closing: bool
-    """True if the beacon chain has grown past the block that closes the running instance, even if only by unfinalized blocks.
+    """True if the beacon chain has a block, final or not, above the one that started this shard's committee handover.
 
-    The shard's boundary must reference a final beacon block. If that takes long, a forced close may roll back final blocks that are not
-    crosslinked, so the shard stops producing them.
+    Validators then vote only for the committee's last block, which must wait until that beacon block is final. If the wait is long, the
+    handover is forced, and ordinary shard blocks that were not crosslinked in time would be rolled back.
     """
 
     is_ending: bool
-    """True if a forced close of the instance is so near that not even its boundary block can be crosslinked in time."""
+    """True if the committee will be replaced by force so soon that not even its last block could be crosslinked in time."""
 
     @classmethod
     def now(cls, context: Context, beacon: BeaconChain, shard: int, epoch: int) -> ViewStart:
-        """Take a snapshot of the current beacon status for a shard whose running instance started in `epoch`."""
+        """Take a snapshot of the beacon chain's status for a shard whose current consensus instance started in `epoch`."""
         state = beacon.newest_state
         record = state.shards[shard]
         is_closing = record.instance_epoch == epoch and 0 < record.closes_from < state.height

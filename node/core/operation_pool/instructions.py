@@ -20,7 +20,7 @@ class InstructionPool:
     """Pending validator instructions. A validator's new instruction replaces its previous one, so nobody can flood the pool."""
 
     def __init__(self, context: Context, state: BeaconState, beacon: BeaconChain) -> None:
-        """Create an empty pool at the final beacon `state`, and register it as `beacon`'s source of instructions."""
+        """Create an empty pool that validates against `state`, and make `beacon` take the instructions for its blocks from it."""
         beacon.instructions = self.pending
         self._context, self._state = context, state
         self._by_validator: dict[int, Instruction] = {}

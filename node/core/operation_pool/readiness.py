@@ -24,13 +24,13 @@ class ReadinessPool:
     def __init__(self, context: Context, state: BeaconState) -> None:
         self._context, self._state = context, state
         self._by_seat: dict[tuple[int, int], Ready] = {}
-        """Pending announcements, keyed by (shard, validator)."""
+        """Pending announcements that a validator has synced a shard, keyed by (shard, validator)."""
         self._own: list[Ready] = []
-        """Unsigned announcements that local validators will make once their shard is synced."""
+        """Unsigned `Ready` announcements that local validators will send once this node has synced their shard."""
         self.follow(state)
 
     def follow(self, state: BeaconState) -> None:
-        """Move to a new final beacon state: drop obsolete announcements, and schedule unrecorded local ones to be sent again."""
+        """Move to a new final beacon state. Drop obsolete `Ready` announcements, and resend local ones that it has not recorded."""
         self._state = state
         self._by_seat = {seat: ready for seat, ready in self._by_seat.items() if not ready_error(state, ready)}
         self._own = self._missing(state) if isinstance(state, SeatedState) else []
@@ -46,7 +46,7 @@ class ReadinessPool:
         return list(found.values())
 
     def announce(self, shards: Mapping[int, ShardChain]) -> bool:
-        """Sign and gossip the local validators' announcements for shards that are now synced. Return whether there were any."""
+        """Sign and gossip `Ready` for each local validator whose future shard is now synced. Return whether any was sent."""
         if not self._own or self._context.imbalance:
             return False
         due = [ready for ready in self._own if ready.shard in shards and self._has_state(shards[ready.shard])]
@@ -94,6 +94,6 @@ class ReadinessPool:
         return is_new
 
     def pending(self, state: BeaconState) -> tuple[Ready, ...]:
-        """Return the announcements to include in a beacon block on top of `state`."""
+        """Return the `Ready` announcements to include in a beacon block on top of `state`."""
         valid = [ready for _, ready in sorted(self._by_seat.items()) if not ready_error(state, ready)]
         return tuple(valid[:OPERATIONS_PER_BLOCK_MAX])

@@ -14,7 +14,11 @@ from primitives.headers import ShardHeader
 
 
 class ShardHeads:
-    """Newest gossiped head of each shard that yields a valid crosslink. An invalid one from a corrupted committee could hide later ones."""
+    """The newest gossiped head of each shard, for crosslinking.
+
+    Only heads that yield a valid crosslink are stored. Otherwise a dishonest committee could displace valid heads with a higher invalid
+    one.
+    """
 
     def __init__(self, context: Context) -> None:
         self._context = context

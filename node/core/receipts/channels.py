@@ -1,7 +1,7 @@
-"""Proving the receipts that one source chain has sent to one destination (docs/reference/protocol/receipts.md#delivery).
+"""Verifying the receipts that one source chain has sent to one destination (docs/reference/protocol/receipts.md#delivery).
 
-A bundle is proven if hashing its receipts yields a known accumulator: one that the beacon chain has recorded, or the start of an already
-proven page. So each page is bounded and can be checked alone, newest first if necessary.
+Receipts arrive in batches ("bundles") and form a hash chain. A batch is proven if it ends at a known hash: one that the beacon chain has
+recorded, or the start of an already proven batch (a "page"). So a long backlog can be verified in small batches, newest first.
 """
 
 from __future__ import annotations
@@ -13,11 +13,11 @@ from primitives.errors import InvalidReceipts, ReceiptsReason
 from primitives.receipts import BUNDLE_RECEIPTS_MAX, Bundle, ChannelTotals, CrossShardReceipt, ReceiptForm
 
 PENDING_BUNDLES_MAX = 16
-"""Maximum unproven bundles buffered per channel until the beacon chain records their last receipt."""
+"""Maximum batches of receipts buffered per channel that cannot be verified yet, because their crosslink has not arrived."""
 CHECKPOINTS_MAX = 256
-"""Maximum number of beacon-recorded accumulators cached per channel."""
+"""Maximum number of a channel's running receipt hashes, taken from crosslinks, that are cached to verify incoming receipts."""
 HELD_RECEIPTS_MAX = 16_384
-"""Maximum proven receipts stored per channel, lowest nonces first. A corrupted source shard could record any number."""
+"""Maximum verified receipts stored per channel, keeping the lowest nonces. A dishonest shard could send an unbounded number."""
 
 
 @dataclass(slots=True)
@@ -26,7 +26,7 @@ class _Page:
     accumulator_before: bytes
     receipts: tuple[CrossShardReceipt, ...]
     since_ms: int
-    """Monotonic time at which the page was proven."""
+    """Monotonic time at which this batch of receipts was verified."""
 
     @property
     def end(self) -> int:
@@ -35,7 +35,7 @@ class _Page:
 
 @dataclass(slots=True)
 class InboundChannel:
-    """Undelivered receipts from one source chain to one destination, stored as proven pages."""
+    """Undelivered receipts from one source chain to one destination, stored in batches verified against the beacon chain."""
 
     source: int
     destination: int
@@ -45,20 +45,20 @@ class InboundChannel:
     target: ChannelTotals
     """Totals of the receipts sent on this channel, according to the newest final beacon block."""
     missing_since_ms: int | None = None
-    """Monotonic time since which recorded receipts have been continuously missing, or None if none are missing."""
+    """Monotonic time since which this node has lacked receipts that the beacon chain records as sent, or None if it has them all."""
     forged: int = 0
-    """Number of buffered bundles that failed their proof once the beacon chain had recorded their last receipt."""
+    """Number of batches of receipts that were buffered before their crosslink arrived, and then turned out not to match it."""
     newly_proven: list[tuple[int, int]] = field(default_factory=list)
-    """Nonce ranges [first, end) proven since the channel's owner last cleared this list."""
+    """Nonce ranges [first, end) of newly verified receipts. `Inbound` reads and clears this list to record latency metrics."""
     # ordered by nonce, without overlap
     _pages: list[_Page] = field(default_factory=list)
     _checkpoints: dict[int, bytes] = field(default_factory=dict)
     _pending: list[Bundle] = field(default_factory=list)
     _horizon: tuple[int, bytes] | None = None
-    """First nonce evicted for lack of room, with the accumulator before it. Receipts from there on are not requested."""
+    """(nonce, running hash before it) of the lowest receipt evicted for lack of room. Higher ones are not requested for now."""
 
     def advance_target(self, target: ChannelTotals, now_ms: int) -> None:
-        """Raise the target to newly recorded totals, and try to prove the buffered bundles."""
+        """Record the beacon chain's new totals of sent receipts, and try to verify the buffered batches against them."""
         if target.count > self.target.count:
             self.target = target
             self._checkpoints[target.count] = target.accumulator
@@ -76,7 +76,7 @@ class InboundChannel:
         self._clear_if_complete()
 
     def advance_base(self, base: ChannelTotals) -> None:
-        """Move the base to the destination's new final totals, and drop the receipts that are now delivered."""
+        """Record the destination's new totals of delivered receipts, and drop those receipts."""
         self.base = base
         self._pages = [page for page in self._pages if page.end > base.count]
         self._checkpoints = {count: acc for count, acc in self._checkpoints.items() if count > base.count}
@@ -87,7 +87,7 @@ class InboundChannel:
         self._clear_if_complete()
 
     def offer(self, bundle: Bundle, now_ms: int) -> bool:
-        """Add a bundle and return whether it proved new receipts. Raise `InvalidReceipts` if it is malformed or fails its proof."""
+        """Add a batch of receipts, and return whether new ones were verified. Raise `InvalidReceipts` if it is malformed or forged."""
         self._check_form(bundle)
         end = bundle.first_nonce + len(bundle.receipts)
         lacking = self._lacking(max(bundle.first_nonce, self.base.count), end)
@@ -107,7 +107,7 @@ class InboundChannel:
         return True
 
     def _make_room(self) -> None:
-        """Evict the highest pages while over the limit. They have already proven the lower ones, and are fetched again later."""
+        """Evict the receipts with the highest nonces while over the limit. They are delivered last, and are fetched again later."""
         held = sum([len(page.receipts) for page in self._pages])
         while held > HELD_RECEIPTS_MAX:
             page = self._pages.pop()
@@ -124,12 +124,12 @@ class InboundChannel:
         return max(first, end - BUNDLE_RECEIPTS_MAX), end
 
     def missing(self) -> tuple[int, int] | None:
-        """Return the nonce range [first, end) that spans all missing receipts up to the target, or None if none are missing."""
+        """Return the nonce range [first, end) that spans all crosslinked receipts that this node lacks, or None if it has them all."""
         lacking = self._lacking(self.base.count, self.target.count)
         return (lacking[0][0], lacking[-1][1]) if lacking else None
 
     def _lacking(self, first: int, end: int) -> list[tuple[int, int]]:
-        """Return the parts of the nonce range [first, end) that no stored page covers."""
+        """Return the parts of the nonce range [first, end) for which no receipts are stored."""
         parts = []
         for page in self._pages:
             if page.first >= end:
@@ -140,20 +140,20 @@ class InboundChannel:
         return [*parts, (first, end)] if first < end else parts
 
     def _part(self, bundle: Bundle, first: int, end: int, now_ms: int) -> _Page:
-        """Cut the receipts [first, end) out of a bundle as a page, so that stored pages never overlap."""
+        """Cut the receipts [first, end) out of a received batch, so that the stored batches never overlap."""
         skipped = first - bundle.first_nonce
         before = ChannelTotals(bundle.first_nonce, 0, bundle.accumulator_before).add(bundle.receipts[:skipped], self.form)
         return _Page(first, before.accumulator, bundle.receipts[skipped : end - bundle.first_nonce], now_ms)
 
     def _defer(self, bundle: Bundle) -> None:
-        """Buffer a bundle that cannot be proven yet. When full, evict the highest, because anyone can claim a distant nonce."""
+        """Buffer a batch that cannot be verified yet. If full, evict the one with the highest nonce, since anyone can fake those."""
         if all(held.first_nonce != bundle.first_nonce for held in self._pending):
             self._pending.append(bundle)
             self._pending.sort(key=lambda held: held.first_nonce)
             del self._pending[PENDING_BUNDLES_MAX:]
 
     def available(self, cursor: int, end: int) -> tuple[CrossShardReceipt, ...]:
-        """Return the contiguous proven receipts from nonce `cursor` up to, but excluding, nonce `end`."""
+        """Return the contiguous verified receipts from nonce `cursor` up to, but excluding, nonce `end`."""
         found: list[CrossShardReceipt] = []
         for page in self._pages:
             if page.first <= cursor + len(found) < page.end:
@@ -163,14 +163,14 @@ class InboundChannel:
         return tuple(found[: max(0, end - cursor)])
 
     def next(self, cursor: int, end: int) -> CrossShardReceipt | None:
-        """Return the proven receipt with nonce `cursor`, or None if it is missing or not below `end`."""
+        """Return the verified receipt with nonce `cursor`, or None if it is missing or `cursor` is not below `end`."""
         if cursor >= end:
             return None
         page = self._page(cursor)
         return None if page is None else page.receipts[cursor - page.first]
 
     def proven_at_ms(self, nonce: int) -> int | None:
-        """Return the monotonic time at which the receipt with this nonce was proven, or None if it has not been."""
+        """Return the monotonic time at which the receipt with this nonce was verified, or None if it has not been."""
         page = self._page(nonce)
         return None if page is None else page.since_ms
 

@@ -1,4 +1,4 @@
-"""Filling a chain's inbound channels from local executors, gossip or requests to peers (docs/reference/protocol/receipts.md#delivery)."""
+"""Collecting a chain's incoming cross-shard receipts from local executors and from peers (docs/reference/protocol/receipts.md#delivery)."""
 
 from __future__ import annotations
 
@@ -21,12 +21,11 @@ from shard.inbound import is_covered
 
 @dataclass(frozen=True, slots=True)
 class MissingReceipts:
-    """Receipts that the beacon chain records as sent but that have not reached this node. Only their own channel is blocked."""
+    """Receipts that the beacon chain records as sent but that have not reached this node. Other channels are not held up by them."""
 
     source: int
     destination: int
     first_nonce: int
-    """Nonce of the first missing receipt."""
     end_nonce: int
     """One past the nonce of the last missing receipt."""
     for_ms: int
@@ -45,7 +44,7 @@ class Inbound:
         """Source shards whose receipts can be read from local executors."""
         self._reading: dict[int, tuple[int, int]] = {}
         self._unavailable: dict[int, tuple[int, int]] = {}
-        """Nonce range, by source, for which the local executor had no receipts that match the beacon chain's record."""
+        """Nonce range, by source shard, that the local executor failed to supply. The next attempt requests it from a peer instead."""
         self.channels = {
             source: InboundChannel(source, shard, context.parameters.receipt_form, taken, taken)
             for source, taken in enumerate(summary.incoming)
@@ -53,7 +52,7 @@ class Inbound:
         }
 
     def follow(self, recorded: Sequence[ChannelTotals]) -> None:
-        """Update each channel's target from the totals that the beacon chain has `recorded` by source, and fetch what is missing."""
+        """Take the beacon chain's totals of sent receipts (`recorded`, by source chain), and fetch the receipts that are missing."""
         for source, channel in self.channels.items():
             before = channel.forged
             channel.advance_target(recorded[source], self._context.now.monotonic_ms)
@@ -69,7 +68,7 @@ class Inbound:
             channel.advance_base(summary.incoming[source])
 
     def fetch(self) -> None:
-        """Request the next missing page of each channel, from a local source if possible and otherwise from a peer."""
+        """Request each channel's next batch of missing receipts, from a local source if possible and otherwise from a peer."""
         for source, channel in self.channels.items():
             gap = channel.gap()
             if gap is None:
@@ -89,7 +88,7 @@ class Inbound:
                 self._context.request(("bundle", source, self._shard, end), BundleByNonce(source, self._shard, first, end))
 
     def read(self, source: int, bundle: Bundle | None) -> bool:
-        """Add a bundle read from a local executor (None if it had none). Return whether it proved new receipts."""
+        """Add a batch of receipts read from a local executor (None if it had none). Return whether new receipts were verified."""
         gap = self._reading.pop(source, None)
         taken = bundle is not None and self.offer(None, bundle)
         if not taken and gap is not None:
@@ -97,7 +96,7 @@ class Inbound:
         return taken
 
     def offer(self, peer: Peer | None, bundle: Bundle) -> bool:
-        """Add a bundle to its channel, penalizing `peer` if it is invalid. Return whether it proved new receipts."""
+        """Add a batch of receipts to its channel, penalizing `peer` if it is invalid. Return whether new receipts were verified."""
         channel = self.channels.get(bundle.source)
         if channel is None:
             self._context.penalize(peer, ReceiptsReason.WRONG_CHANNEL)
@@ -113,28 +112,27 @@ class Inbound:
         return taken
 
     def _record_timings(self, channel: InboundChannel) -> None:
-        """Record the arrival time of a channel's newly proven receipts."""
         context, pages, channel.newly_proven = self._context, channel.newly_proven, []
         for first, end in pages:
             context.effects += context.timings.on_bundle(channel.source, self._shard, first, end, context.now)
 
     @property
     def is_waiting(self) -> bool:
-        """True if any channel has a missing page to request."""
+        """True if any channel lacks receipts that should be requested."""
         for channel in self.channels.values():
             if channel.target.count > channel.base.count and channel.gap() is not None:
                 return True
         return False
 
     def missing(self, now_ms: int) -> Iterator[MissingReceipts]:
-        """Yield the missing receipts of each channel. `now_ms` is monotonic."""
+        """Yield the receipts that each channel is still waiting for, and for how long. `now_ms` is monotonic."""
         for source, channel in self.channels.items():
             missing = channel.missing()
             if missing is not None and channel.missing_since_ms is not None:
                 yield MissingReceipts(source, self._shard, *missing, max(0, now_ms - channel.missing_since_ms))
 
     def is_deliverable(self, summary: Summary, reference: ShardReference) -> bool:
-        """Return whether a child of the block with this `summary` could deliver at least one receipt."""
+        """Return whether the next block could deliver a cross-shard receipt. `summary` has its parent's totals of delivered receipts."""
         for source, channel in self.channels.items():
             taken, recorded = summary.incoming[source], reference.inbound[source]
             receipt = channel.next(taken.count, recorded.count)
@@ -143,7 +141,7 @@ class Inbound:
         return False
 
     def available(self, summary: Summary, reference: ShardReference) -> dict[int, tuple[CrossShardReceipt, ...]]:
-        """Return the proven receipts, by source, that a child of the block with this `summary` may deliver."""
+        """Return the verified receipts, by source, that the next block may deliver. `summary` has its parent's delivery totals."""
         found = {
             source: channel.available(summary.incoming[source].count, reference.inbound[source].count)
             for source, channel in self.channels.items()
@@ -151,9 +149,9 @@ class Inbound:
         return {source: receipts for source, receipts in found.items() if receipts}
 
     def available_for_ms(self, source: int, summary: Summary, at_ms: int) -> int:
-        """Return how long the first receipt from `source` that a block omitted had been available at monotonic time `at_ms`, or 0.
+        """Return for how many ms before `at_ms` this node has had the next undelivered receipt from `source`, or 0 if it lacks it.
 
-        `summary` is that block's. Only the first omitted receipt counts, because a busy source always has newer ones.
+        This detects censorship by the block with this `summary`. Newer receipts do not count, because a busy source always has some.
         """
         channel = self.channels.get(source)
         since_ms = None if channel is None else channel.proven_at_ms(summary.incoming[source].count)
@@ -167,11 +165,11 @@ class BeaconInbound(Inbound):
         super().__init__(context, state.beacon, hosted, state.own)
         self._chosen: tuple[BeaconState, int, tuple[Page, ...]] | None = None
         self._changes = 0
-        """Counter of changes to the channels, used to invalidate the cached pages."""
+        """Counter of changes to the channels, used to invalidate the cached result of `pages`."""
         self.follow_state(state)
 
     def follow_state(self, state: BeaconState) -> None:
-        """Update all channels from a new final beacon state."""
+        """Drop delivered receipts and fetch newly sent ones, according to a new final beacon state."""
         self._changes += 1
         self.taken(state.own)
         self.follow([state.recorded_out(source, state.beacon) for source in range(state.beacon + 1)])
@@ -182,7 +180,7 @@ class BeaconInbound(Inbound):
         return taken
 
     def pages(self, state: BeaconState) -> tuple[Page, ...]:
-        """Return the pages of receipts that a beacon block on top of `state` can include. Cached, because every event calls it."""
+        """Return the batches of staking receipts that a beacon block on `state` can include. Cached, since it runs on every event."""
         if self._chosen is None or self._chosen[0] is not state or self._chosen[1] != self._changes:
             available = {
                 source: channel.available(state.own.incoming[source].count, state.recorded_out(source, state.beacon).count)

@@ -21,7 +21,7 @@ class Outgoing:
             self._undelivered.append({sent.receipt.nonce: sent for sent in stored})
 
     def follow(self, state: BeaconState) -> None:
-        """Store the receipts that the next final beacon block sent, and delete those that it records as delivered."""
+        """Store the receipts sent by the final beacon block with this post-state, and delete those that shards have since processed."""
         if not isinstance(state, StakedState):
             return
         for sent in state.economy.sent:
@@ -35,7 +35,7 @@ class Outgoing:
                 self._context.persist(sent_key(shard, nonce), None)
 
     def page(self, shard: int, first: int, end: int) -> Bundle | None:
-        """Return the receipts [first, end) for a shard as a bundle, or None if any of them is not stored."""
+        """Return the beacon chain's receipts [first, end) for a shard as one batch, or None if any of them is not stored."""
         found = [self._undelivered[shard][nonce] for nonce in range(first, end) if nonce in self._undelivered[shard]]
         if not found or len(found) != end - first:
             return None

@@ -16,7 +16,7 @@ PEERS_MAX = 256
 
 @dataclass(frozen=True, slots=True)
 class PendingRequest:
-    """A request in flight. `need` is the key of the item that it fetches."""
+    """A request in flight. `need` identifies the data that it fetches, so that duplicate requests can be suppressed."""
 
     need: tuple[object, ...]
     peer: Peer
@@ -43,19 +43,17 @@ class Fetcher:
         self.foreign_peers: set[Peer] = set()
         """Connected peers with a different genesis. They receive no requests."""
         self._follows: dict[Peer, Mapping[int, int]] = {}
-        """Final height on each followed chain, for every peer that has sent its status."""
+        """For each peer that has sent its status, the final height that it reported on each chain that it follows."""
         self._in_flight: dict[int, PendingRequest] = {}
         self._needs: set[tuple[object, ...]] = set()
         self._last_ms: dict[tuple[object, ...], int] = {}
         self._serial = 0
 
     def connect(self, peer: Peer) -> None:
-        """Make a newly connected peer available for requests."""
         if peer not in self.peers and len(self.peers) < PEERS_MAX:
             self.peers.append(peer)
 
     def disconnect(self, peer: Peer) -> None:
-        """Remove a disconnected peer and its reported heights."""
         self.foreign_peers.discard(peer)
         if peer in self.peers:
             self.peers.remove(peer)
@@ -75,7 +73,7 @@ class Fetcher:
             self._follows[peer] = heights
 
     def followers(self, chain: int | None) -> list[Peer]:
-        """Return the peers that follow `chain` or have not sent a status yet, in order of connection. None selects all peers."""
+        """Return the peers that follow `chain` or have not sent a status yet, oldest connection first. If `chain` is None, return all."""
         if chain is None:
             return self.peers
         return [peer for peer in self.peers if peer not in self._follows or chain in self._follows[peer]]
@@ -87,7 +85,7 @@ class Fetcher:
     def request(
         self, need: tuple[object, ...], request: Request, now_ms: int, interval_ms: int, prefer: Peer | None = None
     ) -> list[Effect]:
-        """Return the effects that request `need` from a peer, unless it is in flight or was requested within `interval_ms`."""
+        """Return the effects that send `request` to a peer, unless one with the key `need` is in flight or newer than `interval_ms`."""
         if need in self._needs or not self.peers:
             return []
         last = self._last_ms.get(need)
@@ -115,5 +113,5 @@ class Fetcher:
         return pending
 
     def allow_retry(self, need: tuple[object, ...]) -> None:
-        """Let `need` be requested again without delay, after a useful response."""
+        """Lift the rate limit on the request key `need`, after a useful response, so that it can be requested again at once."""
         self._last_ms.pop(need, None)

@@ -14,7 +14,7 @@ from primitives.errors import BlockReason, InvalidBlock
 from primitives.votes import Certificate, VoteKind
 
 RANGES_HELD_MAX = 3
-"""Maximum verified ranges per chain that await local finalization. At the limit, no further range is requested."""
+"""Maximum downloaded block ranges per chain that wait to be executed. At the limit, no further range is requested."""
 WALK_BLOCKS_MAX = 16
 """Maximum distance above the final head at which missing blocks are fetched one by one. Farther ones are fetched by range."""
 
@@ -26,10 +26,10 @@ class _Range:
 
 
 class RangeSync:
-    """Range sync state of one chain: the height that peers report, and the verified ranges leading there, lowest first."""
+    """Range sync state of one chain: the final height that peers report, and the downloaded ranges of blocks leading up to it."""
 
     def __init__(self, replay_blocks_max: int | None = None) -> None:
-        """A chain still at genesis is left to snapshot sync if peers report more than `replay_blocks_max` blocks. None means no limit."""
+        """If the chain is at genesis and peers report over `replay_blocks_max` blocks, wait for snapshot sync. None means no limit."""
         self._replay_blocks_max = replay_blocks_max
         self._awaits_snapshot = False
         self.height = 0
@@ -41,17 +41,16 @@ class RangeSync:
         self._verified: deque[_Range] = deque()
 
     def on_peer_status(self, peer: Peer, height: int) -> None:
-        """Record that a peer reports its final head at `height`."""
         self.has_failed = False
         if height >= self.height or self._awaits_snapshot:
             self.height, self.peer = height, peer
 
     def fail(self) -> None:
-        """Discard the reported height after a failed request, so that the next peer's report is used."""
+        """Forget the peer's reported height after a failed request, so that a false claim cannot hide other peers' reports."""
         self.height, self.peer, self.has_failed = 0, None, True
 
     def next_range(self, final: int) -> tuple[int, int] | None:
-        """Return the next range to request above the final (or committing) height `final` as (first height, count), or None."""
+        """Return (first height, count) of the next blocks to request, or None. `final` is the height that this node already has."""
         self._awaits_snapshot = final == 0 and self._replay_blocks_max is not None and self.height > self._replay_blocks_max
         if self._awaits_snapshot:
             return None
@@ -61,23 +60,23 @@ class RangeSync:
         return first, min(self.height - first + 1, BLOCKS_PER_RESPONSE_MAX)
 
     def push(self, last: int, certificate: Certificate) -> None:
-        """Add a verified range that ends at height `last`, unless it reaches no further than the stored ones."""
+        """Queue a verified range of blocks that ends at height `last`, unless the queued ranges already reach that height."""
         if not self._verified or last > self._verified[-1].last:
             self._verified.append(_Range(last, certificate))
 
     def clear(self) -> None:
-        """Discard the verified ranges, for example when their instance ends. The reported height is kept."""
+        """Discard the queued block ranges, for example when the committee changes. The height that peers reported is kept."""
         self._verified.clear()
 
     def front(self, final: int) -> Certificate | None:
-        """Return the certificate of the lowest range that extends above height `final`, or None. Drop the ranges before it."""
+        """Drop the block ranges that end at or below height `final`. Return the finalization of the next range, or None."""
         while self._verified and self._verified[0].last <= final:
             self._verified.popleft()
         return self._verified[0].certificate if self._verified else None
 
 
 def is_far(height: int, final: int) -> bool:
-    """Return whether `height` is too far above the final height `final` to fetch its block by root."""
+    """Return whether `height` is so far above the local final height `final` that range sync, not single requests, should fetch it."""
     return height > final + WALK_BLOCKS_MAX
 
 

@@ -1,8 +1,8 @@
 """Protection against double votes by validators that restart without their vote log (docs/reference/protocol/beacon.md#sync-and-restart).
 
-A store without a beacon block is either new or was lost. The local validators abstain until peers reveal which, and the node has caught up.
-If votes may be lost, they then cast only nullify votes until all views in which they may have voted are over.
-Sampled committees start one by one, so a late validator may find blocks on one chain while another chain still waits for its votes.
+An empty store means that the network is new or that the node lost its data. The local validators abstain until peers show which, and the
+node has caught up. If votes may be lost, they then cast only nullify votes until all views in which they may have voted are over.
+Each chain resumes separately, because on a new network one shard may already have blocks while another still needs this node's votes.
 """
 
 from __future__ import annotations
@@ -18,15 +18,15 @@ from primitives.genesis import Genesis
 from primitives.votes import Instance
 
 CAREFUL_VIEWS = 2
-"""Number of views to skip after losing votes. A validator can have voted at most one view beyond the newest that any other is in."""
+"""Views to sit out after losing the vote log, from the newest view that peers report. A lost vote can be at most one view beyond it."""
 CLAIMED_VIEWS_MAX = 16
-"""Maximum number of views by which a peer's unproven claim may exceed the view that local certificates prove."""
+"""A view number that a peer reports is trusted only up to this many views above the view that local certificates prove."""
 CLAIM_TIMEOUT_MS = 120_000
-"""Time for which a peer's unproven claim delays voting. The slowest nodes resend their certificates after 64 s."""
+"""Maximum time that a peer can delay voting by reporting progress without proof. Honest nodes resend certificates within 64 s."""
 STATUS_TIMEOUT_MS = 6_000
 """Time to wait for the status of unresponsive peers once another peer has reported that the network is new."""
 NOTHING_LOST = -1
-"""Sentinel epoch meaning that all votes of the local validators are on disk."""
+"""Sentinel for the last epoch with lost votes, meaning that none were lost: all votes of the local validators are on disk."""
 EPOCH_KEY = b"l"
 """Store key for the highest epoch in which votes may be lost, plus 1 (8 bytes). A value of 0 means that none are lost."""
 
@@ -55,17 +55,16 @@ class VoteRecovery:
         self._read, self._persist, self._peers, self._beacon = read, persist, peers, genesis.parameters.beacon
         stored = read(EPOCH_KEY)
         self._until: int | None = None
-        """Highest epoch whose instances may have lost votes, or None while that is unknown."""
+        """Last epoch in which this node may have cast votes that it has lost, or None while that is unknown."""
         if stored is not None:
             self._until = int.from_bytes(stored, "big") - 1
         elif read(head_key(self._beacon)) is not None or not local or _has_genesis_quorum(genesis, local):
             self._until = NOTHING_LOST
         self._statuses: dict[Peer, tuple[ChainStatus, ...]] = {}
-        """Latest reported chain statuses of each connected peer."""
         self._since_ms: dict[Instance | str, int] = {}
-        """Start time of each wait for peers' statuses or proofs. Not keyed by peer, so reconnecting under a new ID cannot extend a wait."""
+        """Start time of each timeout on peers. It is shared by all peers, so that one cannot restart it by reconnecting with a new ID."""
         self._careful: dict[Instance, int] = {}
-        """First view of each instance in which all kinds of votes are safe again."""
+        """For each consensus instance, the first view in which any vote is safe again. Before it, only nullify votes are."""
 
     @property
     def needs_status(self) -> bool:
@@ -78,13 +77,13 @@ class VoteRecovery:
         return self._until != NOTHING_LOST
 
     def is_silent(self, instance: Instance) -> bool:
-        """Return whether the local validators must not vote at all in this instance yet."""
+        """Return whether the local validators must still abstain in this consensus instance, since they may have lost votes in it."""
         if self._until is None:
             return True
         return instance.epoch <= self._until and not self.careful_below(instance)
 
     def careful_below(self, instance: Instance) -> int:
-        """Return the view below which only nullify votes are safe in this instance, or 0 if none is set."""
+        """Return the view below which only nullify votes are safe after a lost vote log, or 0 if there is no such restriction."""
         if instance not in self._careful and self._until != NOTHING_LOST:
             stored = self._read(careful_key(instance.chain, instance.epoch))
             if stored is not None:
@@ -92,7 +91,6 @@ class VoteRecovery:
         return self._careful.get(instance, 0)
 
     def on_peer_status(self, peer: Peer, rows: Iterable[ChainStatus]) -> None:
-        """Record the chain statuses that a connected peer reports."""
         if self._until != NOTHING_LOST and peer in self._peers:
             self._statuses[peer] = tuple(rows)
 
@@ -101,7 +99,7 @@ class VoteRecovery:
         return now_ms - self._since_ms.setdefault(awaited, now_ms) >= timeout_ms
 
     def _is_new(self, chain: int, now_ms: int) -> bool:
-        """Return whether peers report that a chain has no final block. Ignore silent peers and unproven heights after a timeout."""
+        """Return whether peers agree that a chain has no final block yet. After a timeout, ignore peers that give no reply or no proof."""
         is_awaited = any(peer not in self._statuses for peer in self._peers)
         heights = [row.height for rows in self._statuses.values() for row in rows if row.chain == chain]
         if is_awaited and not self._is_overdue(f"answers {chain}", now_ms, STATUS_TIMEOUT_MS if 0 in heights else CLAIM_TIMEOUT_MS):
@@ -109,9 +107,9 @@ class VoteRecovery:
         return not any(heights) or self._is_overdue(f"blocks {chain}", now_ms)
 
     def update(self, chains: Sequence[ChainProgress], state: BeaconState, now_ms: int) -> list[int]:
-        """Evaluate peers' statuses against local progress and the final beacon `state`, at monotonic time `now_ms`.
+        """Decide from peers' statuses, local progress and the final beacon `state` where it is safe to vote after a lost vote log.
 
-        Return the numbers of the chains on which voting may now resume. The caller must restart their engines.
+        Return the numbers of the chains on which voting may now resume. The caller must restart their engines. `now_ms` is monotonic.
         """
         if self._until == NOTHING_LOST or not self._peers:
             return []
@@ -143,7 +141,7 @@ class VoteRecovery:
         return not is_recorded and self._is_new(chain.instance.chain, now_ms)
 
     def _try_resume(self, chain: ChainProgress, state: BeaconState, now_ms: int) -> bool:
-        """Return whether voting may resume on a chain because it has caught up. If so, persist its first safe view."""
+        """Return whether voting may resume on a chain, which requires it to be synced. If so, persist the first view that is safe."""
         instance = chain.instance
         if not self.is_silent(instance) or not self._has_caught_up(chain, state, now_ms):
             return False
@@ -157,6 +155,6 @@ class VoteRecovery:
 
 
 def _has_genesis_quorum(genesis: Genesis, local: Iterable[int]) -> bool:
-    """Return whether the `local` validators have over two thirds of the genesis stake, so no peer can know more of their votes."""
+    """Return whether the `local` validators hold over two thirds of the genesis stake, so that the chain cannot advance without them."""
     own = sum(genesis.validators[index].stake for index in local if index < len(genesis.validators))
     return 3 * own > 2 * sum(validator.stake for validator in genesis.validators)
