@@ -61,7 +61,7 @@ require_platform() {
 
 # Print the real path of the interpreter behind $1. Fail unless all dependencies have wheels for it.
 supported_python() {
-    "$1" -c '
+    "$1" -I -c '
 import os, platform, sys, sysconfig
 assert (3, 11) <= sys.version_info[:2] <= (3, 13) and platform.python_implementation() == "CPython"
 assert not sysconfig.get_config_var("Py_GIL_DISABLED") and (sys.platform != "darwin" or platform.machine() == "arm64")
@@ -159,10 +159,10 @@ case $mode in
 esac
 require_platform
 # uv's installer writes to ~/.local/bin, which is on the PATH of new shells only.
-uv=${UV-$(PATH="$PWD/.venv-uv/bin:$PATH:${HOME:-}/.local/bin" command -v uv || true)}
+uv=${UV-$(PATH="$PWD/.venv-uv/bin:$PATH:${HOME:-}/.local/bin"; command -v uv || true)}
 [ -z "$uv" ] || command -v "$uv" >/dev/null || fail "UV=$uv was not found: name a uv, or set UV= to install with pip"
 # The pinned uv cannot install its own replacement.
-[ "$mode" != uv ] || [ "$uv" != "$PWD/.venv-uv/bin/uv" ] || uv=$(PATH="$PATH:${HOME:-}/.local/bin" command -v uv || true)
+[ "$mode" != uv ] || [ "$uv" != "$PWD/.venv-uv/bin/uv" ] || uv=$(PATH="$PATH:${HOME:-}/.local/bin"; command -v uv || true)
 choose_python
 
 # Only one setup at a time, because make targets may run in parallel. The lock lasts as long as this shell has the file open.
