@@ -45,8 +45,7 @@ class ExecutorScheduler:
         """Return the executor's next job, or None if it is busy or there is nothing to do.
 
         Sealing a block that consensus has requested comes first, then executing the blocks in `needed` in order, then filling a block
-        early.
-        Queued executions of blocks for which `is_stored` is false are dropped. `now_ms` is monotonic.
+        early. Queued executions of blocks for which `is_stored` is false are dropped. `now_ms` is monotonic.
         """
         if self._running is not None:
             return None

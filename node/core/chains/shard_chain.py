@@ -90,7 +90,7 @@ class ShardChain(Chain[ShardOutcome]):
         header = ShardHeader.decode(block.header)
         extra = header.extra()
         if extra.version != BLOCK_VERSION or extra.epoch != self.instance.epoch:
-            self.blocks.set_outcome(entry, InvalidBlock(BlockReason.WRONG_INSTANCE, f"version {extra.version}, c {extra.epoch}"))
+            self.blocks.set_outcome(entry, InvalidBlock(BlockReason.WRONG_INSTANCE, f"version {extra.version}, epoch {extra.epoch}"))
             return
         # views restart in each instance, so the base block may have a higher view
         if extra.epoch == parent.info.epoch and extra.view <= parent.info.view:
