@@ -320,6 +320,7 @@ MUTATIONS: dict[str, Mutation] = {
         "every view between a parent and its child is nullified",
         replaced(certificates.CertificateBook, "missing_nullification", lambda self, above, below: None),
         Scenario(views=24, persona="fork-builder"),
+        seed=181,
     ),
     "nothing sent again": Mutation("rule 6: what may be lost is sent again", replaced(voting, "resend", lambda state, turn: None)),
     "state root not compared": Mutation(
@@ -337,7 +338,10 @@ MUTATIONS: dict[str, Mutation] = {
         seed=5,
     ),
     "build on a boundary": Mutation(
-        "above a boundary only the boundary is proposed again", replaced(state.State, "is_boundary", lambda self, block: False), HANDOVER
+        "above a boundary only the boundary is proposed again",
+        replaced(state.State, "is_boundary", lambda self, block: False),
+        HANDOVER,
+        seed=5,
     ),
     "blocks of a closed instance kept": Mutation(
         "a forced close leaves what was not crosslinked void",
@@ -402,6 +406,7 @@ MUTATIONS: dict[str, Mutation] = {
         "no more leaves a shard than the beacon chain knows of",
         replaced(supply_guard.SupplyGuard, "covers", lambda self, more: True),
         Invented(),
+        seed=3,
     ),
     "old proposals kept": Mutation(
         "books are pruned", replaced(proposals.ProposalBook, "prune", lambda self, below: None), Scenario(faults="light", views=40)

@@ -10,8 +10,10 @@ NETWORKS = {f"{mutation.scenario}, seed {mutation.seed}": (mutation.scenario, mu
 @pytest.mark.long
 @pytest.mark.parametrize("name", MUTATIONS)
 def test_a_broken_rule_is_noticed(name: str) -> None:
-    """Most mutations are caught by their recorded seed. A change of the rules may move that to a later one."""
-    assert catch(MUTATIONS[name], first=MUTATIONS[name].seed) is not None
+    """The recorded seed catches a mutation. If a change of the rules makes this slow, record the seed that `make mutations` prints."""
+    caught = catch(MUTATIONS[name], first=MUTATIONS[name].seed)
+    assert caught is not None
+    assert not caught[1].startswith(("AttributeError", "NameError", "TypeError")), "the mutation no longer fits the code"
 
 
 @pytest.mark.long
