@@ -25,9 +25,9 @@ class PendingCallback:
     destination: int
     """Chain that the call was sent to. A result from any other chain is ignored."""
     gas: int
-    """Gas limit of the callback: 21,000 for the delivery, the rest for its code."""
+    """Gas limit of the callback. Delivering the call's result takes 21,000 of it, and the callback's code may use the rest."""
     price: int
-    """Prepaid gas price, in wei per gas."""
+    """Gas price that the sender prepaid for the callback, in wei per gas."""
     refund_to: bytes
 
     @property
@@ -53,7 +53,7 @@ def closed_words(call_id: bytes) -> dict[int, int]:
 
 
 def result_count_words(read: ReadWord, sender: bytes) -> dict[int, int]:
-    """Return the Outbox storage write that increments the number of call results that `sender` has received (rules version 2 on)."""
+    """Return the Outbox storage write that counts one more call result for `sender`. The counter exists from rules version 2."""
     slot = int.from_bytes(keccak256(OUTBOX_CONTRACT.slots["callers"].to_bytes(32, "big") + sender.rjust(32, b"\0")), "big")
     return {slot: read(OUTBOX, slot) + (1 << 64)}
 

@@ -16,9 +16,9 @@ from primitives.parameters import Parameters
 from primitives.receipts import CALL_KINDS, RECEIPT_FIXED_BYTES, ChannelTotals, CrossShardReceipt, ReceiptForm, ReceiptKind
 
 CREDIT_GAS = 21_000
-"""Gas counted for a cross-shard receipt that runs no code: a credit, an unknown kind, or a call or callback that is skipped."""
+"""Gas that a cross-shard receipt uses in a block if it runs no code: a transfer, an unknown kind, or a skipped call or callback."""
 MOVE_GAS = 100_000
-"""Gas counted for delivering a contract that moves between shards, which takes up to 10 ms. It is capped at `receipt_gas_max`."""
+"""Gas that a contract arriving from another shard uses in a block, capped at `receipt_gas_max`. Its delivery takes up to 10 ms."""
 PRICE_FLOOR_QUOTIENT = 8
 """A cross-shard call or callback does not run if its gas price is below the base fee divided by this number."""
 
@@ -37,18 +37,17 @@ def is_call(receipt: CrossShardReceipt) -> bool:
 
 
 def counted_gas(receipt: CrossShardReceipt, receipt_gas_max: int) -> int:
-    """Return the gas that a receipt counts against the block's inbound limits. It is known before execution."""
+    """Return how much of a block's gas for inbound receipts `receipt` takes up. This is known before execution."""
     if not is_call(receipt):
         return CREDIT_GAS
     return min(max(receipt.gas_limit, CREDIT_GAS), receipt_gas_max)
 
 
 def is_covered(taken: ChannelTotals, receipt: CrossShardReceipt, recorded: ChannelTotals) -> bool:
-    """Return whether the total value that the beacon chain recorded for a channel covers `receipt`, on top of the receipts already `taken`.
+    """Return whether `receipt` and those already `taken` stay within the total wei that the beacon chain recorded for their channel.
 
     The channel's hash accumulator commits to the receipts but not to their sum, so a malicious source shard can record less than they
-    carry. A receipt beyond the recorded total is never delivered, because the beacon chain would then reject all later crosslinks of this
-    shard.
+    carry. A receipt beyond the recorded total is never delivered. Otherwise the beacon chain would reject this shard's later crosslinks.
     """
     return _covers(recorded, taken.count + 1, taken.value + receipt.amount + receipt.fee)
 
@@ -64,11 +63,11 @@ class InboundBudget:
     receipt_gas_max: int
     gas: int
     call_gas: int
-    """The part of the remaining gas that receipts which run code may use."""
+    """Gas still available to inbound receipts that run code, such as calls. They use up the overall `gas` budget too."""
     size: int
-    """Remaining space in bytes."""
+    """Bytes still available in the block for inbound receipts."""
     has_moves: bool = False
-    """True if the network's rules support contract moves."""
+    """True if the network's rules let contracts move between shards."""
 
     @classmethod
     def of(cls, parameters: Parameters) -> InboundBudget:
@@ -207,7 +206,7 @@ def check_inbound(
 
 
 class _Progress:
-    """Running count and value of the cross-shard receipts delivered from each source chain, from genesis into the current block."""
+    """Number and total value of the cross-shard receipts delivered so far from each source chain, including this block's."""
 
     def __init__(self, nonces: list[int], values: list[int]) -> None:
         self.nonces, self.values = nonces, values
@@ -255,7 +254,7 @@ def _in_order(
 def _beyond(
     taken: Sequence[ChannelTotals], required: Sequence[CrossShardReceipt], parameters: Parameters
 ) -> tuple[_Progress, InboundBudget]:
-    """Return the delivered totals and the budget left after a block's mandatory receipts. Further calls may use all of the gas left."""
+    """Return the delivered totals and the budget left for a block's optional receipts. The separate gas limit for calls is lifted."""
     progress, budget = _Progress.of(taken), InboundBudget.of(parameters)
     for receipt in required:
         budget.take(receipt)

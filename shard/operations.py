@@ -25,7 +25,7 @@ from shard.contracts import ACCOUNTS, BEACON_ROOTS, BLOCK_HASHES, DEVELOPER, INB
 CODE_BYTES_MAX = 24_576
 """Size limit of a contract's code (EIP-170)."""
 GAS_LIMIT_MIN = 100_000
-"""Lowest block gas limit that a developer can set. It leaves room for the transaction that raises the limit again."""
+"""Lowest block gas limit that a developer can set. A block must still fit the transaction that raises the limit again."""
 BASE_FEE_MAX = 2**64 - 1
 """Highest base fee that a developer can set, in wei per gas."""
 NONCE_MAX = 2**64 - 2
@@ -33,7 +33,7 @@ NONCE_MAX = 2**64 - 2
 BUILT_IN_MAX = 0x11
 """Highest address of a precompiled contract in Prague (EIP-2537)."""
 PROTECTED = frozenset({OUTBOX, INBOX, BEACON_ROOTS, BLOCK_HASHES, SYSTEM_ADDRESS, DEVELOPER})
-"""System accounts that a developer can neither change nor impersonate, because the protocol and the total supply depend on them."""
+"""System accounts that a developer can neither change nor impersonate. Doing so could break the protocol or the coin supply."""
 
 PROTECTED_SINCE_2 = frozenset({STAKING, MOVER, ACCOUNTS})
 """System accounts added in version 2 of the rules, which a developer can neither change nor impersonate."""
@@ -54,13 +54,13 @@ class BlockField(IntEnum):
 
     GAS_LIMIT = 1
     COINBASE = 2
-    """Coinbase and gas limit overrides last until they are set again. The other fields are overridden for one block."""
+    """The fee recipient. Like a gas limit override, this override lasts until it is changed. All others last for one block."""
     BASE_FEE = 3
     PREV_RANDAO = 4
 
 
 ONCE = (BlockField.BASE_FEE, BlockField.PREV_RANDAO)
-"""Header overrides that last for one block. If that block has only developer operations, they apply to the next block as well."""
+"""Header fields whose developer overrides last for one block. After a block of only developer operations, they apply again."""
 _FORMS = {
     OperationKind.BALANCE: ("address", "uint256"),
     OperationKind.NONCE: ("address", "uint64"),
@@ -79,7 +79,7 @@ class Operation:
     kind: OperationKind
     address: bytes
     value: int = 0
-    """The new balance in wei, nonce, storage word or header field, depending on `kind`."""
+    """The value to set. Depending on `kind`, it is a balance in wei, a nonce, a storage word or a header field."""
     slot: int = 0
     """The storage slot to set. For a BLOCK operation, the `BlockField` to override."""
     code: bytes = b""
@@ -159,7 +159,10 @@ def _block_operation_error(operation: Operation, rules: Rules) -> str:
 
 
 def block_slot(field: BlockField, number: int) -> int:
-    """Return the developer account's storage slot for a header override of block `number`. It holds value + 1 mod 2**256, or 0 if unset."""
+    """Return the storage slot of the developer account that overrides header `field` in block `number`.
+
+    The slot holds (value + 1) mod 2**256, so that 0 means no override.
+    """
     return field if field <= BlockField.COINBASE else field | number << 8
 
 

@@ -17,7 +17,7 @@ class BuildContext(msgspec.Struct, frozen=True):
     """All inputs of a new block that come from outside its shard. Create it with `of`."""
 
     reference: bytes
-    """The SSZ-encoded ShardReference: the newest final beacon block's data for this shard."""
+    """The SSZ-encoded ShardReference. It holds the data that this shard needs from the newest final beacon block."""
     coinbase: bytes
     """The proposer's registered address."""
     epoch: int
@@ -26,11 +26,11 @@ class BuildContext(msgspec.Struct, frozen=True):
     proposer: int
     """Validator index of the block's proposer."""
     timestamp: int
-    """Unix time in seconds at which the block is scheduled. The header gets the later of this and the parent's timestamp."""
+    """Scheduled Unix time of the block, in seconds. If the parent's timestamp is later, the header uses that instead."""
     available: dict[int, tuple[bytes, ...]]
-    """The SSZ-encoded inbound receipts that this node has, by source, starting at the first undelivered one."""
+    """Undelivered cross-shard receipts that this node has, SSZ-encoded, by source chain. Each list starts at the next one due."""
     work_ms_max: int | None = None
-    """CPU time at which the block counts as full, so that other validators can execute it in time. None for no limit."""
+    """CPU time limit for the block's transactions, or None. It ensures that other validators can execute the block in time."""
 
     @classmethod
     def of(
@@ -42,7 +42,6 @@ class BuildContext(msgspec.Struct, frozen=True):
         return cls(reference.encode(), coinbase, epoch, view, proposer, timestamp, encoded)
 
     def receipts(self) -> dict[int, tuple[CrossShardReceipt, ...]]:
-        """Decode and return the available inbound receipts, by source."""
         return {source: tuple([CrossShardReceipt.decode(data) for data in receipts]) for source, receipts in self.available.items()}
 
 
@@ -56,7 +55,7 @@ class BlockResult(msgspec.Struct, frozen=True):
     header: bytes
     """The RLP-encoded `primitives.headers.ShardHeader`."""
     summary: bytes
-    """The SSZ-encoded `primitives.receipts.Summary` after the block."""
+    """The shard's running totals of receipts, burned wei and fees after the block, as an SSZ-encoded `primitives.receipts.Summary`."""
     gas_used: int
     base_fee: Big
     next_base_fee: Big
@@ -64,7 +63,7 @@ class BlockResult(msgspec.Struct, frozen=True):
     transaction_hashes: tuple[bytes, ...]
     """Hashes of the block's user transactions, in order."""
     senders: dict[bytes, tuple[int, Big]]
-    """New (nonce, balance) of each externally owned account whose nonce rose or whose balance fell in the block."""
+    """New (nonce, balance) of each externally owned account, if the block raised its nonce or lowered its balance."""
     execution_ms: int
     supply: Big
     """Sum of all balances after the block, in wei: the genesis supply plus every block's balance change."""
@@ -75,7 +74,7 @@ class RejectedTransaction(msgspec.Struct, frozen=True):
 
     hash: bytes
     code: str
-    """Code of the `TransactionReason` for the rejection."""
+    """Why the transaction was rejected, as the code of a `TransactionReason`."""
     message: str
 
 
@@ -102,7 +101,7 @@ class BuiltBlock(msgspec.Struct, frozen=True):
     too_slow: tuple[bytes, ...]
     """Hashes of the transactions that exceeded the per-transaction timeout since the last progress report."""
     received_more: int = 0
-    """Number of optional inbound receipts that the block delivers beyond the mandatory ones."""
+    """Number of cross-shard receipts that the proposer chose to deliver in addition to the mandatory ones."""
 
 
 class EndedMove(msgspec.Struct, frozen=True):
@@ -115,7 +114,7 @@ class EndedMove(msgspec.Struct, frozen=True):
 
 
 class FinalizedBlock(msgspec.Struct, frozen=True):
-    """Report of a block that became canonical, for the node's transaction pool, cross-shard receipt relay and metrics."""
+    """Tells the node that a block became canonical. The transaction pool, the cross-shard receipt relay and the metrics use it."""
 
     hash: bytes
     number: int
@@ -128,15 +127,15 @@ class FinalizedBlock(msgspec.Struct, frozen=True):
     sent: dict[int, tuple[int, int]]
     """Nonce range [first, end) of the cross-shard receipts that the block sent, by destination."""
     programs_forgotten: int = 0
-    """Number of contracts evicted from the engine's translation cache since the last report."""
+    """Number of contracts evicted from the fast engine's cache of translated code since the previous canonical block was reported."""
     senders_recovered: int = 0
-    """Number of senders that the executor recovered from signatures since the last report."""
+    """Number of transaction senders that the executor recovered from signatures since the previous canonical block was reported."""
     gas: tuple[int, int, int] = (0, 0, 0)
-    """Gas used by local user transactions, by cross-shard credits, and by cross-shard calls."""
+    """The block's gas use in three parts: user transactions, incoming cross-shard transfers, and incoming cross-shard calls."""
     crossing: tuple[int, int] = (0, 0)
-    """Two counts of the block's transactions: those that sent a cross-shard message, and those in which a contract called another shard."""
+    """Two transaction counts: those that sent any cross-shard message, and those in which a contract called another shard."""
     load_dropped: tuple[int, int] = (0, 0)
-    """Two counts of lost load statistics: table entries evicted for lack of space, and transactions left out of the block's record."""
+    """Load statistics lost to size limits, as (number of evicted table entries, number of transactions omitted from the block's list)."""
     moves: tuple[EndedMove, ...] = ()
 
 
@@ -144,7 +143,7 @@ class HeadInfo(msgspec.Struct, frozen=True):
     """The head and genesis of a shard's stored chain, which the node reads at startup."""
 
     result: BlockResult
-    """Result of the newest canonical block. If that is the genesis block, its `parent` is all zeros."""
+    """Execution result of the newest canonical block. For the genesis block, the parent hash is all zeros."""
     finalized_number: int
     """Stored height of the newest crosslinked block."""
     genesis_header: bytes
@@ -157,7 +156,7 @@ class JoinStep(msgspec.Struct, frozen=True):
     wanted: tuple[tuple[tuple[int, bytes], ...], ...]
     """The next requests to send to peers. Each lists trie nodes or code as (kind, hash) pairs."""
     nodes: int
-    """Number of trie nodes and code entries received so far."""
+    """Number of trie nodes and contract codes received from peers so far."""
     share: float
     """Fraction of all accounts that has been downloaded."""
     is_done: bool
@@ -193,13 +192,13 @@ class Leaving(msgspec.Struct, frozen=True):
 
     target: int
     blocks: int
-    """Number of blocks until the contract may leave."""
+    """Number of blocks that the contract must still wait before it may leave the shard."""
     storage: RequiredStorage
-    """The contract's current storage root and code hash, from which the target shard can start downloading early."""
+    """The contract's current storage root and code hash. The target shard uses them to start downloading before the move."""
 
 
 class MovingStorage(msgspec.Struct, frozen=True):
-    """The contracts whose storage must be copied to or from this shard because they are moving."""
+    """The contracts that are moving to or from this shard, and whose storage therefore has to be copied."""
 
     arrived: tuple[RequiredStorage, ...]
     """Contracts that have arrived on this shard, but whose storage is not downloaded yet."""

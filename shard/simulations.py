@@ -29,16 +29,16 @@ class BlockToSimulate(msgspec.Struct, frozen=True):
     number: int
     timestamp: int
     coinbase: bytes | None = None
-    """Fee recipient of the block. If this or `gas_limit` is None, the previous block's value is used."""
+    """Fee recipient of the simulated block. None keeps the previous block's value, as it does for `gas_limit`."""
     gas_limit: int | None = None
     base_fee: Big | None = None
-    """Base fee in wei per gas. None means the EIP-1559 value if validation is on, and 0 otherwise."""
+    """Base fee in wei per gas. If None, it follows EIP-1559 when the request sets `validation`, and is 0 otherwise."""
     prev_randao: bytes = bytes(32)
     beacon_root: bytes = bytes(32)
     overrides: tuple[AccountOverride, ...] = ()
     """State overrides, at most one per address. Overriding a precompile's address removes the precompile."""
     moves: tuple[tuple[bytes, bytes], ...] = ()
-    """Precompiles to relocate, as (old address, new address) pairs."""
+    """Precompiles to move to another address during the simulation, as (old address, new address) pairs."""
     calls: tuple[CallToSimulate, ...] = ()
 
 

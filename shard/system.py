@@ -43,11 +43,11 @@ _COUNT_BITS = 64
 _MASK64 = 2**64 - 1
 _SENT_DATA = ("uint8", "address", "address", "uint256", "uint64", "uint256", "address", "bytes")
 _SENT_HEAD_BYTES = 32 * (len(_SENT_DATA) + 1)
-"""Size of the Sent event's data before the message payload, including the payload's offset and length words."""
+"""Size of the fixed part of the data of Outbox's Sent event. It precedes the message payload, and includes its offset and length."""
 
 
 def genesis_contracts(parameters: Parameters, shard: int) -> tuple[GenesisAccount, ...]:
-    """Return a shard's system contracts for genesis. Their nonce of 1 keeps them from counting as empty or being created again."""
+    """Return a shard's system contracts for genesis. Each has nonce 1, so it is never empty and cannot be overwritten by CREATE."""
     network = parameters.shard_count + 1 | shard << 32 | parameters.chain_id_base << 64
     limits = (
         parameters.receipts_per_block_max
@@ -81,7 +81,7 @@ def _staking(parameters: Parameters) -> tuple[GenesisAccount, ...]:
 
 
 def blocks_of_moves(parameters: Parameters) -> tuple[int, int]:
-    """Return two delays in blocks: from a contract's request to change shards until it may leave, and between two such moves."""
+    """Return two delays for contract moves, in blocks: the wait after requesting a move, and the minimum gap between moves."""
     return parameters.epoch_length, 10 * parameters.epoch_length
 
 
@@ -104,7 +104,7 @@ def _replay(parameters: Parameters) -> tuple[GenesisAccount, ...]:
 
 
 def without_order(settlement: bytes) -> bytes:
-    """Zero `taken` in the call data of `Staking.settleOrder`, so that pending staking requests are not sent to the beacon chain."""
+    """Return `Staking.settleOrder` call data with its first argument zeroed. The call then sends no requests to the beacon chain."""
     return settlement[:4] + bytes(32) + settlement[36:]
 
 
@@ -215,7 +215,7 @@ def result_receipt(read: ReadWord, shard: int, receipt: CrossShardReceipt, amoun
 
 
 def words_of(read: ReadWord, receipt: CrossShardReceipt, form: ReceiptForm) -> dict[int, int]:
-    """Return the Outbox storage writes that append `receipt` to its channel."""
+    """Return the Outbox storage writes that record `receipt` as sent to its destination chain."""
     totals = read_channel(read, OUTBOX, receipt.destination).add([receipt], form)
     slots = OUTBOX_CONTRACT.slots
     return {

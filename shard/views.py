@@ -15,7 +15,7 @@ AccessList = tuple[tuple[bytes, tuple[bytes, ...]], ...]
 """An EIP-2930 access list: pairs of an address and its 32-byte storage keys."""
 if TYPE_CHECKING:
     BlockSelector = int | bytes | str
-    """A height, a block hash, or one of `earliest latest safe finalized` (`pending` reads as `latest`)."""
+    """Selects a block by height, by hash, or by tag: `earliest`, `latest`, `safe` or `finalized`. `pending` means `latest`."""
 else:
     # MessagePack distinguishes bytes from text, but msgspec does not support a union of the two.
     BlockSelector = Any
@@ -52,9 +52,9 @@ class TransactionView(msgspec.Struct, frozen=True):
 
     hash: bytes
     raw: bytes
-    """The signed transaction, or for a cross-shard receipt its type byte and ABI encoding."""
+    """The encoded transaction. For a delivered cross-shard receipt, a type byte followed by the receipt's ABI encoding."""
     sender: bytes
-    """The transaction's signer. For a cross-shard transfer, its sender, and for a cross-shard call, an alias derived from its sender."""
+    """The `from` address: the signer, or a cross-shard transfer's sender. A cross-shard call uses an alias of its sender's address."""
     block_number: int
     block_hash: bytes
     index: int
@@ -98,7 +98,7 @@ class AccountView(msgspec.Struct, frozen=True):
     has_contract_code: bool = False
     """True if the account has code other than an EIP-7702 delegation. It then cannot send transactions (EIP-3607)."""
     is_delegated: bool = False
-    """True if the account has an EIP-7702 delegation, through which other senders' transactions can spend its balance."""
+    """True if the account has an EIP-7702 delegation. Other senders' transactions can then spend its balance."""
 
 
 class SlotProof(msgspec.Struct, frozen=True):
@@ -219,7 +219,7 @@ class FeeHistoryBlock(msgspec.Struct, frozen=True):
     gas_used: int
     gas_limit: int
     rewards: tuple[Big, ...]
-    """Effective priority fees at the requested percentiles, weighted by gas."""
+    """Effective priority fee at each requested percentile of the block's gas."""
 
 
 class Estimate(msgspec.Struct, frozen=True):
@@ -227,7 +227,7 @@ class Estimate(msgspec.Struct, frozen=True):
 
     gas: int | None
     failure: CallOutcome | None
-    """The failed outcome of the call at the highest allowed gas limit. None if the estimate succeeded."""
+    """The call's failure when it ran with the highest allowed gas limit. None if the estimate succeeded."""
 
 
 class AccessOutcome(msgspec.Struct, frozen=True):
@@ -245,7 +245,7 @@ class LogFilter(msgspec.Struct, frozen=True):
     block_hash: bytes | None = None
     """Hash of a single block to search instead of the range."""
     addresses: tuple[bytes, ...] = ()
-    """Addresses of which any may have emitted the log. Empty matches every address."""
+    """A log matches if one of these addresses emitted it. If empty, every address matches."""
     topics: tuple[tuple[bytes, ...] | None, ...] = ()
     """Accepted values for each topic position. None or empty matches any value."""
 
@@ -254,30 +254,30 @@ class SearchPage(msgspec.Struct, frozen=True):
     """One page of the transactions that involve an account as sender, recipient, created contract or log emitter."""
 
     receipts: tuple[ReceiptView, ...]
-    """Receipts of the matching transactions, in the direction of the search. A block is never split between pages."""
+    """Receipts of the matching transactions, newest or oldest first as requested. A block is never split between pages."""
     is_last: bool
     """True if there are no further pages."""
 
 
 class BalancePage(msgspec.Struct, frozen=True):
-    """The number and total balance of one page of accounts, in a walk over a block's whole state."""
+    """One page of a scan over all accounts at a block: the number of accounts on the page and their total balance."""
 
     accounts: int
     balance: Big
     """Total balance of this page's accounts, in wei."""
     last: bytes | None
-    """Keccak of the last account's address, after which the next page starts. None on the final page."""
+    """Cursor for the next page: the keccak of the last address on this page. None on the final page."""
 
 
 class OutgoingPath(msgspec.Struct, frozen=True):
-    """Inclusion proof of a sent cross-shard receipt: the data needed to recompute a later hash accumulator of its channel."""
+    """Proof that a cross-shard receipt was sent. With it, a verifier can recompute the running hash of all receipts to that chain."""
 
     receipt: bytes
     """The SSZ-encoded CrossShardReceipt."""
     accumulator_before: bytes
-    """The channel's hash accumulator before this receipt."""
+    """Running hash of all earlier receipts from this shard to the same destination."""
     following: tuple[bytes, ...]
-    """Ids of the later receipts in the channel, in order."""
+    """Ids of the later receipts from this shard to the same destination, in order."""
 
 
 class OutgoingReceipt(msgspec.Struct, frozen=True):

@@ -19,18 +19,18 @@ SYSTEM_ADDRESS = Address(bytes.fromhex("fffffffffffffffffffffffffffffffffffffffe
 OUTBOX = Address(0x5A01.to_bytes(20, "big"))
 INBOX = Address(0x5A02.to_bytes(20, "big"))
 DEVELOPER = Address(0x5A03.to_bytes(20, "big"))
-"""Account without code that is both sender and recipient of developer operations (shard/operations.py)."""
+"""Account that sends developer operations, such as setBalance, to itself (shard/operations.py). It has no code."""
 REPLAY = Address(0x5A05.to_bytes(20, "big"))
 """Address of the Replay system account, which re-executes a challenged rollup block."""
 REPLAY_OPCODE = 0x0D
-"""The single opcode that makes up the Replay account's code. It is invalid in any other account."""
+"""Custom opcode that re-executes a rollup block. It is the whole code of the Replay account, and is invalid anywhere else."""
 MOVER = Address(0x5A06.to_bytes(20, "big"))
 ACCOUNTS = Address(0x5A07.to_bytes(20, "big"))
-"""System account through which the Mover contract changes the code, storage and balance of other accounts."""
+"""Address of a privileged system account. The Mover contract calls it to change other accounts' code, storage and balance."""
 CLOSED = 1 << 255
-"""Bit that Outbox stores for a destination chain to reject `transfer`, `send` and `sendWithCallback` to that chain."""
+"""Flag that closes a destination chain. While it is set, Outbox rejects `transfer`, `send` and `sendWithCallback` to that chain."""
 RETURN_CLOSED = 1 << 254
-"""Bit that Outbox stores for a destination chain to reject `sendWithCallback`, because no result could come back from that chain."""
+"""Flag that marks a destination chain as unable to send results back. While it is set, Outbox rejects `sendWithCallback` to it."""
 
 BEACON_ROOTS = Address(bytes.fromhex("000f3df6d732807ef1319fb7b8bb8522d0beac02"))
 BEACON_ROOTS_CODE = bytes.fromhex(
@@ -46,11 +46,11 @@ BLOCK_HASHES_CODE = bytes.fromhex(
 """Runtime code of the block hash history contract, from EIP-2935."""
 
 OUTBOX_CONTRACT = artefact("outbox")
-"""The compiled Outbox contract for the newest protocol rules. Its ABI and storage layout are also valid for older versions."""
+"""The compiled Outbox contract for the newest protocol rules. Older versions of Outbox share its ABI and storage layout."""
 OUTBOX_CODES = {1: artefact("outbox_v1").code, 2: OUTBOX_CONTRACT.code}
-"""Runtime code of Outbox for each version of the rules."""
+"""Runtime code of the Outbox contract for each version of the protocol rules."""
 INBOX_CONTRACT = artefact("inbox")
 STAKING_CONTRACT = artefact("staking")
-"""The Staking contract, present from version 2 of the rules."""
+"""The compiled Staking system contract. It exists from version 2 of the protocol rules."""
 MOVER_CONTRACT = artefact("mover")
 """The Mover contract, which moves contracts between shards. Present from version 2 of the rules."""

@@ -40,13 +40,13 @@ class Artefact:
         self.bytecode = bytes.fromhex(compiled.get("bytecode", "").removeprefix("0x"))
         """Creation code. Empty for system contracts, which are never deployed."""
         self.code = bytes.fromhex(compiled.get("runtime_code", "").removeprefix("0x"))
-        """Runtime code. Only system contracts have it."""
+        """Runtime code. Only the artefacts of system contracts include it."""
         self.slots: dict[str, int] = compiled.get("slots", {})
-        """First storage slot of each variable. Only system contracts have them."""
+        """First storage slot of each state variable, by name. Only the artefacts of system contracts list them."""
         self._functions = {(entry["name"], len(entry["inputs"])): _parse(entry) for entry in self.abi if entry["type"] == "function"}
         self._events = {entry["name"]: _parse(entry) for entry in self.abi if entry["type"] == "event"}
         self.methods = {method: (entry.digest[:4], entry.types) for (method, _), entry in self._functions.items()}
-        """Selector and argument types of each function by name. For an overloaded name, the last variant in the ABI."""
+        """Selector and argument types of each function, by name. If a name is overloaded, its last ABI entry wins."""
         self.topics = {event: entry.digest for event, entry in self._events.items()}
         """First topic of each event by name."""
 
@@ -83,7 +83,6 @@ class Artefact:
     arguments, answer, event = decode_arguments, decode_result, decode_event
 
     def has(self, name: str) -> bool:
-        """Return whether the ABI has a function of this name."""
         return name in self.methods
 
     def topic(self, name: str) -> bytes:

@@ -25,7 +25,7 @@ KIT_CONTRACTS = (
     "beacon_light", "bridged", "dao", "deal", "fund", "gateway", "holders", "lock", "lockbox", "market", "meter", "nft", "payments", "pool",
     "rollup", "split", "vault",
 )  # fmt: skip
-"""Names of the bundled contracts in shard/contracts/kit, which users can deploy. peer.vy, purse.vy, shares.vy and trie.vy are libraries."""
+"""Names of the deployable contracts in shard/contracts/kit. The libraries peer.vy, purse.vy, shares.vy and trie.vy are not listed."""
 EXAMPLES = HERE.parents[1] / "docs" / "examples"
 EXAMPLE_CONTRACTS = (("swap", "pool"), ("swap", "token"), ("callback", "orders"), ("moving", "shop"))
 """Folder and name of each example contract under docs/examples."""

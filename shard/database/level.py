@@ -19,9 +19,15 @@ except ImportError:  # the fork for platforms on which plyvel has no wheel
 
 BLOCK_CACHE_BYTES = 2 * 1024 * 1024
 WRITE_BUFFER_BYTES = 8 * 1024 * 1024
-"""Size of a LevelDB memtable (up to two exist). Less is costly: at 2 MiB, compaction took half as long as block execution."""
+"""Size of LevelDB's in-memory write buffer (up to two exist).
+
+A smaller buffer causes more compaction. At 2 MiB, compaction took half as long as block execution.
+"""
 OPEN_FILES_MAX = 1000
-"""Limit on LevelDB's open table files, which are memory-mapped and use no descriptors. A database with more files reads 10x slower."""
+"""Limit on the table files that LevelDB keeps open. They are memory-mapped, so they use no file descriptors.
+
+Reads become 10 times slower once a database has more files than this.
+"""
 BLOOM_BITS_PER_KEY = 10
 REMEDY = "remove it, and the node syncs it again"
 
@@ -62,7 +68,7 @@ class LevelDatabase:
             raise StartupRefused(f"{reason}: fix the cause and restart the node") from error
 
     def _open_repaired(self) -> plyvel.DB:
-        """Open LevelDB with all checks on. If it reports the torn log tail of a crash as corruption, truncate the tail and retry."""
+        """Open LevelDB with all checks on. If it fails on a log record that a crash left half-written, cut that off and retry."""
         lengths = {log: valid_length(log.read_bytes()) for log in self._path.glob("*.log")}
         for log, length in lengths.items():
             if length is None:

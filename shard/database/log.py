@@ -18,9 +18,9 @@ import re
 BLOCK_BYTES = 32 * 1024
 HEADER_BYTES = 7
 TYPES = range(1, 5)
-"""Valid record types: a full record, or the first, middle or last fragment of one."""
+"""Valid type codes of a LevelDB log record: a full record, or the first, middle or last fragment of one."""
 _SHORT_RECORD = re.compile(rb"(?s)(?=.{4}[\x00-\x0c]\x00[\x01-\x04])")
-"""Regex that finds the header of a log record of at most 12 bytes, such as the empty batch that is written after every real batch."""
+"""Regex that matches the header of a tiny LevelDB log record (at most 12 bytes). An empty write batch produces such a record."""
 
 
 def _table() -> tuple[int, ...]:
@@ -64,7 +64,10 @@ def valid_length(log: bytes) -> int | None:
 
 
 def _has_wrong_length(log: bytes, start: int) -> bool:
-    """Return whether only the length field of an unreadable record is damaged: its checksum fits another length, and a record follows."""
+    """Return whether a log record is intact except for its length field.
+
+    That is so if its checksum matches at another length, and another record follows there.
+    """
     expected, crc = int.from_bytes(log[start : start + 4], "little"), 0xFFFFFFFF
     for end, byte in enumerate(log[start + 6 : start - start % BLOCK_BYTES + BLOCK_BYTES], start + 7):
         crc = crc >> 8 ^ _TABLE[(crc ^ byte) & 0xFF]

@@ -15,7 +15,7 @@ class MemoryDatabase:
     def __init__(self, items: dict[bytes, bytes] | None = None) -> None:
         self._values: dict[bytes, bytes] = dict(items or {})
         self._keys: list[bytes] | None = None
-        """Cache of the sorted keys. None after a batch has added or removed a key."""
+        """Cached list of the keys in sorted order. It is reset to None when a write adds or removes a key."""
         self._lock = threading.Lock()
 
     def get(self, key: bytes) -> bytes | None:

@@ -12,7 +12,10 @@ ENGINES = ("reference", "fast")
 """Allowed values of a node's `engine` setting."""
 DEFAULT_ENGINE = "fast"
 ROLLUP_ENGINE = "rollup"
-"""Name of the engine for rollup blocks. It gives the same results as a shard's re-execution of a challenged block. Nodes do not use it."""
+"""Name of the engine that executes rollup blocks. A shard node cannot select it as its `engine` setting.
+
+Its results match those that a shard gets when it re-executes a challenged rollup block.
+"""
 
 
 def make_engine(name: str, parameters: Parameters, shard: int, reader: NodeReader) -> Engine:

@@ -20,21 +20,21 @@ from shard.transactions import Transaction
 from shard.views import AccessOutcome, AccountProof, CallOutcome, CallRequest, TraceConfig
 
 Meter = Callable[[], None]
-"""Callback that an engine calls at every jump and every expensive step. It raises `Interrupted` to abort execution."""
+"""Callback that lets the caller abort execution by raising `Interrupted`. Engines call it at every jump and expensive step."""
 Call = tuple[bytes, bytes, int, int]
 """Call statistics for a pair of contracts: (caller, callee, number of calls, gas used by the callee's own code)."""
 CALL_PAIRS_MAX = 64
-"""Limit on the caller-callee pairs recorded per transaction. Gas of further pairs is attributed to the transaction's recipient."""
+"""Maximum number of (caller, callee) pairs in a transaction's call statistics. Gas of further pairs counts for its recipient."""
 ANCESTORS_MAX = 256
 """Number of recent blocks whose hashes the BLOCKHASH instruction can return."""
 
 
 ReplayFunction = Callable[[int, int, bytes, bytes, bytes, Meter | None], bytes]
-"""Signature of the function that re-executes a rollup block. It is passed to engines, as it uses an engine itself (an import cycle)."""
+"""Type of the function that re-executes a rollup block. It uses an engine itself, so it is passed in to avoid an import cycle."""
 
 
 class BadWitness(ValueError):
-    """A rollup challenge's witness is malformed, incomplete or for another parent. This says nothing about the block's validity."""
+    """The state witness of a rollup challenge is malformed, incomplete or for another parent block. The block may still be valid."""
 
 
 class NodeReader(Protocol):
@@ -58,13 +58,16 @@ class BlockContext:
     """Base fee in wei per gas."""
     parent_hash: bytes
     reference: ShardReference
-    """Inputs from the referenced beacon block: its root, prev_randao, other chains' base fees and status, and inbound receipt totals."""
+    """Data from the beacon block that this block refers to: root, prev_randao, other chains' fees and status, and receipt totals."""
     block_hash: Callable[[int], bytes | None]
     """Function that returns the hash of a recent ancestor by block number, or None if it is out of range."""
     supply: int | None = None
-    """Wei that the shard holds after the parent block by the beacon chain's accounting. No more may leave it. None disables the check."""
+    """The shard's coin supply in wei after the parent block, as the beacon chain counts it.
+
+    The block may not send more than this to other chains. None disables that check.
+    """
     is_whole: Callable[[bytes, bytes], bool] = lambda storage_root, code_hash: True
-    """Function of (storage root, code hash) that reports whether this node has fully downloaded a contract that is moving to this shard."""
+    """Returns whether this node has fully downloaded a contract that is moving here, given its storage root and code hash."""
 
 
 class Log(msgspec.Struct, frozen=True, gc=False):
@@ -79,18 +82,18 @@ class TransactionOutcome(msgspec.Struct, frozen=True, gc=False):
     """The result of executing a user transaction or delivering an inbound receipt."""
 
     raw: bytes
-    """The signed transaction, or for a cross-shard receipt its type byte and ABI encoding."""
+    """The encoded transaction. For a delivered cross-shard receipt, a type byte followed by the receipt's ABI encoding."""
     hash: bytes
     type: int
     sender: bytes
-    """The transaction's signer. For a cross-shard transfer, its sender, and for a cross-shard call, an alias derived from its sender."""
+    """The `from` address: the signer, or a cross-shard transfer's sender. A cross-shard call uses an alias of its sender's address."""
     to: bytes | None
     status: int
     gas_used: int
-    """Gas counted towards the block. A cross-shard credit counts 21,000, which nobody pays for."""
+    """Gas that this transaction adds to the block's total. An incoming cross-shard transfer adds 21,000, but nobody pays for it."""
     cumulative_gas_used: int
     effective_gas_price: int
-    """Price paid in wei per gas. 0 for a cross-shard credit."""
+    """Price paid in wei per gas. It is 0 for an incoming cross-shard transfer."""
     logs: tuple[Log, ...]
     logs_bloom: bytes
     contract_address: bytes | None
@@ -122,15 +125,15 @@ class ExecutionResult:
     gas_used: int
     summary: Summary
     requests_hash: bytes
-    """The header's `requests_hash`. On a shard it is the hash of `summary`, the totals of its cross-shard receipts, burned wei and fees."""
+    """The header's `requests_hash`. Shards reuse this field for the hash of `summary` (receipt totals, burned wei and fees)."""
     taken_in: int
-    """Wei that arrived with this block's inbound cross-shard receipts, and was minted on this shard."""
+    """Wei that this block minted for the cross-shard receipts that it delivered."""
     sent: int
     """Wei that left the shard in this block's cross-shard receipts."""
     burned: int
-    """Wei burned in this block, by SELFDESTRUCT and, under rules without a fee pool, as base fees."""
+    """Wei that SELFDESTRUCT destroyed in this block. Base fees are included if the network has no fee pool to collect them."""
     fees: int
-    """Wei of base fees that this block set aside for the beacon chain's fee pool."""
+    """Base fees of this block that go to the beacon chain's fee pool instead of being burned, in wei."""
     balance_change: int
     """Change of the sum of all balances in this block, in wei."""
     outcomes: tuple[TransactionOutcome, ...]
@@ -146,11 +149,11 @@ class ExecutionResult:
     writes: Mapping[bytes, bytes]
     """New trie nodes and code to store, keyed by their keccak."""
     next_base_fee: int | None = None
-    """Base fee that a developer set for the next block, in wei per gas. None if the usual EIP-1559 rule applies."""
+    """Base fee for the next block in wei per gas, if a developer has overridden it. None means that EIP-1559 decides."""
 
     @property
     def imbalance(self) -> int:
-        """Wei by which the balance change differs from inflows minus outflows. Anything but 0 is a bug in the engine."""
+        """Net change of all balances, minus the change that inflows and outflows explain, in wei. Anything but 0 is an engine bug."""
         return self.balance_change - (self.taken_in - self.sent - self.burned - self.fees)
 
 
@@ -177,7 +180,7 @@ class SimulatedResult:
     """The encoded transactions, with all-zero signatures."""
     transactions: tuple[SimulatedTransaction, ...]
     calls: tuple[tuple[CallOutcome, int, tuple[Log, ...]], ...]
-    """Outcome, gas before refunds and logs of each call. The logs include transfer logs if they were requested."""
+    """One (outcome, gas before refunds, logs) tuple per call. The logs include eth_simulateV1's transfer logs, if requested."""
 
 
 SimulateBlock = Callable[[bytes, BlockContext, BlockToSimulate], SimulatedResult]
@@ -289,10 +292,10 @@ class Engine(Protocol):
         """Return an account and the given storage slots with their Merkle proofs. `meter` is called before each slot."""
 
     def summary(self, state_root: bytes) -> Summary:
-        """Return the shard's totals of sent and delivered cross-shard receipts, burned wei and fees, as Outbox and Inbox store them."""
+        """Return the shard's running totals from Outbox and Inbox: receipts sent and delivered, wei burned, and fees."""
 
     def take_evictions(self) -> int:
-        """Return how many contracts were evicted from the translation cache since the last call."""
+        """Return how many contracts were evicted from the cache of code translated to Python since the last call."""
 
     def iterate_accounts(self, state_root: bytes, after: bytes = b"") -> Iterator[tuple[bytes, AccountState]]:
         """Yield (keccak of the address, account) in trie order, starting after the key `after`."""

@@ -16,10 +16,10 @@ from shard.engine.trie import Nibbles, compact, shared_length, to_nibbles
 from shard.transactions.rlp import encode_list, encode_number, encode_text
 
 _HASH_BYTES = 32
-"""Size of a node hash. A node with a shorter RLP encoding is embedded in its parent."""
+"""Size of a trie node's hash. A node whose RLP is shorter than this is embedded in its parent instead."""
 _NO_CHILD = b"\x80"
 _ONE_BYTE_KEYS = 128
-"""Number of indices whose RLP key is one byte. Index 0 sorts last among them, because RLP encodes it as 0x80."""
+"""Number of list indices whose RLP encoding is a single byte. As a trie key, index 0 (0x80) sorts after the others."""
 _LEAF_PREFIXES_MAX = 4096
 
 

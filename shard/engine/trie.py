@@ -15,7 +15,7 @@ Nibbles = bytes
 """A trie path, stored as one nibble per byte."""
 HASH_BYTES = 32
 _TEXT, _LONG_TEXT, _LIST, _LONG_LIST = 0x80, 0xB8, 0xC0, 0xF8
-"""First bytes at which RLP's short strings, long strings, short lists and long lists start."""
+"""RLP prefix bytes. Each is the lowest prefix of its kind: short string, long string, short list and long list."""
 _PAIRS = [bytes((i >> 4, i & 15)) for i in range(256)]
 
 
@@ -91,7 +91,7 @@ class _Branch:
 
 
 class _Stored:
-    """A trie node that is not loaded yet: its hash, or its RLP if that is shorter than 32 bytes."""
+    """Reference to a trie node that is not loaded yet. It is the node's hash, or the node's RLP if that is under 32 bytes."""
 
     __slots__ = ("item",)
 

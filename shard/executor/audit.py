@@ -1,4 +1,4 @@
-"""Paged summation of all balances at a block, for supply audits. Paging keeps other requests from waiting for the whole walk."""
+"""Sums all balances at a block, to audit the coin supply. It works page by page, so that other requests can run in between."""
 
 from __future__ import annotations
 

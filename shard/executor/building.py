@@ -18,23 +18,29 @@ from shard.transactions.model import TRANSACTION_GAS
 SSZ_OFFSET_BYTES = 4
 """Size of the offset that SSZ stores for each variable-size element of a list."""
 TRANSACTION_TIMEOUT_MS = 125
-"""Wall-clock timeout for one transaction during block building. It is raised to half of `build_budget_ms` if that is longer."""
+"""Minimum wall-clock timeout for one transaction during block building. Half of `build_budget_ms` is used if that is longer."""
 CPU_SHARE_DIVISOR = 2
-"""A timed-out transaction is banned as too slow only if it used at least timeout / this of CPU time. Less means the machine was busy."""
+"""Divides the transaction timeout to give the CPU time at which a timed-out transaction is banned as too slow.
+
+A transaction that used less CPU time timed out only because the machine was busy.
+"""
 CPU_READ_INTERVAL_MS = 1
-"""Interval between readings of the thread's CPU time. It is not read before every transaction, because that is a system call."""
+"""Minimum interval between readings of the thread's CPU clock. Each reading is a system call, too slow to make per transaction."""
 LIGHT_GAS = 100_000
-"""Gas limit up to which a transaction is assumed not to time out: even the slowest code uses up this much gas long before the timeout."""
+"""Transactions with at most this gas limit are assumed never to time out. Even the slowest code runs out of gas well before."""
 OVERRUNS_MAX = 2
-"""Number of transaction timeouts after which a block accepts only gas limits up to `LIGHT_GAS`. Timed-out work pays no fee."""
+"""Number of transaction timeouts that a block tolerates. After that, it skips transactions with gas limits above `LIGHT_GAS`.
+
+A timed-out transaction pays no fee, so without this limit anybody could waste the build time for free.
+"""
 OPENING_BYTES = 36
-"""Call data length of `Mover.open`, which activates a moved contract. Calls that differ only after these bytes are the same call."""
+"""Length of the call data of `Mover.open`, which activates a moved contract. Extra bytes are ignored when comparing such calls."""
 TOO_SLOW_MESSAGE = "execution too slow for this network"
 
 _TRANSIENT_REASONS = {
     TransactionReason.NONCE_TOO_HIGH, TransactionReason.FEE_BELOW_BASE, TransactionReason.STORAGE_MISSING, TransactionReason.REPLAY_TAKEN,
 }  # fmt: skip
-"""Rejection reasons that can resolve by themselves, so the transaction stays in the pool."""
+"""Reasons for rejecting a transaction that may no longer apply in a later block. Such a transaction stays in the pool."""
 
 
 class OpenBlock:
@@ -83,18 +89,21 @@ class OpenBlock:
         self._deadline = 0.0
         """Monotonic time at which the current transaction times out."""
         self._cpu_before, self._cpu_read_at = 0.0, 0.0
-        """The last reading of the CPU clock before the current transaction, and the monotonic time of that reading."""
+        """The latest reading of the CPU clock, and the monotonic time when it was taken. It predates the current transaction."""
         self._queue: deque[tuple[bytes, bytes]] = deque()
         self._heavy: list[tuple[int, bytes, bytes]] = []
-        """Transactions deferred for their high gas limit, as (gas limit, signed bytes, sender)."""
+        """Transactions postponed to the end of the block because of their high gas limit, as (gas limit, signed bytes, sender)."""
         self._gas_max: int | None = None
-        """Transactions with a higher gas limit than this are postponed, because an earlier one timed out. None postpones nothing."""
+        """Highest gas limit that a transaction may have to run now. It is set after a transaction times out. None means no limit."""
         self._overruns = 0
         self._end = 0.0
-        """Monotonic time at which block building must stop. Infinite until the last call of `work` before the block is sealed."""
+        """Monotonic time when block building must stop. It is infinite except in the final `work` call before sealing."""
         self._skipped_senders: set[bytes] = set()
         self._calls_missing_storage: set[bytes] = set()
-        """Data of the calls to the Mover contract that failed for lack of downloaded storage. They pay no fee, so they are not retried."""
+        """Call data of Mover calls that failed because a contract's storage is not downloaded yet.
+
+        This block skips further calls with the same data, because they would fail too and pay no fee.
+        """
 
     @property
     def waiting(self) -> int:

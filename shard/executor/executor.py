@@ -39,11 +39,14 @@ BLOCKS_PAGE_MAX = 128
 """Limit on the number of blocks that one call of `ShardExecutor.blocks` returns."""
 BLOCKS_PAGE_BYTES_MAX = 16 * 1024 * 1024
 MANY_CANDIDATES = 512
-"""If `ShardExecutor.fill` gets at least this many transactions, it executes half, and leaves the rest queued for idle time."""
+"""Batch size at which `ShardExecutor.fill` executes only half of the transactions. The other half is executed in idle time."""
 AHEAD_MS = 5
-"""Time for which one `ShardExecutor.work_ahead` call executes queued transactions, before other requests get a turn."""
+"""Time budget of one `ShardExecutor.work_ahead` call. It is short, so that executing queued transactions delays no other request."""
 AHEAD_MS_MAX = 250
-"""Queued transactions are executed in idle time for this long after the last `ShardExecutor.fill`. Later, the block may be abandoned."""
+"""How long the executor may keep executing queued transactions in idle time after a `ShardExecutor.fill` call.
+
+If no further call comes in that time, the node may have abandoned the block.
+"""
 
 
 @dataclass(slots=True)
@@ -59,7 +62,7 @@ class Draft:
     timestamp: int
     inbound: tuple[CrossShardReceipt, ...]
     required: int
-    """Number of receipts at the start of `inbound` that the block is obliged to deliver."""
+    """Number of mandatory cross-shard receipts. They come first in `inbound`, and the rest are optional."""
     block: OpenBlock
     spent_seconds: float
     """Wall-clock time spent on building this block so far."""
@@ -94,7 +97,7 @@ class ShardExecutor:
         self.engine = engine
         self.store, self.senders = BlockStore(database), SenderCache()
         self.is_whole = partial(is_whole, database)
-        """Function that reports whether an arriving contract is fully downloaded, given its storage root and code hash."""
+        """Returns whether this node has fully downloaded a contract that is moving here, given its storage root and code hash."""
         self._openings = OpeningThrottle(self.is_whole)
         self._monotonic, self._cpu_time = monotonic, worked or monotonic
         parameters = self.parameters
@@ -110,7 +113,7 @@ class ShardExecutor:
         self.load = LoadCounter(self.store, shard, parameters)
         self._draft: Draft | None = None
         self._ahead_until = 0.0
-        """Monotonic time in seconds at which `work_ahead` stops."""
+        """Monotonic time in seconds when the executor stops executing queued transactions in idle time."""
 
     def _create(self, genesis: Genesis) -> StoredGenesis:
         state = self.engine.genesis(genesis.accounts)
@@ -146,7 +149,7 @@ class ShardExecutor:
         self.set_finalized(blocks[0].result.number)
 
     def ancestry(self, block_hash: bytes, count: int) -> tuple[tuple[bytes, ...], bytes]:
-        """Return up to `count` headers from `block_hash` backwards, and the encoded cross-shard totals (`Summary`) of its parent."""
+        """Return up to `count` headers from `block_hash` backwards, and the encoded `Summary` of that block's parent."""
         headers: list[bytes] = []
         summary = b""
         block = self.store.block(block_hash)
@@ -245,7 +248,7 @@ class ShardExecutor:
     def _deliver_more(
         self, execution: BlockExecution, receipts: Iterator[CrossShardReceipt], work_ms_max: int | None
     ) -> Iterator[CrossShardReceipt]:
-        """Deliver and yield optional cross-shard receipts for up to half the build time. One still running then is reverted."""
+        """Deliver and yield optional cross-shard receipts until half the build time is used. An unfinished delivery is reverted."""
         budget_ms = self.parameters.build_budget_ms if work_ms_max is None else work_ms_max
         deadline = self._monotonic() + budget_ms / 2 / 1000
 
@@ -406,7 +409,7 @@ class ShardExecutor:
         return Bundle(self.shard, destination, first_nonce, found[0].accumulator_before, tuple(sent.decoded() for sent in found))
 
     def prune_outgoing(self, destination: int, below_nonce: int) -> None:
-        """Drop the receipts below `below_nonce`, which `destination` has delivered, from its queue. They can still be looked up by id."""
+        """Drop the receipts that `destination` has delivered (nonces under `below_nonce`) from its queue. Lookups by id still work."""
         self.store.prune_channel(destination, below_nonce)
 
     def close(self) -> None:

@@ -1,4 +1,4 @@
-"""Searches of an account's history, through the index or by bisecting over past states."""
+"""Searches an account's history, using the address index or a binary search over past states."""
 
 from __future__ import annotations
 

@@ -15,14 +15,14 @@ from shard.executor.schema import StoredTransaction
 
 DIGEST_BYTES = 12
 PARTY = 0x70
-"""Index kind for the addresses that a transaction involves: its sender, recipient, created contract and log emitters."""
+"""Type tag of index entries that map an address to transactions where it is sender, recipient, new contract or log emitter."""
 EMITTER = 0x65
-"""Index kind for the addresses that emitted a log. Topics use their position, 0 to 3, as their kind."""
+"""Type tag of index entries that map an address to transactions where it emitted a log. Tags 0 to 3 are for log topics."""
 _HEIGHT_BYTES, _PLACE_BYTES = 8, 4
 _TABLES = [b"X" + bytes((kind,)) for kind in range(256)]
 _digest = hashlib.blake2b
 _KEYS_PER_METER_CALL = 256
-"""Number of index keys read between two calls of the meter."""
+"""Number of index keys read between two checks for an interrupt."""
 
 
 def entry_key(kind: int, value: bytes, height: int = 0) -> bytes:

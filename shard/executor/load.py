@@ -1,4 +1,4 @@
-"""Measurement of a shard's load, from the record stored with each canonical block."""
+"""Measures a shard's load from the gas and call statistics that are stored with each canonical block."""
 
 from __future__ import annotations
 
@@ -13,9 +13,9 @@ from shard.placement.record import RecordedPage
 from shard.results import FinalizedBlock
 
 RECOUNTED_BLOCKS = 256
-"""Number of recent blocks from which a shard's gas and call statistics are rebuilt after startup or a rollback."""
+"""After a restart or rollback, a shard's gas and call statistics are rebuilt from this many recent blocks."""
 PAGE_BLOCKS_MAX, PAGE_BYTES_MAX = 256, 512 * 1024
-"""Limits on the blocks and bytes in one page of load records. The page's last block may exceed the byte limit."""
+"""Maximum number of blocks and of bytes in one page of per-block load statistics. The last block may exceed the byte limit."""
 
 
 class LoadCounter:

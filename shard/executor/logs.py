@@ -18,7 +18,7 @@ class LogMatcher:
         self._masks = [self._masks_of(choices) for choices in (self._addresses, *self._topics) if choices]
 
     def constraints(self) -> list[tuple[int, frozenset[bytes]]]:
-        """Return the filter as (index kind, values) constraints, those with the fewest values first. Empty if every log matches."""
+        """Return the filter as index lookups, each a (type tag, accepted values) pair, smallest first. Empty if all logs match."""
         found = [(EMITTER, self._addresses), *enumerate(self._topics)]
         return sorted((constraint for constraint in found if constraint[1]), key=lambda constraint: len(constraint[1]))
 
@@ -32,7 +32,7 @@ class LogMatcher:
         return all(any(have & mask == mask for mask in masks) for masks in self._masks)
 
     def matches(self, log: LogView) -> bool:
-        """Return whether a log matches. A log with fewer topics than the filter has positions does not."""
+        """Return whether a log matches the filter. A log never matches if it has fewer topics than the filter lists."""
         if self._addresses and log.address not in self._addresses:
             return False
         if len(log.topics) < len(self._topics):

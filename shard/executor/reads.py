@@ -33,11 +33,11 @@ LOG_BLOCKS_MAX = 10_000
 INDEXED_BLOCKS_MAX = 100_000
 """Limit on the block range of a log query that filters by address or topic."""
 UNINDEXED_BLOCKS_MAX = 16
-"""Largest block range for which scanning bloom filters is faster than using the index."""
+"""Log queries over at most this many blocks scan bloom filters. For so few blocks, that is faster than using the index."""
 LOG_RESULTS_MAX = 10_000
-"""Limit on the logs returned by a query over several blocks. A single block is exempt: it cannot be narrowed, and gas bounds it."""
+"""Maximum number of logs that a multi-block query may return. Single-block queries are exempt, as they cannot be split further."""
 LOG_BYTES_MAX = 8 * 1024 * 1024
-"""Limit on the log data and topics returned by a query over several blocks. It exceeds what one block of 60 million gas can emit."""
+"""Maximum bytes of log data and topics that a multi-block query may return. Even a block of 60 million gas emits less."""
 
 
 class ShardReader:

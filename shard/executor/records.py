@@ -31,7 +31,7 @@ class ExecutedBlock:
     beacon_height: int
     """Height of the beacon block that this block refers to."""
     before: Summary
-    """The shard's Summary after the parent block."""
+    """The shard's running totals of cross-shard receipts, burned wei and fees after the parent block."""
     supply_before: int
     """Sum of all balances after the parent block, in wei."""
     result: ExecutionResult

@@ -33,7 +33,7 @@ GENESIS_KEY = b"Mgenesis"
 LATEST_KEY = b"Mlatest"
 FINALIZED_KEY = b"Mfinalized"
 BEGINS_KEY = b"Mbegins"
-"""Key of the height of the first full block, on a node that synced from a snapshot and lacks the earlier ones."""
+"""Database key that stores the height of the oldest full block. It is set on nodes that synced from a snapshot."""
 LOAD_TABLE = b"L"
 STATE_TABLE = b"s"
 CODE_TABLE = b"c"
@@ -55,7 +55,7 @@ class StoredBlock(msgspec.Struct, frozen=True, array_like=True):
 
     result: BlockResult
     received: int
-    """Number of inbound receipts, which are the block's first transactions."""
+    """Number of cross-shard receipts that the block delivered. They come first in its list of transactions."""
     sent: dict[int, tuple[int, int]]
     """Nonce range [first, end) of the cross-shard receipts that the block sent, by destination."""
     size: int
@@ -110,7 +110,6 @@ class StoredOutgoing(msgspec.Struct, frozen=True, array_like=True):
     transaction_hash: bytes
 
     def decoded(self) -> CrossShardReceipt:
-        """Decode and return the cross-shard receipt."""
         return CrossShardReceipt.decode(self.receipt)
 
 

@@ -9,10 +9,10 @@ from functools import cached_property
 from shard.transactions import Transaction, recover_sender
 
 SENDERS_MAX = 65_536
-"""Capacity of the FIFO sender cache, equal to that of the transaction pool. An entry takes about 200 bytes."""
+"""Number of entries in the FIFO cache of transaction senders, about 200 bytes each. The transaction pool has the same capacity."""
 RECOVERY_THREADS = 2
 RECOVERY_THREADS_FROM_TRANSACTIONS = 16
-"""Smallest number of signatures for which recovery in parallel threads pays off."""
+"""Senders are recovered in parallel threads if there are at least this many signatures. For fewer, threads do not pay off."""
 
 
 class SenderCache:

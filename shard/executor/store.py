@@ -25,13 +25,13 @@ from shard.placement.record import BlockLoad
 from shard.results import BlockResult, FinalizedBlock
 
 FORK_RETENTION_HEIGHTS = 64
-"""Number of heights below the canonical head for which non-canonical blocks are retained."""
+"""Non-canonical blocks are pruned once they are this many blocks below the canonical head."""
 LOAD_RETENTION_HEIGHTS = 1_024
-"""Number of recent canonical blocks whose gas and call statistics are kept. That is 17 epochs at full block rate, and at most 140 MB."""
+"""Number of recent canonical blocks whose gas and call statistics are kept. They span at least 17 epochs and take at most 140 MB."""
 RECENT_BLOCKS_MAX = 16
 """Capacity of the cache of decoded block records."""
 NEW_BLOCKS_MAX = 2
-"""Number of newly executed blocks whose decoded transactions are cached, because they usually become canonical soon."""
+"""Number of newly executed blocks whose decoded transactions stay cached. Making a block canonical needs them again soon."""
 
 _encode = msgspec.msgpack.Encoder().encode
 _block = msgspec.msgpack.Decoder(StoredBlock).decode
@@ -52,7 +52,7 @@ class BlockStore:
         self._new: dict[bytes, tuple[StoredTransaction, ...]] = {}
         """Cached transactions of the newest executed blocks. Only the writing thread uses them."""
         self.begins = int.from_bytes(database.get(schema.BEGINS_KEY) or b"", "big")
-        """Height of the first block stored with its transactions, after a sync from a snapshot. 0 if the history is complete."""
+        """Height of the oldest block stored with its transactions. It is 0 unless the node synced from a snapshot."""
 
     def genesis(self, expected: Genesis, shard: int) -> StoredGenesis | None:
         """Return the store's genesis record, or None if it is new. Raise `StartupRefused` if its version, network or shard differs."""
@@ -97,7 +97,7 @@ class BlockStore:
         self.begins = newest.number + 1
 
     def put_channel(self, page: Bundle, form: ReceiptForm) -> None:
-        """Store undelivered outgoing receipts of blocks that this node does not have, after a sync from a snapshot."""
+        """Store outgoing receipts that still await delivery. A node that synced from a snapshot lacks the blocks that sent them."""
         accumulator, items = page.accumulator_before, []
         for receipt in page.receipts:
             identity = receipt.identity(form)
@@ -141,7 +141,7 @@ class BlockStore:
             del self._new[next(iter(self._new))]
 
     def load(self, block_hash: bytes) -> BlockLoad | None:
-        """Return the load record of an executed block, or None if it has none any more."""
+        """Return the gas and call statistics of an executed block, or None if they are not stored."""
         new = self._new_loads.get(block_hash)
         if new is not None:
             return new
@@ -202,7 +202,7 @@ class BlockStore:
         return found
 
     def prune_channel(self, destination: int, below: int) -> None:
-        """Drop the receipts with nonces under `below`, which `destination` has delivered, from its queue. Lookups by id still work."""
+        """Drop the receipts that `destination` has delivered (nonces under `below`) from its queue. Lookups by id still work."""
         keys = [key for key, _ in self.database.iterate(schema.channel_key(destination, 0), schema.channel_key(destination, below))]
         if keys:
             self.database.write_batch([(key, None) for key in keys], sync=False)

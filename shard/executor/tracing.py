@@ -34,7 +34,7 @@ _internal = msgspec.json.Decoder(list[_Operation]).decode
 
 
 class BlockTracer:
-    """Traces transactions by re-executing their block on its parent's state. Traces are returned as ready JSON, which is fastest."""
+    """Traces transactions by re-executing their block on its parent's state. For speed, traces are returned already encoded as JSON."""
 
     def __init__(self, executor: ShardExecutor, reader: ShardReader, simulator: CallSimulator) -> None:
         self._executor = executor

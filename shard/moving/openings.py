@@ -11,19 +11,19 @@ from collections.abc import Callable
 from shard.results import BlockResult
 
 PAUSE_BLOCKS = 16
-"""Number of blocks that a proposer waits before it tries again to activate a moved contract, if its last try did not become final."""
+"""Number of blocks that a proposer waits before it retries activating a moved contract. It applies if the last try is not final."""
 
 
 class OpeningThrottle:
-    """Limits how often this node's proposed blocks activate a contract that moved to this shard. Supports one unsealed block at a time."""
+    """Limits how often this node proposes to activate a contract that moved to this shard. It tracks one block in progress at a time."""
 
     def __init__(self, is_whole: Callable[[bytes, bytes], bool]) -> None:
         """`is_whole(storage_root, code_hash)` returns whether a contract's storage and code are completely stored here."""
         self._is_whole = is_whole
         self._opening: set[bytes] = set()
-        """Storage roots of the moved contracts that the block being built activates."""
+        """Storage roots of the moved contracts that are activated in the block under construction."""
         self._proposed: dict[bytes, BlockResult] = {}
-        """By storage root, this node's last proposed block that activated a moved contract. Removed once that block is final."""
+        """Maps a moved contract's storage root to this node's last proposal that activated it, until that block is final."""
 
     def begin(self, height: int) -> Callable[[bytes, bytes], bool]:
         """Start a new block. Return a function of (storage root, code hash) that says whether the block may activate a moved contract."""
@@ -43,5 +43,5 @@ class OpeningThrottle:
         self._proposed |= dict.fromkeys(self._opening, block)
 
     def accept(self, block_hash: bytes) -> None:
-        """Stop throttling the moved contracts that a block activated. The block is final, so other validators have their storage too."""
+        """Lift the retry delay for the moved contracts that a final block activated. Finality shows that others have their storage."""
         self._proposed = {root: block for root, block in self._proposed.items() if block.hash != block_hash}

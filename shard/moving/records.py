@@ -15,7 +15,7 @@ from shard.contracts import MOVER, MOVER_CONTRACT
 ReadWord = Callable[[bytes, int], int]
 """A function that returns the storage word at (account, slot)."""
 PENDING_MOVES_MAX = 256
-"""Limit on the pending contract moves read from Mover's storage, newest first. Older ones are seen once some of these have finished."""
+"""Maximum number of pending contract moves to read from the Mover contract. The newest are read, and older ones have to wait."""
 GROUP_MAX, ASSETS_MAX = 8, 8
 
 
@@ -26,11 +26,11 @@ class Stage(IntEnum):
     """The move to another shard was requested. The contracts can leave after a waiting period of one epoch."""
     LEFT = 2
     ACCEPTED = 3
-    """The target shard has accepted the moving contracts, so the tokens that they hold can be sent after them."""
+    """The target shard has accepted the moving contracts. Their token balances can now be sent to that shard too."""
     ARRIVED = 4
-    """The contracts have reached this shard but cannot be called yet. That needs their storage, their tokens and a `Mover.open` call."""
+    """The contracts have reached this shard but cannot be called yet. Once their storage and tokens arrive, `Mover.open` activates them."""
     RETURNED = 5
-    """The contracts came back because they were not activated on the target shard in time. They need a `Mover.open` call here."""
+    """The target shard did not activate the contracts in time and sent them back. `Mover.open` reactivates them here."""
     OPENED = 6
     CANCELLED = 7
 
@@ -52,24 +52,24 @@ class Move(msgspec.Struct, frozen=True):
     id: bytes
     stage: Stage
     shard: int
-    """The other shard of the move: its target or its source."""
+    """The shard that the contracts are moving to, or the one that they came from, whichever is not this shard."""
     due: int
-    """On the source shard, the first block in which the contracts can leave. On the target, the first in which they can be sent back."""
+    """Number of the first block in which the contracts may leave. On the target shard, leaving means being sent back."""
     group: tuple[bytes, ...]
     assets: tuple[bytes, ...]
-    """Addresses of the tokens whose balances follow the moving contracts. Known only on the source shard, and empty on the target."""
+    """Addresses of the tokens whose balances move along with the contracts. Empty on the target shard, which does not know them."""
     contracts: tuple[MovedContract, ...]
     """The accounts of the contracts that have arrived on this shard."""
 
 
 class RequiredStorage(msgspec.Struct, frozen=True):
-    """Identifies the storage and code to download for a contract that moves between shards. Peers send it too, so lengths are validated."""
+    """Identifies the storage and code to download for a moving contract. It can come from peers, so field lengths are validated."""
 
     contract: Annotated[bytes, msgspec.Meta(min_length=20, max_length=20)]
     code_hash: Annotated[bytes, msgspec.Meta(min_length=32, max_length=32)]
     storage_root: Annotated[bytes, msgspec.Meta(min_length=32, max_length=32)]
     source: int
-    """The shard whose nodes have the storage and code."""
+    """The shard that the contract comes from. Its nodes have the storage and code."""
 
 
 def pending_moves(read: ReadWord) -> tuple[Move, ...]:

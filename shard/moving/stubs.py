@@ -12,7 +12,7 @@ from typing import NamedTuple
 from primitives.hashing import keccak256
 
 ACCOUNTS_OPCODE = 0x0C
-"""The opcode that makes up the code of Mover's helper account. It is invalid in all other code."""
+"""Custom opcode that lets the Mover contract change other accounts. It is valid only as the code of the `ACCOUNTS` system account."""
 MOVING, MOVED = (keccak256(f"{name}(uint32)".encode())[:4] for name in ("Moving", "Moved"))
 
 _HEAD = bytes.fromhex(
@@ -36,13 +36,13 @@ STUB_BYTES = _SHARD_AT + 4 + len(_TAIL)
 
 
 class Stub(NamedTuple):
-    """The decoded stub code that stands in for a moving or moved contract."""
+    """Decoded placeholder code, which replaces a contract that is moving or has moved to another shard."""
 
     error: bytes
     """Selector of the error with which the stub reverts: `MOVING` or `MOVED`."""
     shard: int
     behind: bytes
-    """The contract's original code, appended to the stub. May be empty."""
+    """The moving contract's original code. It is stored after the placeholder code while the contract may return, else empty."""
 
 
 def encode_stub(error: bytes, shard: int, behind: bytes = b"") -> bytes:

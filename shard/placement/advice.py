@@ -18,21 +18,24 @@ from shard.placement.prices import SWITCH_GAS, Limits
 HORIZON = 8
 """A contract move is suggested only if it saves twice its gas cost within this many epochs."""
 OVERLOAD, SHARE_MAX = 3, 1.1
-"""A shard is overloaded above `SHARE_MAX` times the mean load of all shards. Each gas above that adds a penalty of `OVERLOAD` gas."""
+"""A shard is overloaded if it uses more than `SHARE_MAX` times the mean gas of all shards.
+
+When contract moves are compared, each unit of gas above that threshold adds a penalty of `OVERLOAD` gas.
+"""
 ROOM = 0.5
-"""Fraction of the gas limit below which a shard never counts as overloaded."""
+"""A shard that uses less than this fraction of its gas limit never counts as overloaded."""
 SLOT_GAS = 24_200
-"""Gas to read one storage slot and write it on another shard."""
+"""Estimated gas cost of moving one storage slot of a contract to another shard."""
 SLOTS_MIN, USES_PER_SLOT = 40, 3
-"""A contract's storage is estimated as `SLOTS_MIN` slots, plus one slot per `USES_PER_SLOT` calls."""
+"""Parameters for guessing a contract's storage size: `SLOTS_MIN` slots, plus one slot for every `USES_PER_SLOT` calls per epoch."""
 MOVES_MAX, GROUP_MAX = 8, 8
-"""Maximum number of moves suggested at once, and of contracts per move."""
+"""Maximum number of contract moves suggested at once, and maximum number of contracts in one move."""
 GROUPS_MAX = 256
-"""Maximum number of contract groups considered for a move. Those whose cross-shard traffic costs the most gas are chosen."""
+"""Maximum number of contract groups that the placement search considers. It keeps those with the costliest cross-shard traffic."""
 EDGE_COUNT_MIN = 5
-"""Minimum interactions per epoch for two contracts to count as related. Fewer are treated as coincidence."""
+"""Two contracts count as related only if they interact at least this often per epoch. Less is treated as coincidence."""
 EDGES_MAX, ALONE_MAX = 2_048, 64
-"""Limits on the input of the placement search: pairs of interacting contracts (costliest first), and contracts tried singly (busiest)."""
+"""The placement search considers only the `EDGES_MAX` costliest contract pairs. It also tries the `ALONE_MAX` busiest contracts alone."""
 
 Places = dict[bytes, int]
 
@@ -42,7 +45,7 @@ class State(NamedTuple):
 
     transactions: int
     crossing: int
-    """Number of transactions that need a cross-shard message."""
+    """Number of transactions per epoch that need a cross-shard message."""
     gas: tuple[int, ...]
     """Gas used per epoch, by shard."""
 
@@ -51,7 +54,7 @@ class Move(NamedTuple):
     """A suggestion to move a group of related contracts to another shard."""
 
     contracts: tuple[bytes, ...]
-    """The contracts to move, each as its current shard number followed by its address."""
+    """The contracts to move. Each is encoded as one byte for its current shard, followed by its address."""
     target: int
     cost: int
     """One-time cost of the move, in gas."""
@@ -75,15 +78,15 @@ class Graph:
     """Gas used per epoch, by contract."""
     slots: dict[bytes, int] = field(default_factory=dict)
     near: dict[bytes, dict[bytes, float]] = field(default_factory=lambda: defaultdict(dict))
-    """Gas per epoch that it costs to have each pair of contracts on different shards."""
+    """`near[a][b]` is the extra gas per epoch that contracts a and b cost if they are on different shards."""
     crossings: dict[bytes, dict[bytes, int]] = field(default_factory=lambda: defaultdict(dict))
-    """Transactions per epoch between each pair of contracts, which cross shards if the two are apart."""
+    """`crossings[a][b]` is the number of transactions per epoch that cross shards if contracts a and b are on different shards."""
     loads: list[int] = field(default_factory=list)
     """Total gas per epoch, by shard."""
     transactions: int = 0
     crossing: int = 0
     room: float = 0
-    """Gas per epoch below which a shard never counts as overloaded."""
+    """A shard that uses less than this much gas per epoch never counts as overloaded."""
 
     def join(self, a: bytes, b: bytes, price: float, count: int) -> None:
         """Add a cost and a transaction count to the edge between `a` and `b`."""
@@ -93,7 +96,7 @@ class Graph:
 
 
 def graph_of(loads: Mapping[int, ShardLoad], shards: int, limits: Limits, everywhere: Collection[bytes] = ()) -> Graph:
-    """Merge the shards' load reports into one graph. `everywhere` lists contracts that are identical on all shards, which are left out."""
+    """Merge the shards' load reports into one graph. Contracts in `everywhere` exist on every shard, so they are left out."""
     graph = Graph(shards, loads=[round(gas_of(loads[shard].totals)) if shard in loads else 0 for shard in range(shards)])
     graph.transactions = round(sum(load.totals.transactions for load in loads.values()))
     graph.crossing = round(sum(load.totals.crossing for load in loads.values()))
@@ -124,7 +127,7 @@ def graph_of(loads: Mapping[int, ShardLoad], shards: int, limits: Limits, everyw
 
 
 def bundles(graph: Graph, limit: float) -> list[list[bytes]]:
-    """Group contracts that should share a shard, first the pairs that cost most when apart. Merged groups stay within `limit` gas."""
+    """Group contracts that should share a shard. Pairs that cost most when apart merge first, up to `limit` gas per group."""
     strength = {name: sum(near.values()) for name, near in graph.near.items()}
     root, weight, size = {name: name for name in graph.gas}, dict(graph.gas), dict.fromkeys(graph.gas, 1)
 
@@ -162,7 +165,7 @@ class _Search:
         self._crossing = graph.crossing
 
     def _cut_cost(self, group: list[bytes]) -> float:
-        """Return the gas per epoch that the group's contracts cost by interacting with contracts or users on other shards."""
+        """Return the gas per epoch that the group's cross-shard interactions with contracts and users cost."""
         near, now = self._graph.near, self._now
         return sum(price for name in group for other, price in near.get(name, {}).items() if now[other] != now[name])
 
@@ -170,7 +173,6 @@ class _Search:
         return OVERLOAD * max(0.0, load - max(SHARE_MAX * self._mean, self._graph.room))
 
     def moves(self) -> list[Move]:
-        """Return the profitable moves, best first."""
         found: list[Move] = []
         while len(found) < MOVES_MAX:
             best: tuple[float, list[bytes], int, int, float] | None = None
@@ -190,7 +192,7 @@ class _Search:
         return found
 
     def _targets(self, group: list[bytes]) -> set[int]:
-        """Return the shards to try for a contract group: that of its main partners, that of most of its gas, and the least loaded one."""
+        """Return candidate shards for a group: where its partners mostly are, where it uses most gas, and the least loaded one."""
         pull, own, inside = [0.0] * self._graph.shards, [0] * self._graph.shards, set(group)
         for name in group:
             own[self._now[name]] += 1 + self._graph.gas[name]

@@ -10,12 +10,12 @@ from shard.placement.measure import ShardLoad
 from shard.placement.prices import Limits
 
 NEARLY_FULL = 0.9
-"""Fraction of a block limit at which the advice warns that the chosen shard is nearly full."""
+"""The advice for a new contract warns if the chosen shard's blocks use this fraction of one of their gas limits."""
 NAMES = {"gas": "gas", "inbound": "receipts from other shards", "calls": "calls from other shards"}
 
 
 class Dependency(NamedTuple):
-    """An existing contract that a new contract uses, and the shards on which it is deployed."""
+    """A contract that a new contract will interact with, and the shards where it is deployed."""
 
     address: bytes
     shards: tuple[int, ...]
@@ -24,7 +24,7 @@ class Dependency(NamedTuple):
 
 
 class Choice(NamedTuple):
-    """The shard recommended for a new contract, with the reasons as sentences."""
+    """The shard recommended for a new contract, with human-readable reasons."""
 
     shard: int
     reasons: tuple[str, ...]

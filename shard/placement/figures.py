@@ -11,14 +11,14 @@ from shard.placement.prices import Limits
 
 
 class Bottleneck(NamedTuple):
-    """The block limit that a shard comes closest to, on average."""
+    """The per-block gas limit that a shard is closest to exhausting, and how much of it the shard uses on average."""
 
     limit: str
-    """Name of the limit: "gas", "inbound" (receipts from other shards) or "calls" (calls from other shards)."""
+    """Which per-block gas limit is tightest: "gas" (overall), "inbound" (all cross-shard receipts) or "calls" (cross-shard calls)."""
     used: float
-    """Average gas per block that counts against the block limit that the shard comes closest to."""
+    """How much of its tightest gas limit the shard uses, in gas per block on average."""
     most: int
-    """Value of the block limit that the shard comes closest to, in gas per block."""
+    """The shard's tightest gas limit, in gas per block."""
 
     @property
     def share(self) -> float:
@@ -32,7 +32,7 @@ def gas_of(totals: Totals) -> float:
 
 
 def fullest(totals: Totals, limits: Limits) -> Bottleneck:
-    """Return the block limit that a shard comes closest to."""
+    """Return the per-block gas limit that a shard is closest to exhausting, with its average use."""
     blocks = max(1.0, totals.blocks)
     used = {
         "gas": (gas_of(totals) / blocks, limits.gas),

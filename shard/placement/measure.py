@@ -16,16 +16,16 @@ from shard.placement.prices import SWITCH_GAS, Limits
 from shard.placement.record import BlockLoad, Run
 
 KEEP_TENTHS = 7
-"""Tenths of each count that remain after one epoch's decay."""
+"""Decay of the load statistics: at each new epoch, every count is multiplied by this many tenths."""
 EDGES_MAX, CONTRACTS_MAX, USERS_MAX = 49_152, 16_384, 32_768
-"""Capacities of the load statistics tables for contract pairs, contracts and users. Together they take at most 16 MB."""
+"""Maximum numbers of contract pairs, contracts and users that the load statistics track. Together they take at most 16 MB."""
 SHARE_LEFT = 0.75
-"""Fraction of its capacity to which a full load statistics table is cut. The entries with the least gas are evicted."""
+"""A full table of load statistics is shrunk to this fraction of its capacity. The entries with the least gas are evicted."""
 MESSAGES_REMEMBERED = 64
-"""Number of recent messages per direction whose timestamps are stored, to measure latency."""
+"""To measure cross-shard latency, a shard keeps the timestamps of this many sent messages and this many delivered ones."""
 COUNT_END = 2**63
 CONTRACTS_REPORTED, EDGES_REPORTED = 512, 512
-"""Maximum number of contracts, and of pairs of interacting contracts, in one shard's load report."""
+"""A shard's load report lists at most this many contracts, and at most this many pairs of interacting contracts."""
 
 _FIELD = 40
 _MASK = (1 << _FIELD) - 1
@@ -58,7 +58,7 @@ class ContractLoad(msgspec.Struct, frozen=True, array_like=True):
 
 
 class Edge(msgspec.Struct, frozen=True, array_like=True):
-    """The traffic between two contracts, or between a shard's users and a contract. `shard.placement.names` encodes both ends."""
+    """The traffic between two contracts, or between a shard's users and a contract. `a` and `b` come from `shard.placement.names`."""
 
     a: bytes
     b: bytes
@@ -66,7 +66,7 @@ class Edge(msgspec.Struct, frozen=True, array_like=True):
     gas: int
     """Gas used by the calls between the two contracts. For a cross-shard call, its gas limit is counted instead."""
     changes: int
-    """Number of times that a user's consecutive transactions went from one of the two contracts to the other."""
+    """Number of times that a user called one of the two contracts and then, in their next transaction, the other."""
 
 
 class Totals(msgspec.Struct, array_like=True):
@@ -77,7 +77,7 @@ class Totals(msgspec.Struct, array_like=True):
     credits_gas: float = 0
     calls_gas: float = 0
     counted: float = 0
-    """Gas that calls from other shards counted against the per-block limit for such calls, `inbound_call_gas_max`."""
+    """Gas reserved by incoming cross-shard calls, based on their gas limits. `inbound_call_gas_max` caps it in each block."""
     transactions: float = 0
     crossing: float = 0
     split: float = 0
@@ -88,20 +88,20 @@ class ShardLoad(msgspec.Struct, frozen=True, array_like=True):
 
     shard: int
     height: int
-    """Height of the newest block included in the counts."""
+    """Height of the newest block that this load report includes."""
     epochs: float
-    """Effective number of epochs that the counts average over. Older epochs weigh less."""
+    """Number of epochs that the report averages over. It can be fractional, because older epochs count only in part."""
     totals: Totals
     contracts: tuple[ContractLoad, ...]
     """The contracts that used the most gas."""
     edges: tuple[Edge, ...]
-    """The pairs of interacting contracts that cost the most gas when they are on different shards."""
+    """The contract pairs whose calls to each other would cost the most gas across shards."""
     sent: tuple[tuple[int, int, int], ...]
-    """Recently sent messages, as (destination, nonce, block time in Unix seconds)."""
+    """Recently sent cross-shard messages, as (destination shard, nonce, block time in Unix seconds)."""
     came: tuple[tuple[int, int, int], ...]
-    """Recently delivered messages, as (source, nonce, block time in Unix seconds)."""
+    """Recently delivered cross-shard messages, as (source shard, nonce, block time in Unix seconds)."""
     first: int = 0
-    """Height of the first block included in the counts, or 0 if there is none."""
+    """Height of the first block that this load report includes, or 0 if it includes none."""
 
 
 def is_well_formed(load: ShardLoad, shard: int, shards: int) -> bool:
@@ -127,17 +127,17 @@ class LoadMeter:
         self.totals, self.height, self.first = Totals(), 0, 0
         self._epoch: int | None = None
         self._epochs_before, self._epoch_part = 0.0, 0.0
-        """Number of finished epochs, with older ones weighted less, and the elapsed fraction of the current epoch. Used for averaging."""
+        """Number of finished epochs (older ones count less), and the elapsed part of this one. Averages divide by their sum."""
         self._contracts: dict[bytes, int] = {}
-        """Packed (gas, calls, calls by users) for each contract address."""
+        """Maps a contract's address to its gas, number of calls and number of direct user calls, packed into one integer."""
         self._edges: dict[bytes, int] = {}
-        """For each pair of contracts, packed into one integer: gas, calls, and times that a user went from one to the other."""
+        """Maps a contract pair to three packed counts: gas, calls between the two, and users switching between the two."""
         self._last: dict[int, bytes] = {}
         """The contract that each user called last, keyed by a prefix of the user's address."""
         self._sent: deque[tuple[int, int, int]] = deque(maxlen=MESSAGES_REMEMBERED)
         self._came: deque[tuple[int, int, int]] = deque(maxlen=MESSAGES_REMEMBERED)
         self.dropped = 0
-        """Number of entries evicted from full tables."""
+        """Number of contracts, contract pairs and users evicted from the load statistics for lack of space."""
 
     def see(self, height: int, block: BlockLoad) -> None:
         """Add a final block to the counts."""
@@ -163,7 +163,7 @@ class LoadMeter:
         self._evict()
 
     def _add_runs(self, block: BlockLoad) -> None:
-        """Add a block's contract calls to the load statistics. They are summed per block first, since most go to the same contracts."""
+        """Add a block's calls to the load statistics. For speed, calls to the same contract are summed before they are added."""
         prefix = name_of(self.shard, b"")
         names = [prefix + address for address in block.addresses]
         uses, pairs, last = dict[int, int](), dict[tuple[int, int], int](), self._last

@@ -1,4 +1,4 @@
-"""Network-wide contract names: shard number plus address. The same address on two shards is two contracts."""
+"""Network-wide names for contracts, made of shard number and address. An address alone is ambiguous across shards."""
 
 from __future__ import annotations
 

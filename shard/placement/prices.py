@@ -12,7 +12,7 @@ from primitives.parameters import Parameters
 CREDIT_SENT, CREDIT_TAKEN = 50_000, 21_000
 CALL_SENT, CALL_TAKEN, RESULT_TAKEN = 100_000, 21_000, 50_000
 SWITCH_GAS = CREDIT_SENT + CREDIT_TAKEN
-"""Gas that it costs a user to switch to a contract on another shard, by sending coins there first."""
+"""Gas cost of one cross-shard transfer. A user pays it to bring coins along before using a contract on another shard."""
 
 
 class Limits(NamedTuple):
@@ -22,11 +22,10 @@ class Limits(NamedTuple):
     inbound: int
     """The part of a block's gas limit available to receipts from other shards."""
     calls: int
-    """The part of a block's inbound gas available to calls from other shards."""
+    """Gas per block available to calls from other shards. It is a part of the `inbound` limit."""
 
     @classmethod
     def of(cls, parameters: Parameters) -> Limits:
-        """Return the block limits set by a network's parameters."""
         return cls(parameters.gas_limit, parameters.inbound_gas_max, parameters.inbound_call_gas_max)
 
     def price_of_calls(self, calls: float, gas: float) -> float:

@@ -1,4 +1,4 @@
-"""The bounded record of gas use and contract calls that is stored with each block."""
+"""Statistics on gas use and contract calls that are stored with each block. Their size is bounded."""
 
 from __future__ import annotations
 
@@ -12,18 +12,18 @@ from shard.inbound import counted_gas, is_call
 from shard.placement.names import is_system_address
 
 STEPS_MAX = 4_096
-"""Limit on the transactions, inner calls and messages listed one by one in a block's load record. The rest count only in its totals."""
+"""Maximum number of transactions, inner calls and messages that a block's statistics list. Further ones only add to the totals."""
 
 CallStep = tuple[int, int, int, int]
 """Calls between two contracts in one transaction: (caller, callee, number of calls, gas)."""
 Sent = tuple[int, int, int, int, int, int]
-"""A sent message: (destination, nonce, kind, sender, receiver, gas limit)."""
+"""A sent cross-shard message: (destination shard, nonce, kind, sender, receiver, gas limit)."""
 Delivered = tuple[int, int]
-"""The (source, nonce) of the message that a transaction delivers."""
+"""Identifies a delivered cross-shard message: (source shard, nonce)."""
 
 
 class Run(msgspec.Struct, frozen=True, array_like=True, gc=False):
-    """A transaction that ran a contract. Accounts are indices into `BlockLoad.addresses`."""
+    """Statistics of one transaction that ran contract code. Addresses are stored as indices into `BlockLoad.addresses`."""
 
     sender: int
     contract: int
@@ -40,9 +40,9 @@ class Gas(msgspec.Struct, frozen=True, array_like=True, gc=False):
     users: int = 0
     """Gas used by transactions of the shard's own users."""
     credits: int = 0
-    """Gas used to credit coins from other shards."""
+    """Gas used to deliver coin transfers from other shards."""
     calls: int = 0
-    """Gas used by calls and results from other shards."""
+    """Gas used to deliver cross-shard calls, and the results of such calls."""
 
 
 class BlockLoad(msgspec.Struct, frozen=True, array_like=True, gc=False):
@@ -54,7 +54,7 @@ class BlockLoad(msgspec.Struct, frozen=True, array_like=True, gc=False):
     """The block's timestamp, in Unix seconds."""
     gas: Gas
     counted: int
-    """Gas that this block's calls from other shards count against the per-block limit for such calls, `inbound_call_gas_max`."""
+    """Gas reserved by the cross-shard calls that this block delivered, based on their gas limits. `inbound_call_gas_max` caps it."""
     transactions: int
     """Number of user transactions in the block."""
     crossing: int
@@ -64,11 +64,11 @@ class BlockLoad(msgspec.Struct, frozen=True, array_like=True, gc=False):
     addresses: tuple[bytes, ...]
     runs: tuple[Run, ...]
     left_out: int
-    """Number of transactions that count only in the block's totals, because the record had already reached `STEPS_MAX` entries."""
+    """Number of transactions omitted from `runs` because the record was full (`STEPS_MAX`). The block's totals still include them."""
 
 
 class RecordedPage(msgspec.Struct, frozen=True, array_like=True):
-    """One page of the load records of consecutive blocks."""
+    """One page of gas and call statistics for consecutive blocks."""
 
     blocks: tuple[tuple[int, bytes], ...]
     """Pairs of a block height and its MessagePack-encoded `BlockLoad`."""

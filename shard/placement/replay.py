@@ -18,14 +18,14 @@ from shard.placement.prices import CALL_SENT, CALL_TAKEN, CREDIT_SENT, CREDIT_TA
 from shard.placement.record import BlockLoad, Run
 
 USER = b""
-"""Stands in for a contract name as the caller in a recorded call, when the caller is the user who sent the transaction."""
+"""Placeholder for the caller of a recorded call. It means the user who sent the transaction, rather than a contract."""
 USERS_MAX = 65_536
-"""Maximum number of users whose current shard is tracked. An evicted user is treated as new."""
+"""The replay remembers which shard each user was on last, for up to this many users. A forgotten user is treated as new."""
 
 Call = tuple[bytes, bytes, int, int]
 """A recorded call: (caller or `USER`, callee, number of calls, gas)."""
 Places = Mapping[bytes, int]
-"""A trial placement: the new shard of each moved contract, keyed by its current shard number and address."""
+"""A hypothetical placement of contracts. It maps each moved contract (current shard byte + address) to its new shard."""
 
 
 class Transaction(NamedTuple):
@@ -45,13 +45,13 @@ class RecordedLoad(NamedTuple):
     transactions: tuple[Transaction, ...]
     """The user transactions that ran a contract, in time order."""
     others: tuple[int, ...]
-    """Gas per shard that stays the same wherever contracts are placed, such as that of plain transfers."""
+    """Gas on each shard that does not depend on where contracts are placed. Plain transfers are an example."""
     total: int
     """Total number of user transactions."""
     crossing: int
-    """Number of transfers to other users on other shards. They cross shards under any placement."""
+    """Number of cross-shard transfers between different users. Moving contracts cannot avoid them."""
     left_out: int
-    """Number of contract transactions that the blocks' records did not itemize."""
+    """Number of contract transactions missing from `transactions`, because their block's statistics had reached the size limit."""
 
 
 class Outcome(NamedTuple):
@@ -64,7 +64,7 @@ class Outcome(NamedTuple):
     crossing: int
     split: int
     blocks: float
-    """Minimum number of blocks that the busiest shard needs to process the load."""
+    """Minimum number of blocks that the busiest shard would need to execute the replayed transactions."""
 
 
 def join_blocks(blocks: Mapping[int, Iterable[BlockLoad]], shards: int) -> RecordedLoad:
@@ -114,7 +114,7 @@ def _calls_of(run: Run, names: list[bytes], caller: bytes) -> Iterable[Call]:
 
 
 class _Ledger:
-    """Gas used during a replay, by shard and by the block limit that it counts against."""
+    """Adds up each shard's gas during a replay. Incoming transfers and calls are counted separately, as they have their own limits."""
 
     def __init__(self, recorded: RecordedLoad) -> None:
         self.gas, self.credits, self.calls = list(recorded.others), Counter[int](), Counter[int]()

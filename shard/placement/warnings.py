@@ -7,7 +7,7 @@ from collections.abc import Iterator
 NUMBER, CHAINID, PUSH1, PUSH32 = 0x43, 0x46, 0x60, 0x7F
 TRANSFER_FROM = bytes.fromhex("23b872dd")
 COMPARISONS = frozenset({0x03, 0x10, 0x11, 0x14, 0x18})
-"""Opcodes that compare values. If one follows the PUSH of a selector, the contract implements that function rather than calling it."""
+"""Comparison opcodes. Code that pushes a selector and then compares it implements that function, rather than calling it."""
 OWNER = bytes.fromhex("8da5cb5b")
 """Selector of `owner()`."""
 

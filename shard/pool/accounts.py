@@ -15,7 +15,7 @@ Price = tuple[int, int]
 """A transaction's max fee and tip, in wei per gas."""
 
 MOVED_MAX = 4096
-"""Number of senders with changed transactions at which the pool's lazily maintained eviction heap is brought up to date."""
+"""The pool updates its eviction heap lazily. It forces an update once this many senders' transactions have changed."""
 
 
 class Entry:
@@ -32,7 +32,7 @@ class Entry:
         self.cost = cost
         self.price: Price = (transaction.max_fee_per_gas, transaction.max_priority_fee_per_gas)
         self.run_price: Price = self.price
-        """Price used for eviction: the lowest among this transaction and its sender's earlier ones, which must execute first."""
+        """Price that decides eviction. It is the lowest price among this transaction and its sender's earlier pooled ones."""
         self.queued_since_ms = pooled.arrived_ms
 
 
@@ -46,12 +46,12 @@ class Account:
         self.nonce = nonce
         self.balance = balance
         self.end = nonce
-        """First nonce after the sender's executable transactions."""
+        """The sender's lowest unused nonce, counting pooled transactions. All pooled ones below it are executable."""
         self.entries: dict[int, Entry] = {}
         self.cost_total = 0
         """Sum of the maximum costs of the sender's transactions, in wei."""
         self.cost_max = 0
-        """Upper bound of the cost of any one of the sender's transactions, in wei."""
+        """Upper bound on the cost of the sender's most expensive pooled transaction, in wei."""
         self.head: Entry | None = None
         self.tail: Entry | None = None
 
@@ -75,9 +75,12 @@ class Ranks:
         self.head_fees: KeyedHeap[Entry] = KeyedHeap()
         """Each sender's first executable transaction, highest max fee first."""
         self._tails: KeyedHeap[Entry] = KeyedHeap()
-        """Each sender's last executable transaction, in eviction order: unprotected ones first, then the cheapest, then the newest."""
+        """Each sender's last executable transaction, in eviction order.
+
+        Senders with more than `_protected` executable transactions come first. Then the cheapest comes first, and then the newest.
+        """
         self._moved: dict[Account, None] = {}
-        """Senders whose entry in the eviction heap is stale. It is updated lazily, because only a full pool needs it."""
+        """Senders whose position in the eviction heap is out of date. Updates are deferred, because only a full pool evicts."""
         self.queued: KeyedHeap[Entry] = KeyedHeap()
         """Transactions behind a nonce gap, lowest price first, then newest. They are evicted before any executable one."""
         self.expiry: KeyedHeap[Entry] = KeyedHeap()
@@ -133,7 +136,7 @@ class Ranks:
         self.refresh(account)
 
     def cut_run(self, account: Account, nonce: int, now_ms: int) -> None:
-        """Demote the account's executable transactions from `nonce` onward to the queue."""
+        """Mark the sender's transactions from `nonce` onward as no longer executable, because a nonce gap now precedes them."""
         for later in range(nonce, account.end):
             entry = account.entries.get(later)
             if entry is not None:
@@ -143,7 +146,7 @@ class Ranks:
         self.refresh(account)
 
     def reprice_run(self, account: Account, nonce: int) -> None:
-        """Recompute the eviction price (`Entry.run_price`) of a sender's transactions from `nonce` on, until one is unchanged."""
+        """Recompute the eviction prices of a sender's transactions from `nonce` on. Stop at the first price that stays the same."""
         for later in range(nonce, account.end):
             entry = account.entries[later]
             price = min(entry.price, account.entries[later - 1].run_price) if later > account.nonce else entry.price

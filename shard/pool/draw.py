@@ -11,9 +11,9 @@ from shard.pool.heap import Key
 from shard.pool.model import PoolTransaction
 
 TAKEN_BYTES_MAX = 2 * 1024 * 1024
-"""Size limit of the transactions that one `Draw.take` returns. More would not fit in a block."""
+"""Limit on the total size of the transactions that one `Draw.take` returns. More would not fit in a block."""
 COMPARED_MIN = 1024
-"""Minimum number of further senders whose transactions each `Draw.take` ranks by tip. A large pool is not ranked all at once."""
+"""A large pool is ranked by tip in stages. Each `Draw.take` call adds at least this many more senders to the ranking."""
 
 
 class Draw:
@@ -46,7 +46,7 @@ class Draw:
         self._ready: list[tuple[int, int, Entry]] = []
         """Heap of each sender's next transaction, ordered by (-tip, arrival)."""
         self._ready_senders: set[Address] = set()
-        """Senders that have an entry in `_ready`."""
+        """Senders whose next transaction is already in the heap of candidates."""
         self._heads = heads if only is None else []
         # If a pending block already has a sender's first transaction, `heads` ranks that sender by the wrong max fee.
         for address in nonces if only is None else (only,):
@@ -59,7 +59,7 @@ class Draw:
         return bool(self._ready)
 
     def _compare(self, count: int) -> None:
-        """Rank the next transactions of `count` more senders by tip. Rank further senders while there is no transaction to select."""
+        """Add `count` more senders to the heap of candidates, highest max fee first. Keep adding senders while the heap is empty."""
         heads = self._heads
         while heads and (count > 0 or not self._ready):
             (negative_fee, _), entry = heapq.heappop(heads)

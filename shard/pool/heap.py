@@ -37,7 +37,6 @@ class KeyedHeap(Generic[Item]):
             heapq.heapify(self._heap)
 
     def discard(self, item: Item) -> None:
-        """Remove `item` if it is present."""
         self._keys.pop(item, None)
 
     def peek(self) -> tuple[Key, Item] | None:

@@ -19,15 +19,15 @@ class PoolLimits:
     transactions_max: int = 65_536
     transactions_per_sender_max: int = 2_048
     transactions_per_sender_protected: int = 16
-    """Number of executable transactions per sender that are evicted last: any sender's transactions beyond it go first, at any fee."""
+    """Number of executable transactions per sender that are protected. Unprotected ones are evicted first, whatever their fees."""
     bytes_max: int = 64 * 1024 * 1024
-    """Limit of the total encoded size. A decoded transaction takes several times as much memory."""
+    """Limit on the total encoded size of pooled transactions. Their memory use is several times higher, as they are kept decoded."""
     queued_lifetime_ms: int = 3 * 3_600_000
     """How long a transaction may wait behind a nonce gap."""
     price_bump_percent: int = 10
     """Percentage by which a replacement must raise both the max fee and the tip."""
     too_slow_hashes_max: int = 4_096
-    """Number of transaction hashes remembered as too slow to execute, so that the pool rejects those transactions if they are resent."""
+    """Maximum number of hashes in the blocklist of transactions that were too slow to execute. The pool rejects them if resent."""
 
 
 class DropReason(Enum):
@@ -46,7 +46,7 @@ class DropReason(Enum):
     """The block builder found that the transaction cannot be executed."""
     TOO_SLOW = "too_slow"
     DROPPED = "dropped"
-    """A development control removed the transaction."""
+    """A developer removed the transaction on a development network."""
 
 
 class PoolTransaction(msgspec.Struct, frozen=True, gc=False):
@@ -55,9 +55,9 @@ class PoolTransaction(msgspec.Struct, frozen=True, gc=False):
     transaction: Transaction
     sender: Address
     arrival: int
-    """Sequence number of the addition to this pool. It breaks ties between equal tips."""
+    """Sequence number that records the order in which transactions entered the pool. It breaks ties between equal tips."""
     arrived_ms: int
-    """Time of the addition, on the caller's clock."""
+    """Time when the transaction entered the pool, in milliseconds on the clock passed to `Pool.add`."""
 
     @property
     def hash(self) -> bytes:

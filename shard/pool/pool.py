@@ -24,7 +24,7 @@ class Pool:
         self.drops: dict[DropReason, int] = dict.fromkeys(DropReason, 0)
         """Number of transactions that left the pool, by reason."""
         self.refusals: dict[Reason, int] = {}
-        """Number of rejected additions, by reason."""
+        """Number of transactions that the pool refused to add, by reason."""
         self._accounts: dict[Address, Account] = {}
         self._entries: dict[bytes, Entry] = {}
         self._too_slow: dict[bytes, None] = {}
@@ -40,7 +40,6 @@ class Pool:
 
     @property
     def size_bytes(self) -> int:
-        """Total encoded size of the pooled transactions."""
         return self._bytes
 
     def counts(self) -> tuple[int, int]:
@@ -49,7 +48,6 @@ class Pool:
         return len(self._entries) - queued, queued
 
     def get(self, transaction_hash: bytes) -> PoolTransaction | None:
-        """Return the pooled transaction with this hash, or None."""
         entry = self._entries.get(transaction_hash)
         return entry.pooled if entry is not None else None
 
@@ -245,7 +243,7 @@ class Pool:
         return tuple(expired)
 
     def discard(self, transaction_hash: bytes, reason: DropReason, now_ms: int) -> bool:
-        """Drop a transaction, and demote its sender's later ones to the queue. Return whether it was in the pool."""
+        """Drop a transaction and return whether it was in the pool. Its sender's later ones then wait behind the nonce gap."""
         entry = self._entries.get(transaction_hash)
         if entry is None:
             return False

@@ -27,15 +27,15 @@ from shard.transactions import check_stateless, decode_transaction, recover_send
 from shard.transactions.rlp import items, outer_list, text
 
 READ_BYTES_MAX = 90_000
-"""Limit on the size of a rollup block plus all the state that it reads.
+"""Limit on the size of a rollup block plus all the state that it reads. A block that exceeds it is invalid.
 
-A witness that exceeds it by one trie node or contract still fits in a transaction. So a challenger can always prove a violation.
+Proving that takes a witness of this size plus one more trie node or contract. Such a witness still fits in a challenge transaction.
 """
 WITNESS_BYTES_MAX = 128 * 1024
 NODES_MAX = 4096
-"""Limit on the number of trie nodes and code entries in a witness."""
+"""Maximum number of trie nodes and code entries in the state witness of a rollup challenge."""
 _SYSTEM = (OUTBOX, INBOX, BEACON_ROOTS, BLOCK_HASHES)
-"""System contracts whose code is checked to be genuine before a replay, because they run with a very high gas limit."""
+"""System contracts that run with a very high gas limit. Their code is verified before a replay, as a witness could forge it."""
 
 
 class InvalidRollupBlock(ValueError):
@@ -51,7 +51,7 @@ class ReplayedBlock(NamedTuple):
 
 
 class WitnessRecorder:
-    """A `NodeReader` that records what a rollup block reads, for its witness, and enforces `READ_BYTES_MAX`."""
+    """A `NodeReader` that records the state that a rollup block reads, so that a witness can be built. It enforces `READ_BYTES_MAX`."""
 
     def __init__(self, reader: NodeReader, size: int) -> None:
         """Wrap `reader`. `size` is the block's own size in bytes, which counts against the limit."""

@@ -17,11 +17,11 @@ from primitives.types import ZERO_ROOT
 from shard.transactions.rlp import items, number, outer_list, text
 
 CONTRACT, ROLLUP = 0, 1
-"""Chain numbers within a rollup's network: the settlement contract on the shard, and the rollup itself."""
+"""A rollup is modelled as a network of two chains. These are their numbers: the settlement contract's, and the rollup's own."""
 BLOCK_BYTES_MAX = 16_384
 """Size limit of one posted rollup block."""
 BASE_FEE_INITIAL = 250_000_000
-"""A rollup's initial base fee in wei per gas. A transfer then pays about what posting it costs on a shard with a 1 gwei base fee."""
+"""A rollup's initial base fee in wei per gas. At this fee, a transfer roughly pays for posting its data to a shard at 1 gwei."""
 CALL_PRICE = 2**128 - 1
 """Gas price in wei for calls from a rollup to its shard. It is unaffordable on purpose, because only transfers are supported."""
 DATA_MAX = 1024
@@ -48,10 +48,10 @@ def genesis_of(parameters: Parameters, accounts: tuple[GenesisAccount, ...]) -> 
 
 
 def reference_of(parent_hash: bytes, queue: ChannelTotals = EMPTY_CHANNEL) -> ShardReference:
-    """Return the substitute for beacon block data that the rollup block after `parent_hash` executes with. Rollups have no beacon chain.
+    """Return stand-in beacon block data for the rollup block after `parent_hash`. Rollups have no beacon chain, but the engine needs it.
 
-    It allows transfers to the shard but makes calls unaffordable, because a call would pay an address that its sender may not own. `queue`
-    holds the totals of the deposits that the block may deliver. Execution does not read it, and so depends on `parent_hash` alone.
+    The data allows transfers to the shard but makes calls unaffordable, because a call would pay an address that its sender may not own.
+    `queue` holds the totals of the deposits that the block may deliver. It does not affect execution.
     """
     terms = (ChannelTerms(CALL_PRICE, RETURN_CHANNEL_CLOSED), ChannelTerms(0, 0), ChannelTerms(0, 1))
     return ShardReference(ZERO_ROOT, 0, 0, parent_hash, terms, (queue, EMPTY_CHANNEL, EMPTY_CHANNEL))
@@ -91,13 +91,13 @@ class Output(NamedTuple):
     time: int
     hash: bytes
     taken: int
-    """Number of deposits delivered since genesis."""
+    """Number of deposits from the shard that the rollup has delivered since genesis."""
     taken_root: bytes
-    """Hash accumulator of all delivered deposits."""
+    """Running hash of all deposits that the rollup has delivered since genesis."""
     sent_root: bytes
-    """Hash accumulator of all withdrawals."""
+    """Running hash of all withdrawals that the rollup has sent since genesis."""
     burned: int
-    """Wei paid in base fees since genesis, which belongs to the sequencer."""
+    """Total base fees since genesis, in wei. They are burned on the rollup, and the settlement contract pays them to the sequencer."""
 
     @classmethod
     def of(cls, header: ShardHeader, summary: Summary) -> Output:
@@ -107,5 +107,5 @@ class Output(NamedTuple):
 
     @property
     def id(self) -> bytes:
-        """Hash of this output, which the sequencer posts and which Replay returns."""
+        """Hash of this output. The sequencer posts it, and a challenge recomputes it by re-executing the block."""
         return keccak256(abi_encode(("uint256", "uint256", "bytes32", "uint256", "bytes32", "bytes32", "uint256"), self))

@@ -18,12 +18,15 @@ WORD_BYTES = 32
 HASHED_BYTES = 32
 """A trie node of at least this size is referenced by its hash. A shorter one is embedded in its parent."""
 ROOT = 0
-"""Position code of the root node. A position code is twice the node's depth in nibbles, plus 1 if the node must be a branch."""
+"""Position of the root in a trie. A node's position is encoded as 2 * depth in nibbles, plus 1 if its parent is an extension."""
 Item = bytes | list["Item"]
 
 
 def nodes_below(data: bytes, place: int) -> list[tuple[bytes, int]]:
-    """Return the hash and position code of each child of a storage trie node, in key order. Raise `InvalidEncoding` if not canonical."""
+    """Return (hash, encoded trie position) for each child of a storage trie node, in key order.
+
+    Raise `InvalidEncoding` if the node is not in canonical form.
+    """
     if len(data) > NODE_BYTES_MAX:
         raise InvalidEncoding(EncodingReason.TOO_LARGE, f"a trie node of {len(data)} bytes, at most {NODE_BYTES_MAX}")
     found: list[tuple[bytes, int]] = []

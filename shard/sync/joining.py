@@ -29,11 +29,11 @@ class ShardJoin:
     def __init__(self, executor: ShardExecutor) -> None:
         self._executor = executor
         self._headers: tuple[ShardHeader, ...] = ()
-        """Header of the target block, followed by those of its ancestors."""
+        """Header of the block whose state is being downloaded, followed by its ancestors' headers."""
         self._summary = b""
         self._state: StateSync | None = None
         self._counted, self._supply = b"", 0
-        """The last account key included in the supply so far, and that running total in wei."""
+        """Progress of summing all balances after the download: the trie key of the last account added, and the sum in wei."""
 
     def begin(self, above: bytes, headers: Sequence[bytes], summary: bytes) -> None:
         """Set the sync target to the parent of the block `above`.
@@ -67,7 +67,7 @@ class ShardJoin:
         self._state.reset_requests()
 
     def _check_form(self, headers: Sequence[ShardHeader], summary: Summary) -> None:
-        """Check the bounds of downloaded headers and of `summary`. The beacon chain checks only crosslinked blocks, not their ancestors."""
+        """Check that downloaded headers and `summary` are within bounds. The beacon chain checked only the crosslinked blocks."""
         if {len(summary.outgoing), len(summary.incoming)} != {self._executor.parameters.shard_count + 1}:
             raise InvalidBlock(BlockReason.BAD_BODY, "a Summary has as many channels as there are chains")
         for header in headers:

@@ -15,7 +15,7 @@ from shard.sync.nodes import Part, split
 from shard.sync.storage import StorageCopy, is_whole
 
 COPIES_MAX = 4 * GROUP_MAX
-"""Number of contract storage downloads remembered. Downloading a remembered contract again fetches only the storage that changed."""
+"""Number of storage downloads of moving contracts to keep in memory. A repeated download then fetches only what has changed."""
 
 
 def leaving(executor: ShardExecutor) -> tuple[Leaving, ...]:
@@ -36,12 +36,12 @@ def _state_root(block: StoredBlock) -> bytes:
 
 
 class StorageCopies:
-    """One shard executor's downloads of the storage of contracts that are moving to it."""
+    """Manages the storage downloads for all contracts that are moving to one shard."""
 
     def __init__(self, executor: ShardExecutor) -> None:
         self._executor = executor
         self._copies: dict[RequiredStorage, StorageCopy] = {}
-        """Storage downloads in LRU order. A contract can have several, because its storage changes and peers may report false roots."""
+        """Storage downloads in LRU order. One contract can have several, one per storage root: roots change, and peers can lie."""
 
     def under_way(self, block_hash: bytes | None) -> MovingStorage:
         """Return the contracts that had moved to this shard as of `block_hash`, and whose storage this node has not downloaded yet.

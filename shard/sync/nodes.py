@@ -1,4 +1,4 @@
-"""The parts of a state (trie nodes and code, addressed by hash), their children, and their wire encoding."""
+"""The units of state sync: trie nodes and contract code, addressed by hash. Finds a node's children and encodes nodes for the wire."""
 
 from __future__ import annotations
 
@@ -14,10 +14,10 @@ from shard.engine.trie import expand
 
 EMPTY_CODE_HASH = keccak256(b"")
 _PLAIN_END = b"\xa0" + EMPTY_TRIE_ROOT + b"\xa0" + EMPTY_CODE_HASH
-"""Suffix of the leaf of an account without code or storage. Most leaves have it, and need no decoding."""
+"""Final bytes of the trie leaf of an account without code or storage. Such a leaf refers to nothing, so it need not be decoded."""
 _LENGTH_BYTES = 3
 NODE_BYTES_MAX = 532
-"""Size of the largest trie node, a branch with 16 hashes. Longer data is not parsed: it could be contract code posing as a node."""
+"""Size of the largest trie node, a branch with 16 hashes. Longer data cannot be a trie node, so it is rejected without parsing."""
 
 
 class Kind(IntEnum):
@@ -35,7 +35,7 @@ Part = tuple[int, bytes]
 
 
 def parts_below(kind: int, data: bytes) -> list[Part]:
-    """Return the parts that the trie node `data` refers to, in key order.
+    """Return the (kind, hash) of each trie node or contract code that the trie node `data` refers to, in key order.
 
     Raises:
         InvalidEncoding: `data` is not a trie node. The committee that finalized the state is at fault, not the sender.

@@ -8,7 +8,7 @@ from primitives.errors import InvalidEncoding
 from shard.sync.nodes import Part, parts_below
 
 NODES_PER_PAUSE = 512
-"""Number of nodes read, in about 10 ms, before yielding to block execution."""
+"""While serving state to a peer, pause for block execution after reading this many trie nodes. Reading them takes about 10 ms."""
 
 
 def read_parts(

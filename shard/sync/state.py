@@ -17,14 +17,17 @@ from shard.executor.schema import CODE_TABLE, STATE_TABLE
 from shard.sync.nodes import NODE_BYTES_MAX, Kind, Part, parts_below
 
 PARTS_PER_REQUEST_MAX = 32
-"""Limit on the subtrees in one sync request. Only a few fit in a response, and meanwhile the others cannot be fetched from other peers."""
+"""Maximum number of subtrees to request from one peer at a time.
+
+A response fits only a few. Asking for more would just keep the rest from being requested from other peers.
+"""
 ALONE_PER_REQUEST_MAX = 256
 
 
 @dataclass(slots=True)
 class _Missing:
     share: float
-    """Estimated fraction of all accounts that lie below this node."""
+    """Estimated fraction of all accounts that lie below this trie node. It is used to report progress."""
     is_requested: bool = False
 
 
@@ -40,17 +43,17 @@ class StateSync:
     """The download of one state trie into a database."""
 
     def __init__(self, database: Database, root: bytes, has_older: bool = False) -> None:
-        """Start downloading state `root`. `has_older` means that an earlier state is fully stored, so most nodes are present."""
+        """Start downloading state `root`. Set `has_older` if an earlier state is fully stored, so that most trie nodes exist."""
         self._database, self._has_older = database, has_older
         self._missing: dict[Part, _Missing] = {}
-        """Parts that still have to be downloaded. The newest are requested first, so that few subtrees are incomplete at a time."""
+        """Trie nodes and code still to download. The latest found are requested first, so that few subtrees are incomplete."""
         self._open: dict[Part, _Open] = {}
         self._above: dict[Part, list[Part]] = {}
-        """The downloaded nodes that refer to each missing part."""
+        """Maps each incomplete trie node or missing code to the downloaded parent nodes that wait for it."""
         self._marked: set[bytes] = set()
-        """Hashes seen so far that are stored only as code, not as trie nodes."""
+        """Hashes that the database marks as contract code. A trie node with such a hash may still lack its children."""
         self.nodes = 0
-        """Number of nodes received so far."""
+        """Number of trie nodes and code entries received from peers so far."""
         self.share = 0.0
         """Estimated fraction of all accounts downloaded so far."""
         top = (int(Kind.ACCOUNTS), root)
@@ -61,16 +64,15 @@ class StateSync:
 
     @property
     def is_whole(self) -> bool:
-        """Whether the whole state is stored."""
         return not self._missing and not self._open
 
     def reset_requests(self) -> None:
-        """Forget all outstanding requests, so that their parts are requested again."""
+        """Forget all outstanding requests, so that their trie nodes and code are requested again."""
         for wanted in self._missing.values():
             wanted.is_requested = False
 
     def next_requests(self, requests: int) -> list[tuple[Part, ...]]:
-        """Return the parts to request next, split into at most `requests` batches."""
+        """Return the trie nodes and code to request next, split into at most `requests` batches."""
         free = [part for part, wanted in reversed(self._missing.items()) if not wanted.is_requested]
         most = ALONE_PER_REQUEST_MAX if self._has_older else PARTS_PER_REQUEST_MAX
         size = min(most, max(1, -(-len(free) // max(1, requests))))
@@ -158,7 +160,7 @@ class StateSync:
             self._close(part, data, writes)
 
     def _close(self, part: Part, data: bytes, writes: dict[Part, bytes]) -> None:
-        """Write a node whose subtree is complete, and every ancestor that was waiting only for it."""
+        """Write a trie node whose subtree is now complete. Also write each ancestor that this completes."""
         whole = [(part, data)]
         while whole:
             part, data = whole.pop()
@@ -171,7 +173,7 @@ class StateSync:
                     whole.append((above, held.data))
 
     def _is_stored(self, part: Part) -> bool:
-        """Return whether a part and its whole subtree are stored."""
+        """Return whether a trie node or contract code is stored, together with everything below it."""
         kind, key = part
         if self._database.get(STATE_TABLE + key) is None:
             return False

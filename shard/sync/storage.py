@@ -21,9 +21,12 @@ from shard.sync.nodes import EMPTY_CODE_HASH, Kind, Part
 CODE_BYTES_MAX = 24_576
 """Maximum size of a contract's code (EIP-170)."""
 STORAGE_NODES_MAX = 6 * 65_536
-"""Limit on the trie nodes downloaded for one moving contract. At 1.4 nodes per slot, it is four times the largest movable storage."""
+"""Maximum number of trie nodes to download for one moving contract.
+
+A trie has about 1.4 nodes per slot, so this is four times what the largest contract that may move needs.
+"""
 NODES_PER_STEP_MAX = 1_024
-"""Maximum number of locally stored nodes walked per step, which takes about 10 ms."""
+"""Maximum number of trie nodes that one step of a storage download reads from the local database. They take about 10 ms."""
 PARTS_PER_REQUEST_MAX = 32
 
 
@@ -40,12 +43,12 @@ class StorageCopy:
         """Start the download. `before` is a finished download of an earlier state of the same contract, if there is one."""
         self._database, self._root = database, storage_root
         self._known: dict[bytes, int] = {} if before is None else before._whole()
-        """Position code (see `shard.sync.canonical`) of each trie node whose subtree an earlier download of this contract completed."""
+        """Trie nodes that an earlier download of this contract verified, so they can be skipped. Maps hash to position in the trie."""
         self._seen: dict[bytes, int] = {}
         self._unread: dict[Part, None] = {}
-        """Parts that have yet to be looked up in the local database. The newest are read first."""
+        """Trie nodes and code still to look up in the local database. The latest found are looked up first."""
         self._missing: dict[Part, bool] = {}
-        """Trie nodes and code to download, each True if already requested. The newest go first, so that subtrees complete early."""
+        """Maps each trie node or code still to download to whether it is already requested. The latest found are requested first."""
         self._is_refused = self.is_done = False
         self.nodes = 0
         """Number of trie nodes and code blobs received from peers."""
@@ -55,16 +58,16 @@ class StorageCopy:
             self._find((int(Kind.CODE), code_hash))
 
     def _whole(self) -> dict[bytes, int]:
-        """Return the verified nodes that the next download of the same contract can skip."""
+        """Return the verified trie nodes that the next download of the same contract can skip."""
         found = self._known | self._seen
         return found if self.is_done and len(found) <= STORAGE_NODES_MAX // 2 else {}
 
     def reset_requests(self) -> None:
-        """Forget all outstanding requests, so that their parts are requested again."""
+        """Forget all outstanding requests, so that their trie nodes and code are requested again."""
         self._missing = dict.fromkeys(self._missing, False)
 
     def end_request(self, requested: Sequence[Part]) -> None:
-        """Mark a request as finished, so that the next `step` requests its missing parts again."""
+        """Mark a request as finished. The next `step` then requests again whatever its response lacked."""
         self._missing |= {part: False for part in requested if part in self._missing}
 
     def step(self, requested: Sequence[Part], nodes: Sequence[bytes], requests: int) -> CopyStep:
@@ -119,7 +122,7 @@ class StorageCopy:
             self._database.write_batch(writes, sync=False)
 
     def _read_local(self) -> None:
-        """Look up a batch of pending parts in the local database, and mark the absent ones for download."""
+        """Look up a batch of trie nodes and code in the local database, and mark the absent ones for download."""
         for _ in range(NODES_PER_STEP_MAX):
             if not self._unread or self._is_refused:
                 return
@@ -131,7 +134,7 @@ class StorageCopy:
                 self._open(part, data)
 
     def _open(self, part: Part, data: bytes) -> None:
-        """Queue a trie node's children. If the node is malformed, abort the download: its hash matched, so the source shard is at fault."""
+        """Queue a trie node's children. Abort the download if the node is malformed, since any peer would send the same bytes."""
         if part[0] == Kind.CODE:
             self._is_refused |= len(data) > CODE_BYTES_MAX
             return
@@ -159,5 +162,5 @@ class StorageCopy:
 
 
 def _name(part: Part) -> bytes:
-    """Return a part's dictionary key. Code gets a suffix, because it may have the same hash as a trie node."""
+    """Return the dictionary key of a trie node or contract code. Code gets a suffix, because it may have the same hash as a node."""
     return part[1] + b"c" if part[0] == Kind.CODE else part[1]

@@ -11,14 +11,14 @@ SECP256K1_ORDER = 0xFFFFFFFFFFFFFFFFFFFFFFFFFFFFFFFEBAAEDCE6AF48A03BBFD25E8CD036
 NONCE_MAX = 2**64 - 2
 """Highest nonce a transaction may carry (EIP-2681)."""
 REPLAY_PROTECTED_V = 35
-"""Offset of v in a type 0 transaction: v = 35 + 2 * chain id + y parity (EIP-155)."""
+"""Constant that EIP-155 adds to the signature field v of a type 0 transaction: v = 35 + 2 * chain id + y parity."""
 TRANSACTION_GAS = 21_000
 CREATION_GAS = 32_000
 ZERO_BYTE_TOKENS, NONZERO_BYTE_TOKENS = 1, 4
 TOKEN_GAS = 4
-"""Gas per calldata token, which makes 4 per zero byte and 16 per other byte (EIP-2028)."""
+"""Gas per call data token. A zero byte is one token (4 gas), and any other byte is four tokens (16 gas), as in EIP-2028."""
 FLOOR_TOKEN_GAS = 10
-"""Minimum gas per calldata token, however little the execution uses (EIP-7623)."""
+"""Gas per call data token in the EIP-7623 floor. A transaction pays at least this floor, however little it executes."""
 INIT_CODE_WORD_GAS = 2
 INIT_CODE_BYTES_MAX = 49_152
 """Size limit of a contract's init code (EIP-3860)."""
@@ -31,7 +31,7 @@ class Signature(msgspec.Struct, frozen=True, gc=False):
     """A recoverable secp256k1 signature."""
 
     y_parity: int
-    """Parity of the curve point's y: 0 or 1 in a transaction. An authorization may carry any byte."""
+    """Parity of the y coordinate: 0 or 1 in a transaction. In an EIP-7702 authorization, any byte value is decoded."""
     r: int
     s: int
 
@@ -57,7 +57,7 @@ class Transaction(msgspec.Struct, frozen=True, gc=False):
 
     type: int
     chain_id: int | None
-    """The chain id signed for. None without EIP-155 replay protection, which is accepted only for transactions in `Rules.presigned`."""
+    """Chain id in the signature. None without EIP-155 protection, which only transactions in `Rules.presigned` may lack."""
     nonce: int
     gas_limit: int
     max_fee_per_gas: int
@@ -73,11 +73,10 @@ class Transaction(msgspec.Struct, frozen=True, gc=False):
     authorization_list: tuple[Authorization, ...]
     signature: Signature
     signature_offset: int
-    """Offset in `raw` of the first signature field."""
+    """Byte offset in the encoded transaction (`raw`) where the signature fields start."""
     raw: bytes
     """Signed bytes as received (EIP-2718)."""
     hash: bytes
-    """Keccak of `raw`."""
     intrinsic_gas: int
     """Gas charged before the first instruction runs."""
     floor_gas: int
@@ -85,7 +84,7 @@ class Transaction(msgspec.Struct, frozen=True, gc=False):
 
     @property
     def is_impersonated(self) -> bool:
-        """True if the transaction is unsigned and has its sender in place of r. Only development chains accept that."""
+        """True if the transaction is unsigned, and its signature field r holds the sender. Only development chains accept that."""
         return self.signature.s == 0
 
     @property

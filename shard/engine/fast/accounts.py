@@ -1,4 +1,4 @@
-"""Account updates of simple transactions, each done in a single write."""
+"""Fast balance and nonce updates for simple transactions. Each update writes the account only once."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ class FastAccounts(Accounts):
         self._accounts[sender] = Account(payer.nonce + 1, payer.balance - amount, payer.storage_root, payer.code_hash)
 
     def begin_call(self, sender: bytes, payer: Account, amount: int, *warm: bytes) -> None:
-        """Charge a contract call's sender and mark the addresses in `warm` as accessed. The charge is undone if the call is interrupted."""
+        """Charge a call's sender and mark the initially warm addresses (EIP-2929). An interrupt of the call undoes the charge."""
         self._undo.append(("account", sender, payer))
         self.charge(sender, payer, amount)
         self.warm_addresses.update(warm)

@@ -17,7 +17,7 @@ from shard.engine.reference.precompiles import PRECOMPILES
 from shard.transactions import Transaction
 
 _NOT_SIMPLE = frozenset({*PRECOMPILES, DEVELOPER})
-"""Addresses that have no code but special behaviour, so transactions to them cannot take the fast path."""
+"""Addresses that have no code but still behave specially. A transaction to one of them is not treated as a plain transfer."""
 
 
 class FastBlock(ReferenceBlock):
@@ -120,7 +120,7 @@ class FastBlock(ReferenceBlock):
         self, transaction: Transaction, sender: bytes, gas_used: int, tip: int, *, is_success: bool = True, logs: tuple[Log, ...] = (),
         calls: tuple[Call, ...] | None = None,
     ) -> TransactionOutcome:  # fmt: skip
-        """Pay the tip and record the outcome of a fast-path transaction that leaves no account to delete."""
+        """Pay the tip and record the outcome of a simple transaction. It must not have left any account to delete."""
         if tip:
             self._fast_accounts.credit(self._coinbase, gas_used * tip)
         self._guard.base_fees += gas_used * self._base_fee

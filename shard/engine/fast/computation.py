@@ -45,7 +45,7 @@ class FastComputation(ShardComputation):
     padded_data: bytes
     """Call data followed by 32 zero bytes, so that CALLDATALOAD can read a whole word at any offset within the data."""
     has_effects = False
-    """True if the frame made calls or ran SELFDESTRUCT. If False, its own logs and gas refund are the only side effects to collect."""
+    """True if the frame made calls or ran SELFDESTRUCT. Otherwise only its own logs and gas refund need to be collected."""
     _is_settled = False
     _stack: Any
     _log_entries: Any
@@ -157,12 +157,12 @@ class FastComputation(ShardComputation):
 
 
 class FastMeteredComputation(FastComputation, MeteredComputation):
-    """A fast-engine call frame that regularly calls the meter, a callback that can interrupt execution."""
+    """An interruptible fast-engine call frame. It regularly calls a callback that may raise `Interrupted`."""
 
 
 class FastInboundComputation(FastComputation, InboundComputation):
-    """A fast-engine call frame with the precompile prices of cross-shard calls."""
+    """A fast-engine call frame within a cross-shard call, where slow precompiles cost more gas."""
 
 
 class FastMeteredInboundComputation(FastMeteredComputation, MeteredInboundComputation):
-    """An interruptible fast-engine call frame with the precompile prices of cross-shard calls."""
+    """An interruptible fast-engine call frame within a cross-shard call, where slow precompiles cost more gas."""

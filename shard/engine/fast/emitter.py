@@ -1,39 +1,38 @@
-"""Emitter of a translation's Python source: lines, local variable names and batched gas charges."""
+"""Collects the Python source that EVM code is translated to. It names local variables and merges gas charges."""
 
 from __future__ import annotations
 
 import re
 
 Operand = int | str
-"""An EVM word at translation time: a constant, or the name of a local variable."""
+"""An EVM word in generated Python code: either a constant, or the name of the local variable that holds it."""
 _NAME = re.compile(r"\b[vb]\d+\b")
 _GAS_LEFT = "<gas left of the segment>"
 
 
 class Emitter:
-    """Collects the Python lines that EVM code is translated to, and batches their gas charges.
+    """Collects the Python lines that EVM code is translated to, and merges their gas charges.
 
-    A gas segment is a sequence of instructions whose gas is charged at once, at its start. An early exit refunds the unused part. A frame
-    with too little gas for the whole segment might still reach such an exit, so the interpreter takes over in that case.
+    The generated code prepays the gas of a group of instructions (a "gas segment"), and refunds the unused part if it exits early. A frame
+    that cannot prepay the whole group might still have enough gas to reach an early exit. The interpreter takes over in that case.
     """
 
     def __init__(self) -> None:
         self._lines: list[tuple[str | None, str]] = []
-        """Emitted Python lines as (variable, line). The variable is set only for pure assignments, which are dropped if it is unused."""
+        """Emitted Python lines, as (assigned variable or None, line). An assignment is dropped if its variable is never read."""
         self._names = 0
         self._values: dict[object, str] = {}
         self._start: int | None = None
-        """Index of the line that charges the current gas segment. None outside a segment."""
+        """Index of the line that will prepay gas for the current group of instructions. None if no group is open."""
         self._fallback = ""
         self._gas = 0
         self._exits: list[tuple[int, int]] = []
-        """Early exits of the current gas segment: (line index, gas used up to that line)."""
+        """Early exits from the current group of prepaid instructions, as (line index, gas used so far). Each refunds the rest."""
         self._is_dynamic = False
 
     # -- lines
 
     def name(self, kind: str = "v") -> str:
-        """Return a fresh local variable name."""
         self._names += 1
         return f"{kind}{self._names}"
 
@@ -62,11 +61,11 @@ class Emitter:
 
     @property
     def is_charging(self) -> bool:
-        """True while a gas segment is open."""
+        """True while the gas costs of instructions are being summed into one charge, from `begin` until `settle`."""
         return self._start is not None
 
     def begin(self, fallback: str) -> None:
-        """Start a group of instructions whose gas is charged at once. If gas is short, the code `fallback` switches to the interpreter."""
+        """Start a group of instructions whose gas is prepaid in one charge. `fallback` is the Python code to run if gas is short."""
         self._start, self._fallback = len(self._lines), fallback
         self.do("")
         self._gas, self._exits, self._is_dynamic = 0, [], False
@@ -76,7 +75,7 @@ class Emitter:
         self._gas += gas
 
     def do_with_gas(self, line: str) -> None:
-        """Emit a line that charges its own dynamic gas. The current batch of static gas charges then cannot extend past the next exit."""
+        """Emit a line whose gas cost is known only at run time. Gas for instructions after the next exit is then not prepaid."""
         self.do(line)
         self._is_dynamic = True
 
@@ -87,7 +86,7 @@ class Emitter:
         self.do(f"if {condition}:\n " + body.replace("\n", "\n ") if condition else body)
 
     def leave_if(self, condition: object, writes: str, exit_statement: str) -> None:
-        """Emit an exit that is taken if `condition` holds. The current gas segment may continue after it."""
+        """Emit an exit from translated code, taken if `condition` holds. It refunds any gas prepaid for later instructions."""
         if self._is_dynamic:
             self.settle()
         left = ""
@@ -97,7 +96,7 @@ class Emitter:
         self.leave(writes, exit_statement, left, condition)
 
     def settle(self) -> None:
-        """End the current batch of gas charges, so that the generated code's variable `g` holds the exact gas left from here on."""
+        """Close the current group of instructions and emit its combined gas charge. The generated variable `g` is then exact."""
         if self._start is None:
             return
         for line, used in self._exits:

@@ -38,7 +38,7 @@ class FastEngine(ReferenceEngine):
         return self._evictions - before
 
     def access_list(self, state_root: bytes, context: BlockContext, request: CallRequest, meter: Meter | None = None) -> AccessOutcome:
-        """Compute the access list with the reference engine, which stops a failing frame at the exact opcode. Its accesses count too."""
+        """Compute the access list with the reference engine. Failing frames count too, so they must stop at the exact opcode."""
         reference = ReferenceEngine(self._parameters, self._shard, self._reader, self._replay)
         return reference.access_list(state_root, context, request, meter)
 

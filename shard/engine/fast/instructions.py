@@ -19,7 +19,7 @@ class Expression(NamedTuple):
     pops: int
     text: str
     is_test: bool = False
-    """True if the template is a boolean condition, which the instruction pushes as 1 or 0."""
+    """True if the instruction's Python expression is a boolean. The instruction then pushes 1 or 0."""
 
 
 def signed(word: int) -> int:
@@ -84,7 +84,7 @@ EXPRESSIONS = {
     0x1C: Expression(3, 2, "{b} >> {a} if {a} < 256 else 0"),
     0x1D: Expression(3, 2, "shift_signed({a}, {b})"),
 }
-"""Expression of each arithmetic, comparison and bitwise instruction, by opcode."""
+"""Gas cost and Python implementation of each arithmetic, comparison and bitwise instruction, by opcode."""
 NAMES: dict[str, Any] = {
     "M": WORD_MAX,
     "T": SIGN,
@@ -93,7 +93,7 @@ NAMES: dict[str, Any] = {
     "extend_sign": extend_sign,
     "shift_signed": shift_signed,
 }
-"""Global names that the expression templates may use."""
+"""Global names available to the Python expressions that implement EVM instructions."""
 _ARGUMENTS = {"a": "a", "b": "b", "c": "c"}
 
 
@@ -141,7 +141,7 @@ CONTEXT = {
     0x47: (5, "C.accounts.get_balance(C.here)"),
     0x48: (2, "C.state.base_fee"),
 }
-"""Gas cost and Python expression of each instruction that reads the environment of the frame `C`, by opcode."""
+"""Gas cost and Python expression of each environment instruction, such as CALLER, by opcode. `C` stands for the call frame."""
 VARYING = frozenset({0x3D, 0x47})
 """Environment opcodes whose value can change while a frame runs: RETURNDATASIZE and SELFBALANCE."""
 CONTEXT_FUNCTIONS: dict[int, Callable[[Any], int]] = {opcode: eval(f"lambda C: {text}") for opcode, (_, text) in CONTEXT.items()}

@@ -10,7 +10,7 @@ from shard.engine.fast.emitter import Operand
 
 WORD_BYTES = 32
 PENDING_WRITES_MAX = 16
-"""Limit on deferred memory writes in translated code. Every exit from that code repeats all of them, so more would bloat it."""
+"""Maximum number of memory writes that translated code may defer. Each exit needs code for all of them, so more would bloat it."""
 
 
 def bytes_of(word: Operand) -> str:
@@ -33,19 +33,18 @@ class KnownMemory:
 
     def __init__(self, *, is_empty: bool) -> None:
         self.size: int | None = 0 if is_empty else None
-        """Exact memory size in bytes, or None if it is unknown."""
+        """Exact size of the EVM memory in bytes, or None if the translator does not know it."""
         self.min_size = 0
-        """Lower bound of the memory size in bytes."""
+        """Number of bytes that the EVM memory is known to have at least."""
         self._written_size = 0
-        """Size in bytes of the real memory, which lags behind `size` until the deferred writes are emitted."""
+        """Size in bytes that the frame's memory really has in the generated code. It is below `size` while growth is deferred."""
         self._words: dict[int, Operand] = {}
-        """Known memory words by byte offset."""
+        """Memory words whose values the translator knows, by byte offset."""
         self._pending: set[int] = set()
-        """Byte offsets of the words whose writes are still deferred."""
+        """Byte offsets of the memory words that the generated code has not written yet."""
 
     @property
     def pending_count(self) -> int:
-        """Number of words whose writes are still deferred."""
         return len(self._pending)
 
     def word(self, offset: int) -> Operand | None:
@@ -96,13 +95,13 @@ class KnownMemory:
         return "\n".join(lines)
 
     def written(self) -> None:
-        """Record that the deferred writes have been emitted."""
+        """Record that the code for all deferred memory writes has been emitted, so none is pending."""
         self._pending.clear()
         if self.size is not None:
             self._written_size = self.size
 
     def forget_size(self) -> None:
-        """Keep only a lower bound of the memory size, before a step that may grow memory. No writes may be pending."""
+        """Forget the exact memory size, because the next instruction may grow memory. Deferred writes must be emitted first."""
         if self.size is not None:
             self.min_size, self.size = self.size, None
 

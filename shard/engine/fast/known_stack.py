@@ -6,20 +6,20 @@ from shard.engine.fast.emitter import Emitter, Operand
 
 
 class KnownStack:
-    """A frame's stack at translation time, relative to the real stack `S` at the translation's entry."""
+    """The translator's model of the EVM stack. It tracks how the stack has changed since the start of the translated code."""
 
     def __init__(self, text: Emitter) -> None:
         self._emitter = text
         self._above: list[Operand] = []
         """Top items of the EVM stack, held as constants or local variables and not yet written to the frame's real stack."""
         self._taken = 0
-        """Number of items at the top of the frame's real stack that are outdated, and that `_above` replaces on the next write-back."""
+        """Number of items that were logically popped but are still on the real EVM stack. The next write-back removes them."""
         self._seen: dict[int, str] = {}
-        """Local variables already loaded from the real stack, by depth (1 is the top)."""
+        """Names of the local variables that already hold items of the real EVM stack, by depth (1 is the top)."""
         self.height = 0
-        """Stack height relative to the height at the translation's entry."""
+        """Net change of the EVM stack's height since the start of the translated code."""
         self.least = self.most = 0
-        """Lowest and highest relative stack heights, for the underflow and overflow check at the translation's entry."""
+        """How far the stack shrinks and grows in the translated code. One check at its start rules out underflow and overflow."""
 
     def _item(self, depth: int) -> str:
         """Return a local variable that holds the real stack's item at `depth`, loading it on first use."""
@@ -43,7 +43,6 @@ class KnownStack:
         self.most = max(self.most, self.height)
 
     def pop(self) -> Operand:
-        """Remove and return the top item."""
         self.need(1)
         self._have(1)
         self.height -= 1
@@ -67,7 +66,7 @@ class KnownStack:
         above[-1], above[-1 - depth] = above[-1 - depth], above[-1]
 
     def writes(self) -> tuple[str, int]:
-        """Return the Python statement that updates the real EVM stack (or ""), and how much it adds to the translated code's size."""
+        """Return the Python statement that updates the real EVM stack (or ""), and its cost against the code size limit."""
         same = 0
         while same < min(len(self._above), self._taken) and self._above[same] == self._seen.get(self._taken - same):
             same += 1
@@ -81,7 +80,7 @@ class KnownStack:
         return f"S.append({above[0]})" if len(above) == 1 else f"S.extend(({items}))", size
 
     def written(self) -> None:
-        """Record that the statement that updates the real stack has been emitted."""
+        """Reset the model after emitting the code that writes all pending items to the real EVM stack."""
         self._above.clear()
         self._seen.clear()
         self._taken = 0

@@ -16,27 +16,30 @@ from shard.engine.reference.code import without_pushes
 from shard.transactions.model import INIT_CODE_BYTES_MAX
 
 PROGRAMS_MAX = 512
-"""Capacity of the LRU cache of contracts. The code of each is at most 24 KiB."""
+"""Maximum number of contracts in the fast engine's LRU code cache. Each has at most 24 KiB of code."""
 TRANSLATED_SIZE_MAX = 131_072
-"""Limit on the total size of all cached Python translations. Each EVM instruction and each stack or memory word written counts as 1."""
+"""Limit on the total size of cached EVM-to-Python translations. Size is the number of instructions plus stack and memory writes."""
 ENTRIES_MAX = 4096
-"""Limit on the program counters whose visits are counted, per contract. Real contracts have fewer hot jump destinations than this."""
+"""Maximum number of code positions that the profiler tracks per contract. Real contracts have fewer hot jump destinations."""
 PROFILED_AGAIN_AFTER_CALLS, PROFILED_AGAIN_FACTOR = 1024, 16
-"""A contract is translated anew after 1,024 calls, then 16 times as many, and so on, because its hot paths change after its setup."""
+"""A contract is profiled and translated again after 1,024 calls, again after 16 times as many, and so on.
+
+The code paths that are hot while a contract is being set up are not those that are hot later.
+"""
 HOT_RUNS = 8
-"""Number of times that a pc must be reached before the code from there is translated."""
+"""Number of times that execution must reach a code position before the code there is translated to Python."""
 RUN_PER_TRANSLATED = 16
-"""Number of EVM instructions that must be interpreted for each instruction that may be translated to Python.
+"""Limits the rate of EVM-to-Python translation: one instruction may be translated for every this many that were interpreted.
 
 Translating one instruction takes less time than py-evm needs to run this many. So no contract makes this engine slower than py-evm.
 """
 CREDIT_MAX = 32_768
-"""Cap on the credit that interpreted instructions earn for translating code. Spending all of it at once takes about 0.1 s."""
+"""Cap on the budget for translating EVM code to Python. Each interpreted instruction adds 1. Spending it all takes about 0.1 s."""
 
 END_PADDING = bytes(33)
 """Zeros appended to code, so that reading past its end gives STOP and a truncated PUSH is zero-padded."""
 Translation = Callable[[Any, list[int], Any], int]
-"""Translated EVM code: a function of the call frame, its stack and its gas meter that returns the next pc, or `END`."""
+"""EVM code translated to a Python function. It takes the call frame, stack and gas meter, and returns the next pc or `END`."""
 
 
 class Program:
@@ -59,29 +62,28 @@ class Program:
         self.code = code
         self.padded = code + END_PADDING
         self.marks = without_pushes(code) if len(code) <= INIT_CODE_BYTES_MAX else b""
-        """The code with PUSH data zeroed, for checking jump destinations. Empty if the code exceeds the size limit of init code."""
+        """The code with PUSH data zeroed, for checking jump destinations. Empty if the code is longer than `INIT_CODE_BYTES_MAX`."""
         self.runs: dict[int, int] = {}
-        """Number of times that each pc was reached while it had no translation."""
+        """Number of times that the interpreter reached each program counter. Code that is reached often gets translated."""
         self.successors: dict[int, int] = {}
-        """Usual target of the next jump after each pc, as observed by the interpreter."""
+        """For each pc where the interpreter started, the pc that the following jump usually led to."""
         self.translations: dict[int, Translation] = {}
         self.translated_size = 0
         self.calls, self.calls_to_profile = 0, PROFILED_AGAIN_AFTER_CALLS
         self.is_cached = True
-        """False once evicted from the cache. Running frames may still use the program, but it is not translated any further."""
+        """False once the program is evicted from the cache. Running frames may still use it, but no more of it is translated."""
 
 
 class Programs:
     """A bounded LRU cache of contract programs that decides what to translate. Not thread-safe."""
 
     def __init__(self, hot_runs: int = HOT_RUNS, run_per_translated: int = RUN_PER_TRANSLATED) -> None:
-        """Create an empty cache. Tests lower both thresholds so that everything is translated at once."""
+        """Create an empty cache. The arguments limit how soon code is translated, and tests lower them to translate at once."""
         self._hot_runs, self._run_per_translated = hot_runs, run_per_translated
         self._programs: OrderedDict[bytes, Program] = OrderedDict()
         self._translated_size = 0
         self._credit = 0
         self.translations = 0
-        """Number of translations made so far."""
         self.evictions = 0
         """Number of programs evicted because the cache exceeded its count or size limit."""
 
@@ -115,7 +117,7 @@ class Programs:
             successors[pc] = after
 
     def visit(self, program: Program, pc: int) -> Translation | None:
-        """Count a visit to an untranslated `pc`. Translate and return the code there if it is hot and the budget allows, else None."""
+        """Count a visit to `pc`. If the code there is now hot and the translation budget allows, return its translation."""
         runs = program.runs
         count = runs.get(pc, 0)
         if not count and len(runs) >= ENTRIES_MAX:

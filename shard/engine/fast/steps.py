@@ -21,7 +21,7 @@ _SET_GAS, _RESET_GAS, _CLEARED_REFUND = 20_000, 2900, 4800
 _COPY_WORD_GAS, _HASH_WORD_GAS, _LOG_BYTE_GAS, _EXPONENT_BYTE_GAS = 3, 6, 8, 50
 _JUMPDEST = 0x5B
 SMALL_HASHES_MAX = 16_384
-"""Capacity of the cache of hashes of one or two words. An entry takes about 250 bytes."""
+"""Number of entries in the cache of KECCAK256 results for inputs of one or two words. An entry takes about 250 bytes."""
 
 
 def _word_count(size: int) -> int:
@@ -308,4 +308,4 @@ STEP_NAMES: dict[str, Any] = {
     "by_library": by_library,
     "jump": jump,
 }
-"""Global names available to translated code."""
+"""Global namespace of the Python functions that EVM code is translated to."""

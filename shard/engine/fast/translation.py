@@ -18,13 +18,13 @@ from shard.engine.fast.profile import Profiled
 from shard.engine.fast.steps import STEP_NAMES
 
 TRANSLATION_SIZE_MAX = 2048
-"""Size limit of one translated Python function. Each EVM instruction counts as 1, as does each stack or memory word written on exit."""
+"""Size limit of one Python function translated from EVM code. Size is the number of instructions plus stack and memory writes."""
 KNOWN_BYTES_MAX = 256
-"""Size limit of return or log data that translated code builds directly from local variables, without going through EVM memory."""
+"""Return or log data up to this many bytes may be built directly from local variables. Longer data goes through EVM memory."""
 SMALL_HASH_BYTES = 64
-"""Largest KECCAK256 input that translated code hashes without checking for an interrupt. A mapping lookup hashes this many bytes."""
+"""Translated code hashes inputs up to this size without checking for an interrupt. It is the input size of a mapping lookup."""
 VISITS_MAX = 2
-"""Number of times that one translation may pass the same jump destination."""
+"""Number of times that the translator may follow the same jump destination in one function. This limits loop unrolling."""
 _STACK_MAX = 1024
 _JUMPDEST = 0x5B
 _FOLDED = {opcode: compile(value_of(e, a="a", b="b", c="c"), "<fold>", "eval") for opcode, e in EXPRESSIONS.items()}
@@ -51,11 +51,11 @@ class _Translator:
         self._program, self._entry, self._warm = program, pc, warm
         self.size = 0
         self._pc = self._stretch = pc
-        """The pc of the next instruction, and the pc of the first instruction after the last jump."""
+        """`_pc` is the next instruction to translate. `_stretch` is where execution continued after the last jump."""
         self._visits: dict[int, int] = {}
         self._emitter = Emitter()
         self._tests: dict[str, str] = {}
-        """Python condition behind each variable that holds a comparison's result as 1 or 0."""
+        """Maps each generated variable that holds a comparison's result (1 or 0) to the Python source of that comparison."""
         self._stack = KnownStack(self._emitter)
         self._pop, self._push = self._stack.pop, self._stack.push
         # Only a new frame, whose memory is empty, reaches pc 0, unless the code can jump there.
@@ -64,7 +64,7 @@ class _Translator:
         """Storage values that the translated code has already read or written, by slot. These slots are warm (EIP-2929)."""
         self._is_over = False
         self._is_loop = False
-        """True if the path can return to its entry with the same stack height, so that it is emitted as a loop."""
+        """True if the translated code can jump back to its start with an unchanged stack height. It then becomes a Python loop."""
 
     # -- deferred writes
 
@@ -75,7 +75,6 @@ class _Translator:
         return "\n".join(line for line in (stack, self._memory.writes()) if line)
 
     def _write_stack(self) -> None:
-        """Emit code that updates the real stack."""
         writes, size = self._stack.writes()
         self.size += size
         if writes:
@@ -83,7 +82,6 @@ class _Translator:
         self._stack.written()
 
     def _write_memory(self) -> None:
-        """Emit the deferred memory writes."""
         writes = self._memory.writes()
         if writes:
             self._emitter.do(writes)
@@ -114,7 +112,7 @@ class _Translator:
     # -- instructions
 
     def run(self) -> None:
-        """Translate instructions until the path ends, turns cold or reaches the size limit."""
+        """Translate instructions until the code halts, reaches a rarely executed branch or hits the size limit."""
         padded, end = self._program.padded, len(self._program.code)
         while not self._is_over:
             pc = self._pc
@@ -227,7 +225,7 @@ class _Translator:
             memory.size = end
 
     def _flush_memory(self, *, is_changed: bool) -> None:
-        """Emit the deferred memory writes before a step that may grow memory or, if `is_changed`, also modify it."""
+        """Emit the deferred memory writes, and forget the memory's size. With `is_changed`, forget its contents too."""
         self._write_memory()
         self._memory.forget_size()
         if is_changed:
@@ -313,7 +311,7 @@ class _Translator:
         self._emitter.do(f"g = log(C, g, {start}, {size}, ({topics}))")
 
     def _copy_code(self) -> None:
-        """Translate CODECOPY, with a shortcut for compilers' jump tables, which copy a few bytes into one memory word."""
+        """Translate CODECOPY. Copying a few bytes into one memory word has a shortcut, because compilers' jump tables do that."""
         self._charge(3)
         to, start, size = self._pop(), self._pop(), self._pop()
         if isinstance(to, int) and isinstance(size, int) and 0 < size <= WORD_BYTES - to % WORD_BYTES:
@@ -494,4 +492,4 @@ _OWN: dict[int, Any] = {
     0x5D: _Translator._store_transient, 0x5E: lambda source: source._copy_with("copy_memory"), 0xF3: _Translator._return,
     0xFD: _Translator._revert,
 }  # fmt: skip
-"""The `_Translator` method for each opcode that is translated by special-case code."""
+"""Maps each opcode that needs special handling to the `_Translator` method that translates it."""

@@ -16,7 +16,7 @@ except ImportError:  # blake2b-py has no wheel for Linux on ARM
     decode_and_compress = None
 
 NATIVE_ROUNDS_MAX = 1 << 20
-"""Largest number of rounds that runs in uninterruptible native code, which takes about 30 ms."""
+"""Maximum number of BLAKE2b rounds to run in native code, which cannot be interrupted. This many take about 30 ms."""
 _ROUNDS_PER_STEP = 256
 _INPUT_BYTES = 213
 _MASK = 2**64 - 1
@@ -80,7 +80,7 @@ def compress_in_steps(data: bytes, meter: Meter) -> bytes:
 
 
 def _row(words: list[int]) -> int:
-    """Pack four 64-bit words into one integer, 128 bits apart, so that carries and rotations stay within a word's lane."""
+    """Pack four 64-bit words into one integer. They are 128 bits apart, so carries and rotations cannot reach a neighbour."""
     return sum(word << 128 * at for at, word in enumerate(words))
 
 

@@ -35,7 +35,7 @@ _G2_DISCOUNTS = (
     540, 539, 538, 537, 537, 536, 535, 535, 534, 533, 532, 532, 531, 530, 530, 529, 528, 528, 527, 526, 526, 525, 524, 524,
 )
 # fmt: on
-"""EIP-2537's discount for a multi-scalar multiplication, in thousandths by number of pairs. The last entry covers all larger numbers."""
+"""Gas discounts for G2 multi-scalar multiplication (EIP-2537), in thousandths, by pair count. Larger counts use the last entry."""
 
 
 class _Point(Protocol):

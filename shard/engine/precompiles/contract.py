@@ -20,7 +20,7 @@ class Precompile:
     gas: Callable[[bytes], int]
     """Function that returns the gas cost of an input, even an invalid one. The gas is charged before `run`."""
     run: Callable[[bytes, Meter], bytes]
-    """Function that computes the output or raises `InvalidInput`. It calls the meter about every 10 ms."""
+    """Function that computes the output or raises `InvalidInput`. About every 10 ms, it calls a callback that can interrupt it."""
 
 
 def fixed(amount: int) -> Callable[[bytes], int]:

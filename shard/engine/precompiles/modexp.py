@@ -14,9 +14,9 @@ from shard.engine.precompiles.contract import Precompile
 _WORD, _LENGTHS = 32, 96
 _GAS_LEAST, _GAS_DIVISOR = 200, 3
 _STEP_BYTES_MAX = 1 << 13
-"""Limit on the exponent bytes processed between two meter calls. With the smallest modulus, that takes about a millisecond."""
+"""Maximum number of exponent bytes processed between two interrupt checks. With the smallest modulus, they take about 1 ms."""
 _STEP_WORK = 1 << 17
-"""Work allowed between two meter calls: exponent bytes times the squared length of the modulus in 64-bit words."""
+"""Work allowed between two interrupt checks. Work is measured as exponent bytes * (modulus length in 64-bit words) ** 2."""
 
 
 def _run(data: bytes, meter: Meter) -> bytes:

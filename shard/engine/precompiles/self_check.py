@@ -33,7 +33,7 @@ _OUTPUT_HASHES = (
     "4c797321 4f8b42c2 8ec875de ba7816bf 6eaa28f3 28b9678b af9b5dd8 ec4916dd 033dfd11 "
     "41981f51 a505bbdd 52a380a6 423377d8 da3a16ad 66687aad 0647fec9 c13325ff"
 ).split()
-"""The first eight hex digits of the SHA-256 of each expected output, in order of address."""
+"""Expected result of each precompile's self-test, in address order: the first eight hex digits of the output's SHA-256."""
 
 
 @functools.cache

@@ -14,11 +14,11 @@ DELEGATION_PREFIX = b"\xef\x01\x00"
 DELEGATION_BYTES = 23
 """Length of an EIP-7702 delegation designator: the 3-byte prefix and an address."""
 RECORD_BYTES_MAX = 110
-"""Size of the largest valid RLP account. Longer ones are not decoded: a rollup fraud proof could contain one crafted to be slow."""
+"""Maximum size of an RLP-encoded account. Longer data is rejected unparsed, as a rollup challenger could craft it to parse slowly."""
 
 
 class Account(msgspec.Struct, frozen=True, gc=False):
-    """An account record of the state trie. Its storage root is that of the last commit."""
+    """An account record of the state trie. Its storage root does not reflect uncommitted storage writes."""
 
     nonce: int = 0
     balance: int = 0

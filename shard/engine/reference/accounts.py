@@ -27,12 +27,12 @@ class Accounts:
         self._codes: dict[bytes, bytes] = {}
         self._new_codes: set[bytes] = set()
         self._early: dict[bytes, bytes] = {}
-        """Trie nodes of storage roots that were computed before the end of the block, to be stored with it."""
+        """New trie nodes from computing a storage root in the middle of a block. They are stored when the block is committed."""
         self._undo: list[tuple[str, Any, Any]] = []
         self.before: dict[bytes, Account | None] = {}
-        """Original record of each account that was written since the last commit."""
+        """For each account changed since the last commit, its record before the first change."""
         self._open: list[Storage] = []
-        """Storage caches that the current transaction has used."""
+        """Storage caches of the accounts whose storage the current transaction has used."""
         self.warm_addresses: set[bytes] = set()
         """Addresses that the current transaction has accessed (EIP-2929)."""
         self._transient: dict[tuple[bytes, int], bytes] = {}
@@ -119,7 +119,6 @@ class Accounts:
             self.set_account(address, EMPTY_ACCOUNT)
 
     def delete_account(self, address: bytes) -> None:
-        """Delete an account and its storage."""
         self.delete_storage(address)
         self.set_account(address, None)
 
@@ -208,7 +207,6 @@ class Accounts:
             self.before[address] = self.get(address)
 
     def delete_storage(self, address: bytes) -> None:
-        """Clear all of an account's storage."""
         account = self.get(address)
         if account is None:
             return

@@ -200,7 +200,7 @@ class ReferenceBlock:
 
 
 def _delivered_by(receipt: CrossShardReceipt) -> bytes:
-    """Return the `from` address shown for a cross-shard receipt: a transfer's sender, Inbox for a callback, or a caller's alias address."""
+    """Return the `from` address of a delivered receipt. Transfers show their sender, calls its alias, and callbacks Inbox."""
     if receipt.kind == ReceiptKind.CREDIT:
         return receipt.sender
     return INBOX if receipt.kind == ReceiptKind.RESULT else alias_of(receipt.source, receipt.sender)

@@ -14,12 +14,12 @@ from eth.vm.opcode_values import JUMPDEST, PUSH1, PUSH32
 from shard.transactions.model import INIT_CODE_BYTES_MAX
 
 ANALYSES_MAX = 512
-"""Number of cached jump destination analyses, each up to 24 KiB, or 48 KiB for init code.
+"""Number of cached jump destination analyses. Each takes up to 24 KiB, or 48 KiB for init code.
 
-At the default parameters, a block's gas pays for fewer cold account accesses (2,600 gas each), so its calls cannot overflow the cache.
+One block cannot overflow the cache: each new contract costs 2,600 gas to access, and the default gas limit pays for fewer than this.
 """
 LARGE_ANALYSES_MAX = 21
-"""Number of cached jump destination analyses of code over 48 KiB. At most this many such contracts fit in 1 MiB of state overrides."""
+"""Number of cached jump destination analyses for code over 48 KiB. A request's 1 MiB of state overrides fits no more such contracts."""
 _PUSHES = re.compile(b"|".join(b"\\x%02x[\\s\\S]{0,%d}" % (opcode, opcode - PUSH1 + 1) for opcode in range(PUSH1, PUSH32 + 1)))
 _ZEROS = tuple(bytes(length) for length in range(PUSH32 - PUSH1 + 3))
 
@@ -30,9 +30,9 @@ def _without_pushes(code: bytes) -> bytes:
 
 
 without_pushes = functools.lru_cache(maxsize=ANALYSES_MAX)(_without_pushes)
-"""Cached jump destination analysis for code of a size that blocks allow, up to `INIT_CODE_BYTES_MAX`."""
+"""Cached jump destination analysis for code of up to `INIT_CODE_BYTES_MAX` bytes, the largest that can run in a block."""
 without_pushes_of_large = functools.lru_cache(maxsize=LARGE_ANALYSES_MAX)(_without_pushes)
-"""Cached jump destination analysis for oversized code from state overrides. A separate cache, so that real contracts are not evicted."""
+"""Cached jump destination analysis for oversized code from state overrides. Its own cache keeps it from evicting real contracts."""
 
 
 class Code(CodeStream):

@@ -66,9 +66,9 @@ class ShardComputation(PragueComputation):
     }
     _precompiles = cast(Any, PRECOMPILES)
     here: bytes
-    """Address of the account whose storage this frame uses."""
+    """Address of the account whose storage this frame uses, like Solidity's `address(this)`."""
     is_mandatory = False
-    """True within a cross-shard delivery or a rollup block. A proposer cannot drop these for being slow, so gas must bound their time."""
+    """True inside a cross-shard delivery or a rollup block. A proposer cannot skip these as too slow, so only gas limits their time."""
     gas_of_calls = 0
     """Gas used by the other contracts that this frame called."""
 
@@ -152,7 +152,7 @@ def _metered(original: Callable[..., Any]) -> Callable[..., Any]:
 
 
 class MeteredComputation(ShardComputation):
-    """A call frame that calls the state's meter before every jump and every expensive step, so that it can be interrupted."""
+    """An interruptible call frame. Before every jump and every expensive step, it calls a callback that may raise `Interrupted`."""
 
     opcodes = {  # noqa: RUF012
         code: cast(OpcodeAPI, _metered(cast(Callable[..., Any], opcode))) if code in _METERED else opcode

@@ -21,7 +21,10 @@ from shard.inbound import CREDIT_GAS, MOVE_GAS, PRICE_FLOOR_QUOTIENT, counted_ga
 from shard.transactions.model import intrinsic_gas_of
 
 REASON_BYTES_MAX = 68
-"""Limit on the revert data sent to the source shard when an arriving contract is rejected: a selector and two words, as in mover.vy."""
+"""If this shard rejects a contract that is moving here, this many bytes of revert data go back to the source shard.
+
+That is a selector and two words, as in mover.vy.
+"""
 
 
 def deliver(state: ShardState, receipt: CrossShardReceipt, parameters: Parameters, shard: int, guard: SupplyGuard) -> DeliveryResult:
@@ -48,7 +51,7 @@ def deliver(state: ShardState, receipt: CrossShardReceipt, parameters: Parameter
 
 
 def _settle(state: ShardState, receipt: CrossShardReceipt, parameters: Parameters, guard: SupplyGuard) -> DeliveryResult:
-    """Deliver a beacon chain message to the Staking contract. The protocol itself created it, so it always runs and pays no gas."""
+    """Deliver a beacon chain message to the Staking contract. Such messages come from the protocol, so they always run, for free."""
     before = state.accounts.snapshot()
     logs = messages.system_message(state, STAKING, receipt.data, receipt.amount)
     if not guard.covers(-receipt.amount):
@@ -59,7 +62,7 @@ def _settle(state: ShardState, receipt: CrossShardReceipt, parameters: Parameter
 
 
 def _deliver_to_mover(state: ShardState, receipt: CrossShardReceipt, parameters: Parameters, shard: int) -> DeliveryResult:
-    """Pass contracts moving to this shard to the Mover contract. Send them back if it rejects them, or only the coins if that fails too."""
+    """Deliver moving contracts to Mover. If it rejects them, send them back. If that fails too, refund only their coins."""
     before, reason, gas = state.accounts.snapshot(), b"", min(MOVE_GAS, parameters.receipt_gas_max)
     for name in ("arrive", "refuse"):
         arguments = (receipt.source, receipt.data) if name == "arrive" else (receipt.source, receipt.data, reason[:REASON_BYTES_MAX])

@@ -11,7 +11,10 @@ from dataclasses import dataclass, field
 from shard.engine.interface import Log
 
 RIPEMD = b"\3".rjust(20, b"\0")
-"""Address of the RIPEMD-160 precompile, which stays touched even if its frame fails (https://github.com/ethereum/EIPs/issues/716)."""
+"""Address of the RIPEMD-160 precompile. By a historical quirk, it stays "touched" (EIP-161) even if a call to it fails.
+
+See https://github.com/ethereum/EIPs/issues/716.
+"""
 NumberedLog = tuple[int, Log]
 """A log, paired with its sequence number in the transaction."""
 
@@ -22,7 +25,7 @@ class Effects:
 
     logs: list[NumberedLog] = field(default_factory=list)
     touched: set[bytes] = field(default_factory=set)
-    """Accounts that the end of the transaction deletes if they are empty (EIP-161)."""
+    """Accounts that the frame touched (EIP-161). Those that are empty at the end of the transaction are deleted."""
     destroyed: set[bytes] = field(default_factory=set)
     """Accounts that SELFDESTRUCT has marked for deletion."""
     refund: int = 0

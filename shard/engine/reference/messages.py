@@ -36,7 +36,7 @@ class DeliveryResult(msgspec.Struct, frozen=True):
     success: bool
     gas_used: int
     price: int
-    """Gas price charged for the delivery, in wei per gas."""
+    """Gas price charged for delivering the cross-shard receipt, in wei per gas."""
     logs: tuple[Log, ...]
 
 
@@ -45,7 +45,7 @@ class MessageResult(msgspec.Struct, frozen=True):
 
     success: bool
     gas_used: int
-    """Gas used after refunds, and at least the EIP-7623 floor."""
+    """Gas used after refunds. It is never below the call data floor of EIP-7623."""
     logs: tuple[Log, ...]
     output: bytes
     error: str

@@ -20,13 +20,13 @@ from shard.engine.reference.accounts import Accounts
 from shard.moving.stubs import ACCOUNTS_OPCODE, MOVING, decode_stub, encode_stub
 
 CHANGE_GAS = 30_000
-"""Gas cost of each account change that the Mover contract makes. It is high enough to cover the time of writing the largest code."""
+"""Gas charged for each account change by the Mover contract. It is priced for the slowest case: writing code of the maximum size."""
 SLOT_GAS = 200
-"""Gas to compute the storage root of a contract that leaves the shard, charged per slot that the current block has changed."""
+"""Gas per storage slot for computing the storage root of a contract that leaves the shard. Only slots changed in this block count."""
 
 
 def run_accounts_opcode(computation: ComputationAPI) -> None:
-    """Execute an account change that Mover requested from the `ACCOUNTS` system account, and halt. The opcode is invalid anywhere else."""
+    """Run the custom opcode that lets the Mover contract change accounts, then halt. It is valid only in the `ACCOUNTS` account."""
     message, state = computation.msg, cast(Any, computation.state)
     if bytes(message.sender) != MOVER or bytes(message.storage_address) != ACCOUNTS or message.is_static:
         InvalidOpcode(ACCOUNTS_OPCODE)(computation)
@@ -68,7 +68,7 @@ def _close(computation: ComputationAPI, accounts: Accounts, address: bytes, targ
 
 
 def _write_stub(_: ComputationAPI, accounts: Accounts, address: bytes, error: bytes, shard: int) -> bytes:
-    """Write stub code that reverts with the shard of a moved contract, unless `address` is in use. Return success as an ABI bool."""
+    """Install placeholder code that reverts and names a moved contract's shard. Return an ABI bool: False if `address` is in use."""
     code = accounts.get_code(address)
     is_free = decode_stub(code) is not None if code else not accounts.get_nonce(address)
     if is_free:

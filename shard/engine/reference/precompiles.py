@@ -16,7 +16,7 @@ PrecompileFunction = Callable[[ComputationAPI], None]
 
 
 def _never_stop() -> None:
-    """Do nothing. This is the meter for execution that must not be interrupted."""
+    """Do nothing. This is the interrupt check for execution that must never be interrupted."""
 
 
 def _contract(precompile: Precompile, factor: int, is_metered: bool) -> PrecompileFunction:
@@ -41,9 +41,9 @@ def _table(*, is_metered: bool, is_inbound: bool) -> dict[bytes, PrecompileFunct
 
 
 PRECOMPILES = _table(is_metered=False, is_inbound=False)
-"""Precompiles by address, for user transactions that run without a meter."""
+"""Precompiles by address, for user transactions that cannot be interrupted."""
 METERED_PRECOMPILES = _table(is_metered=True, is_inbound=False)
-"""Precompiles by address, for interruptible user transactions: in blocks being built or not yet certified."""
+"""Interruptible precompiles by address. User transactions use them while their block is being built or is not yet certified."""
 INBOUND_PRECOMPILES = _table(is_metered=False, is_inbound=True)
 """Precompiles by address, at the higher gas prices of cross-shard calls."""
 METERED_INBOUND_PRECOMPILES = _table(is_metered=True, is_inbound=True)

@@ -21,8 +21,8 @@ from shard.inbound import CREDIT_GAS, PRICE_FLOOR_QUOTIENT, counted_gas
 def deliver_result(state: ShardState, receipt: CrossShardReceipt, parameters: Parameters, guard: SupplyGuard) -> DeliveryResult:
     """Deliver the result of a cross-shard call, and run the caller's callback.
 
-    The callback's target, gas and price are read from this shard's Outbox, not from the receipt. So a malicious shard can only report a
-    false outcome, once per call that was sent to it.
+    The callback's target, gas and price are read from this shard's Outbox, not from the receipt. So a malicious shard cannot choose them.
+    It can only lie about the outcome of a call that was really sent to it, and only once.
     """
     accounts, value = state.accounts, receipt.amount + receipt.fee
     outcome = Outcome.decode(receipt.data, parameters.callback_data_max)

@@ -25,19 +25,19 @@ from shard.views import AccessOutcome, CallOutcome, CallRequest
 HISTORY_WINDOW = 8191
 """Number of block hashes in the ring buffer of the EIP-2935 history contract."""
 CALL_READ_BYTES_MAX = 40_000
-"""Bytes of rollup state that a call from the shard into the rollup may read before its next read fails.
+"""Limit on the bytes of rollup state that one call from the shard into the rollup may read. Further reads fail.
 
-Such calls are delivered in order, so one that fits in no rollup block would hold up all later ones. This limit leaves enough room below a
-block's `READ_BYTES_MAX` for one last 24 KiB contract and for the state that every block reads.
+Such calls are delivered in order, so one that reads more than a block may (`READ_BYTES_MAX`) would hold up all later ones. The limit is
+lower than that, because the last read may add a 24 KiB contract, and every block also reads some state of its own.
 """
 CLEARED_WORD_BYTES = 600
-"""Bytes counted as read when a storage slot is cleared, because committing the deletion may read the sibling trie node."""
+"""Bytes charged to a rollup call's read limit for clearing a storage slot. Deleting the slot may load a sibling trie node."""
 _CODE_DEPOSIT_REASON = "Write contract code for CREATE"
 """The reason string with which py-evm charges gas for storing a new contract's code."""
 
 
 class RollupComputation(InboundComputation):
-    """A rollup call frame. Slow precompiles cost extra gas. Storing code is free, or no deployment would fit a rollup block's gas limit."""
+    """A rollup call frame. Slow precompiles cost extra gas. Storing new code is free, so that deployments fit in a rollup block."""
 
     def consume_gas(self, amount: int, reason: str) -> None:
         """Charge gas, except for storing a new contract's code."""
@@ -46,7 +46,7 @@ class RollupComputation(InboundComputation):
 
 
 class MeteredRollupComputation(MeteredInboundComputation):
-    """A rollup call frame that calls the meter, so that it can be interrupted."""
+    """A rollup call frame that can be interrupted."""
 
     consume_gas = RollupComputation.consume_gas
 
@@ -67,7 +67,6 @@ class ReadLimiter:
         self._left = size
 
     def count(self, size: int) -> None:
-        """Count `size` bytes against the read limit."""
         if self._left is not None:
             self._left -= size
 
@@ -131,7 +130,7 @@ class RollupState(ShardState):
 
 
 class RollupEngine(ReferenceEngine):
-    """The `Engine` of rollups. It rejects traces and eth_simulateV1, because those would charge a shard's gas costs, not a rollup's."""
+    """The `Engine` for rollups. Traces and eth_simulateV1 are unsupported, because their code knows only a shard's gas costs."""
 
     @property
     def parameters(self) -> Parameters:

@@ -25,9 +25,9 @@ class ShardState(PragueState):
         self.calls: dict[tuple[bytes, bytes], tuple[int, int]] | None = None
         """(Number of calls, gas used) for each (caller, callee) pair in the current transaction."""
         self.replayed_by: object = None
-        """Context of the transaction that has called Replay in this block, or None. Only one per block may."""
+        """Context of the transaction that re-executed a rollup block in this block, or None. Only one transaction per block may."""
         self.is_replaying = False
-        """True while Replay is re-executing a rollup block."""
+        """True while the Replay system account is re-executing a rollup block."""
         self.use_meter(None)
         self.execution_context = ExecutionContext(
             coinbase=Address(context.coinbase),
@@ -48,7 +48,7 @@ class ShardState(PragueState):
         self.computation_class = MeteredComputation if meter is not None else ShardComputation
 
     def use_inbound_prices(self, meter: Meter | None) -> None:
-        """Run the following messages at the precompile prices of cross-shard calls, until the next `use_meter`."""
+        """Switch to the higher precompile prices of cross-shard calls. `use_meter` switches back."""
         self.meter = meter
         self.computation_class = MeteredInboundComputation if meter is not None else InboundComputation
 

@@ -12,7 +12,7 @@ from shard.engine.trie import Trie
 from shard.transactions.rlp import encode_number
 
 WORD_BYTES_MAX = 33
-"""Size of the longest RLP storage word. Longer ones are not decoded: a rollup fraud proof could contain one crafted to be slow."""
+"""Maximum size of an RLP storage word. Longer data is rejected unparsed, as a rollup challenger could craft it to parse slowly."""
 
 
 class Storage:
@@ -29,7 +29,7 @@ class Storage:
         self.changed: set[int] = set()
         """Slots whose cached value may differ from the trie."""
         self.originals: dict[int, int] = {}
-        """Value at the start of the current transaction, for each slot that the transaction changed (EIP-2200)."""
+        """Original values of the slots that the current transaction has changed. SSTORE pricing needs them (EIP-2200)."""
         self.warm: set[int] = set()
         """Slots that the current transaction has accessed (EIP-2929)."""
         self.is_open = False

@@ -33,7 +33,7 @@ class SupplyGuard:
         self.sent = self._sent_ever() - self._sent_before
 
     def covers(self, more: int) -> bool:
-        """Return whether the recorded supply covers `more` wei, on top of all that the block has sent, burned and paid in base fees."""
+        """Return whether the shard's recorded supply suffices for `more` wei, after the block's sends, burns and base fees."""
         if not self._is_limited:
             return True
         # Any call to Outbox makes its address warm.
@@ -41,10 +41,10 @@ class SupplyGuard:
         return self._supply + self.taken_in >= sent + self._accounts.destroyed + self.base_fees + more
 
     def check(self, fee: int) -> None:
-        """Check that the recorded supply covers an executed user transaction that pays at most `fee` wei of base fees.
+        """After a user transaction, check that no more wei leaves the shard than it holds. `fee` bounds its base fees, in wei.
 
         Raises:
-            InvalidTransaction: INSUFFICIENT_FUNDS, if it does not.
+            InvalidTransaction: INSUFFICIENT_FUNDS, if more would leave.
         """
         if self.covers(fee):
             if OUTBOX in self._accounts.warm_addresses:

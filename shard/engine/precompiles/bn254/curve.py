@@ -16,14 +16,14 @@ Point = tuple[mpz, mpz]
 TwistPoint = tuple[Pair, Pair]
 """An affine point on the twist y**2 = x**3 + 3 / (9 + i), of which G2 is a subgroup."""
 Line = tuple[Pair, Pair]
-"""A Miller loop line: its negated slope, and the constant `slope * x - y`. Each is a pair (a, b) that means a + b * w**6."""
+"""A line of the Miller loop, as (-slope, slope * x - y). Both are field elements a + b * w**6, stored as (a, b)."""
 Lines = tuple[tuple[Line, ...], ...]
 """The precomputed lines of a G2 point, grouped by round of the Miller loop."""
 
 SEED = 4965661367192848881
 """The BN curve parameter, from which the field prime and the group order are derived."""
 LINES_CACHED_MAX = 64
-"""Number of G2 points whose lines are cached, at 30 KiB each. Proof verifiers use the same points repeatedly."""
+"""Number of G2 points whose Miller loop lines are cached (30 KiB each). The cache pays off because proof verifiers reuse points."""
 
 
 def _signed_digits(number: int) -> list[int]:

@@ -18,11 +18,11 @@ Pair = tuple[mpz, mpz]
 Polynomial: TypeAlias = mpz
 
 _SLOT_BITS = 528
-"""Bits per coefficient in a packed polynomial, with room for sums of products."""
+"""Bits reserved for each coefficient when a polynomial is packed into one integer. Sums of products fit without overflow."""
 _HALF_BITS = 6 * _SLOT_BITS
 _HALF = (mpz(1) << _HALF_BITS) - 1
 _NO_BORROW = pack([PRIME * PRIME << 15] * 6, _SLOT_BITS)
-"""Six packed coefficients, each a large multiple of the prime. `reduced` adds them so that no coefficient goes negative."""
+"""Offset that keeps six packed coefficients from going negative in a subtraction. Each gets a large multiple of the prime added."""
 ONE: Polynomial = mpz(1)
 
 

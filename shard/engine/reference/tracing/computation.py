@@ -25,7 +25,7 @@ def tracer_of(state: object) -> Any:
 
 
 class UntracedComputation(MeteredComputation):
-    """A metered call frame without a tracer. It uses the state's precompile table, which eth_simulateV1 can override."""
+    """An interruptible call frame without a tracer. It takes its precompiles from the state, so eth_simulateV1 can override them."""
 
     @property
     def precompiles(self) -> dict[Address, Callable[[ComputationAPI], Any]]:

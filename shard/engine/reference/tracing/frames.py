@@ -22,7 +22,7 @@ _encode = msgspec.json.Encoder().encode
 _VALUELESS = ("STATICCALL",)
 _CREATIONS = ("CREATE", "CREATE2")
 _INTERNAL = {"CREATE": 2, "CREATE2": 3, "SELFDESTRUCT": 1, "CALL": 0}
-"""Otterscan's type code for each kind of internal operation."""
+"""Otterscan's numeric code for each kind of operation that ots_getInternalOperations reports."""
 
 
 def _data(value: bytes) -> str:
@@ -45,7 +45,7 @@ class Frame:
     output: bytes = b""
     error: str = ""
     inner: int = 0
-    """Number of direct child frames so far."""
+    """Number of calls that this frame has made directly so far."""
     logs: list[dict[str, object]] = field(default_factory=list)
 
     def body(self, with_logs: bool) -> dict[str, object]:
@@ -82,7 +82,7 @@ class CallTracer:
         self._open: list[tuple[Frame, int]] = []
         """Stack of the running frames, each with its index in the list of all frames."""
         self._skipped = 0
-        """Number of running frames that are not recorded, because only the top call was requested."""
+        """Current depth of nested calls that are left out of the trace. They are left out if only the top call was requested."""
         self._logs = 0
         self.next_call: tuple[str, bytes | None] = ("CALL", None)
         """Opcode name and target address of the call that the current instruction is about to make."""

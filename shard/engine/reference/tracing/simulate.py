@@ -90,7 +90,7 @@ class SimulationOptions:
     validation: bool
     transfers: bool
     gas_max: int
-    """Gas cap per simulated call, even if the block's gas limit is overridden. Nothing else limits memory use or time in precompiles."""
+    """Gas cap per simulated call. Overriding the block's gas limit cannot lift it, since only gas bounds memory and precompile time."""
 
 
 def simulate_block(

@@ -13,7 +13,7 @@ from shard.engine.reference.tracing.tracer import Tracer
 
 
 class TracedState(ShardState):
-    """A `ShardState` that is always metered, and reports execution to the tracer attached with `set_tracer`."""
+    """A `ShardState` whose execution can always be interrupted. It reports to the tracer that `set_tracer` attaches."""
 
     def __init__(
         self, reader: NodeReader, context: BlockContext, chain_id: int, replay: ReplayFunction, state_root: bytes, meter: Meter
@@ -32,12 +32,12 @@ class TracedState(ShardState):
         self.use_meter(self._meter)
 
     def use_meter(self, meter: Meter | None) -> None:
-        """Run the following messages as user transactions, traced if a tracer is attached. The trace's own meter replaces `meter`."""
+        """Select the tracer's call frames for user transactions. `meter` is ignored: the trace has its own interrupt check."""
         super().use_meter(self._meter)
         self.computation_class = UntracedComputation if self.tracer is None else self.tracer.user_class
 
     def use_inbound_prices(self, meter: Meter | None) -> None:
-        """Select the tracer's call frames for cross-shard calls. `meter` is ignored, because the trace's own meter always applies."""
+        """Select the tracer's call frames for cross-shard calls. `meter` is ignored: the trace has its own interrupt check."""
         del meter
         self.meter = self._meter
         self.computation_class = MeteredInboundComputation if self.tracer is None else self.tracer.inbound_class

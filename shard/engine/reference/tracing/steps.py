@@ -23,7 +23,7 @@ _CALLING = (
 )  # fmt: skip
 _STORING = (opcode_values.SLOAD, opcode_values.SSTORE)
 _STEP_ERRORS = (OutOfGas, InsufficientStack, FullStack)
-"""Errors that geth detects before executing a step, and reports on that step. Other errors show only in the frame's result."""
+"""Errors that geth reports in the struct log of the failing opcode, because it detects them before running that opcode."""
 _STEP_BYTES = 200
 """Estimated size of one struct log in JSON, without stack, memory and storage."""
 
@@ -52,7 +52,7 @@ class _OpenFrame:
         self.gas = 0
         """Gas left before the current step."""
         self.left = -1
-        """Gas left when the current step started a child frame, or -1 if it has started none."""
+        """Gas that this frame had left when its current opcode started a child call. -1 if the opcode has started none."""
         self.slots = slots
         """Storage slots that this frame's account has read or written, with their values, in hex."""
 
@@ -71,7 +71,7 @@ class StructLogTracer:
         self._output = b""
         self._limit = config.limit
         self.is_full = False
-        """True once the step limit is reached. Steps that have already started are still completed."""
+        """True once the requested maximum number of struct logs is reached. Logs that were already started are still completed."""
 
     def enter(self, message: MessageAPI, parent: ComputationAPI | None) -> None:
         slots = self._storage.setdefault(message.storage_address, {})

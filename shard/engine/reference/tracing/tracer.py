@@ -10,7 +10,7 @@ from eth.abc import ComputationAPI, MessageAPI
 from primitives.errors import InvalidQuery, QueryReason
 
 TRACE_BYTES_MAX = 16 * 1024 * 1024
-"""Limit on the JSON size of all traces of one request. It is below the size limit of a response."""
+"""Limit on the total JSON size of the traces in one request. It is chosen so that they fit in a JSON-RPC response."""
 
 
 class TraceBudget:
@@ -36,11 +36,10 @@ class TracedTransaction:
     value: int
     data: bytes
     gas: int
-    """The transaction's gas limit."""
     gas_used: int
     success: bool
     error: str
-    """Error to report if no call frame ever started. Empty for a cross-shard credit, which runs no code."""
+    """Error to show in the trace if no call frame ever started. Empty for a cross-shard transfer, which succeeds without one."""
 
 
 class Tracer(Protocol):

@@ -23,7 +23,7 @@ IGNORED = frozenset({
     *range(op.PUSH0, op.SWAP16 + 1), op.POP, op.ADD, op.SUB, op.MUL, op.DIV, op.EQ, op.LT, op.GT, op.SLT, op.SGT, op.SHL, op.SHR, op.AND,
     op.OR, op.NOT, op.ISZERO,
 })  # fmt: skip
-"""Opcodes that the tracer does not count, unless the request supplies its own list."""
+"""Opcodes that the ERC-7562 tracer leaves out of its opcode counts by default. A request can supply its own list."""
 
 
 @dataclass(slots=True)
@@ -37,7 +37,7 @@ class ValidationFrame(Frame):
     used: dict[str, int] = field(default_factory=dict)
     sizes: dict[str, dict[str, int]] = field(default_factory=dict)
     keccak: list[str] = field(default_factory=list)
-    """All keccak preimages of the transaction. Set on the top-level frame only."""
+    """Inputs of all KECCAK256 instructions in the transaction. Only the top-level frame has them."""
 
     def body(self, with_logs: bool) -> dict[str, object]:
         body = Frame.body(self, with_logs)
@@ -93,7 +93,7 @@ class ValidationTracer(CallTracer):
         super().__init__(config, budget)
         self._ignored = IGNORED if config.ignored_opcodes is None else frozenset(config.ignored_opcodes)
         self._last: tuple[int, int] | None = None
-        """The previous opcode, from any frame, and the item that was on top of its stack."""
+        """The last opcode executed in any frame, and the top stack item at that moment."""
         self._hashed: set[bytes] = set()
 
     def step(self, computation: ComputationAPI, code: int) -> None:
@@ -139,7 +139,6 @@ class ValidationTracer(CallTracer):
             self._count(frame.counts[_SLOTS[code]], _word(slot))
 
     def hashed(self, preimage: bytes) -> None:
-        """Record the preimage of a KECCAK256."""
         if preimage not in self._hashed:
             self._budget.take(2 * len(preimage) + ENTRY_BYTES)
             self._hashed.add(preimage)
