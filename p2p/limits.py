@@ -44,20 +44,20 @@ from primitives.receipts import BUNDLE_RECEIPTS_MAX
 
 KIB, MIB = 1024, 1024 * 1024
 AUTHORS_MAX = 1024
-"""Size of the LRU cache of gossip authors that are not connected to us. Messages by authors outside it are rate-limited as new."""
+"""Number of recently seen gossip authors to remember, besides our own peers. Any other author counts as new, and is rate-limited."""
 BUCKETS_MAX = 8192
-"""Number of token buckets cached. The least recently used is evicted, and its owner starts again with a full one."""
+"""Maximum number of token buckets kept for rate limiting. The least recently used is evicted, which resets that peer's limit."""
 ADDRESS_FACTOR = 4
-"""Combined rate limit of all unconfigured peers at one IP address, as a multiple of one peer's limit. More peer ids do not raise it."""
+"""All unconfigured peers at one IP address share a rate limit of this many times one peer's. So extra peer ids gain an attacker little."""
 
 RELAY_FACTOR = 0.5
-"""Fraction of a topic's rate limit that we may use to relay gossip from configured peers. It is enough for a fully loaded network."""
+"""Fraction of a topic's rate limit that we may spend on relaying gossip from configured peers. It suffices at the network's peak load."""
 STRANGERS_RELAY_FACTOR = 0.125
-"""Fraction of a topic's rate limit that we may use to relay gossip from unconfigured peers."""
+"""Peers limit how fast we may send on a topic. We use up to this fraction of that limit to relay gossip from unconfigured peers."""
 OWN_FACTOR = 0.375
-"""Fraction of a topic's rate limit that we may use to publish our users' messages. This and the two relay factors add up to 1."""
+"""Peers limit how fast we may send on a topic. We use up to this fraction of that limit for our own messages, and the rest to relay."""
 REQUEST_FACTOR = 0.5
-"""Fraction of a peer's rate limit that our requests may use. The rest is a margin, because evenly sent requests may arrive in a burst."""
+"""We send requests at no more than this fraction of a peer's rate limit, because network delays can bunch them up on arrival."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -77,18 +77,18 @@ class MessageLimit:
     bytes_max: int
     """Size limit of one encoded message."""
     count_max: int
-    """Maximum total number of list elements in one message. For a request type, it applies to the response."""
+    """Maximum number of elements in all lists of one message together. For requests, the limit is on the response instead."""
     depth_max: int
     """Deepest nesting of containers and lists in a message."""
     messages: Rate
     bytes: Rate
-    """Rate limit in bytes. For a request it includes the response. A message of any size passes as long as the bucket is not empty."""
+    """Rate limit in bytes. A response counts against the limit of its request. One large message may overdraw the token bucket."""
     reason: str
-    """The calculation behind the rates."""
+    """Text that explains how this limit's rates were derived from the expected traffic."""
     is_blamed: bool = True
-    """True if exceeding the rate lowers the peer's score. False if the peer cannot control the volume; the excess is then only refused."""
+    """True if a peer is penalised for exceeding the rate. False for traffic that the peer cannot control: we only refuse the excess."""
     is_paced: bool = False
-    """True if users control how many of these messages we publish. We then delay them to stay within `OWN_FACTOR` of this limit."""
+    """True if we throttle our publishing of these messages to `OWN_FACTOR` of the rate limit, because users can cause bursts."""
 
 
 GOSSIP_LIMITS: Mapping[TopicKind, MessageLimit] = {
@@ -159,7 +159,6 @@ REQUEST_LIMITS: Mapping[type[Request], MessageLimit] = {
         "pooled", 64, TRANSACTIONS_PER_BATCH_MAX, 1, Rate(8, 64), Rate(MIB, 16 * MIB), "a pool of 10,000 when a node takes up a shard",
     ),
 }  # fmt: skip
-"""The limits for each type of request."""
 PING_LIMIT = MessageLimit("ping", 0, 0, 0, Rate(16, 64), Rate(KIB, KIB), "one for every 5 s of silence")
 UNKNOWN_LIMIT = MessageLimit("unknown_request", KIB, 0, 0, Rate(1, 8), Rate(KIB, 8 * KIB), "no honest peer sends one")
 STREAM_LIMIT = MessageLimit(

@@ -34,22 +34,22 @@ WAKES_PER_BATCH_MAX = 16
 CONSENSUS_MESSAGES_MAX = (
     CERTIFICATES_PER_BATCH_MAX + PROPOSALS_PER_BATCH_MAX + COMMITTEE_SIZE_MAX + WAKES_PER_BATCH_MAX + EVIDENCE_PER_BLOCK_MAX
 )
-"""Limit of all consensus messages in one `ConsensusBatch`."""
+"""Maximum number of messages in one `ConsensusBatch`, counting all kinds together."""
 SHARD_HEAD_BYTES_MAX = 8 * 1024
 OPERATION_BATCH_BYTES_MAX = 68 * 1024
 CHAINS_MAX = 33
 BLOCKS_PER_RESPONSE_MAX = 64
 BLOCKS_RESPONSE_BYTES_MAX = 6 * 1024 * 1024
-"""Response size at which a server stops adding blocks. A response always has room for at least one block, however large."""
+"""Size limit of the blocks in one response to a peer. The first block is always included, even if it alone exceeds the limit."""
 ROOTS_PER_REQUEST_MAX = 16
 CERTIFICATES_PER_RESPONSE_MAX = 256
 PEERS_PER_RESPONSE_MAX = 32
 HOST_BYTES_MAX = 64
 ANCESTORS_PER_RESPONSE_MAX = 258
-"""Number of headers in an `Ancestry`: a final block, its parent, and the 256 earlier blocks that BLOCKHASH can read."""
+"""Maximum number of headers in an `Ancestry` response: a finalized block, its parent, and 256 earlier blocks for the BLOCKHASH opcode."""
 STATE_PARTS_PER_REQUEST_MAX = 256
 STATE_BYTES_MAX = 256 * 1024
-"""Response size at which a server stops adding trie nodes. A response always has room for at least one node."""
+"""Size limit of the trie nodes in one state sync response. The first trie node is always included, even if it exceeds the limit."""
 RPC_BODY_BYTES_MAX = REQUEST_BYTES_MAX - 64
 """Size limit of a JSON-RPC request that is forwarded to a peer."""
 RPC_RESPONSE_BYTES_MAX = RESPONSE_BYTES_MAX - 64
@@ -67,7 +67,7 @@ class ConsensusBatch(Container):
     votes: Annotated[tuple[Vote, ...], Repeated(COMMITTEE_SIZE_MAX)]
     wakes: Annotated[tuple[Wake, ...], Repeated(WAKES_PER_BATCH_MAX)]
     evidence: Annotated[tuple[Evidence, ...], Repeated(EVIDENCE_PER_BLOCK_MAX)]
-    """Slashing evidence for the beacon chain. It is ignored on the topics of other chains."""
+    """Evidence for slashing validators. Receivers ignore this field unless the batch belongs to the beacon chain."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -85,7 +85,7 @@ class ChainStatus(Container):
 
     chain: Uint32
     epoch: Uint64
-    """First epoch served by the chain's current committee. It identifies the consensus instance."""
+    """The epoch in which the chain's current committee took over. It tells that committee's consensus messages from those of others."""
     view: Uint64
     height: Uint64
     """Height of the newest finalized block."""
@@ -125,7 +125,7 @@ class BlocksByRoot(Container):
 
 @dataclass(frozen=True, slots=True)
 class Blocks(Container):
-    """Response with encoded blocks. For a range they are in ascending order, with the finalization of the last one."""
+    """Response with encoded blocks. For `BlocksByRange`, they ascend by height and come with the last one's finalization."""
 
     encoded_bytes_max: ClassVar[int] = BLOCKS_RESPONSE_BYTES_MAX + BLOCK_BYTES_MAX + 4096
 
@@ -135,7 +135,7 @@ class Blocks(Container):
 
 @dataclass(frozen=True, slots=True)
 class CertificatesByView(Container):
-    """Request for the certificates of one consensus instance, from `first_view` to `last_view` inclusive."""
+    """Request for the consensus certificates that one committee made on one chain, from `first_view` to `last_view` inclusive."""
 
     encoded_bytes_max: ClassVar[int] = 64
 
@@ -216,7 +216,7 @@ class RpcAnswer(Container):
 
 @dataclass(frozen=True, slots=True)
 class Finality(Container):
-    """One-way request that sends a chain's newest finalization to a peer that is behind (docs/reference/protocol/consensus.md#simplex)."""
+    """Pushes a chain's newest finalization certificate to a peer that is behind (docs/reference/protocol/consensus.md#simplex)."""
 
     encoded_bytes_max: ClassVar[int] = 1024
 
@@ -225,7 +225,7 @@ class Finality(Container):
 
 @dataclass(frozen=True, slots=True)
 class ShardHead(Container):
-    """A shard's newest final block, for leaders of the beacon chain that do not run the shard."""
+    """Gossip message with a shard's newest finalized block. It lets beacon proposers crosslink a shard that they do not run."""
 
     encoded_bytes_max: ClassVar[int] = SHARD_HEAD_BYTES_MAX
 
@@ -236,7 +236,7 @@ class ShardHead(Container):
 
 @dataclass(frozen=True, slots=True)
 class OperationBatch(Container):
-    """Operations for upcoming beacon blocks, encoded by `primitives.operations`."""
+    """Gossip message with operations, such as staking instructions, to include in beacon blocks. See `primitives.operations`."""
 
     encoded_bytes_max: ClassVar[int] = OPERATION_BATCH_BYTES_MAX
 
@@ -263,7 +263,7 @@ class Ancestry(Container):
     headers: Annotated[tuple[Annotated[bytes, ByteList(HEADER_BYTES_MAX)], ...], Repeated(ANCESTORS_PER_RESPONSE_MAX)]
     """The requested block's header and its ancestors' headers, newest first."""
     summary: Summary
-    """The shard's totals of value sent, received and burned, as of the parent of the requested block."""
+    """The shard's running totals of wei sent to other chains, received and burned. They are taken after the requested block's parent."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -323,7 +323,7 @@ _GOSSIP: dict[TopicKind, type[GossipPayload]] = {
 REQUEST_TYPES: tuple[type[Request], ...] = (
     Status, BlocksByRange, BlocksByRoot, CertificatesByView, BundleByNonce, Peers, RpcCall, Finality, AncestryOf, StateOf, Pooled
 )  # fmt: skip
-"""Request types, indexed by their type byte. Older nodes, on version 1 of the protocol rules, may not know the types after `Finality`."""
+"""Request classes, indexed by the first byte of an encoded request. Nodes on version 1 of the rules may not know those after `Finality`."""
 _RESPONSES: dict[type[Request], type[Response]] = {
     Status: Status,
     BlocksByRange: Blocks,

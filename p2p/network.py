@@ -19,39 +19,39 @@ REQUEST_BYTES_MAX: Final = 1024 * 1024
 RESPONSE_BYTES_MAX: Final = 8 * 1024 * 1024
 """Largest encoded response."""
 REQUESTS_PER_PEER_MAX: Final = 16
-"""Limit of concurrent requests with one peer, in each direction."""
+"""Maximum number of requests in flight to one peer. The same limit applies separately to requests from that peer."""
 EVENTS_MAX: Final = 4096
-"""Capacity of the queue of events for the node. Further events are dropped and counted."""
+"""Capacity of the queue that passes network events to the node. Further events are dropped, which a metric records."""
 PEER_EVENTS_RESERVED: Final = 512
-"""Slots of `EVENTS_MAX` that gossip may not use, reserved for connect and disconnect events."""
+"""Number of slots in the node's event queue that are reserved for connect and disconnect events. Gossip cannot fill them."""
 STRANGERS_EVENTS_MAX: Final = 1024
-"""Once the node's event queue holds this many events, gossip delivered by unconfigured peers is dropped and counted."""
+"""Once the node's event queue holds this many events, we drop gossip from peers that are not in our configuration."""
 EVENT_BYTES_MAX: Final = 64 * 1024 * 1024
-"""Limit of gossip payload bytes queued for the node. Further messages are dropped and counted."""
+"""Maximum total size of the gossip payloads in the node's event queue. Further messages are dropped, which a metric records."""
 OUTBOUND_FRAMES_MAX: Final = 1024
-"""Limit of frames queued for one peer. Further frames are dropped and counted."""
+"""Maximum number of frames queued for sending to one peer. Further frames are dropped, which a metric records."""
 OUTBOUND_BYTES_MAX: Final = 16 * 1024 * 1024
-"""Limit of bytes queued for one peer. Further frames are dropped and counted."""
+"""Maximum number of bytes queued for sending to one peer. Further frames are dropped, which a metric records."""
 WAITING_MESSAGES_MAX: Final = 256
-"""Limit of our own messages queued per topic while it has no peers, or while we pace ourselves to their rate limit."""
+"""Maximum number of our own unpublished messages per topic. They wait if the topic has no peers, or if we are sending too fast."""
 PUBLISH_TIMEOUT_SECONDS: Final = 10.0
-"""Time after which one of our own queued, unsent messages is dropped."""
+"""A gossip message of our own is dropped if it is still waiting to be published after this long."""
 TOPICS_MAX: Final = 256
-"""Limit of this node's subscriptions, and of the subscriptions stored per peer."""
+"""Maximum number of gossip topics that this node subscribes to. We also record at most this many subscriptions for each peer."""
 TOPIC_CHARACTERS_MAX: Final = 128
 """Longest topic name accepted from a peer."""
 CONNECTIONS_MAX: Final = 128
 """Limit of open connections, inbound and outbound together."""
 STRANGERS_CONNECTIONS_MIN: Final = 16
-"""Minimum number of connection slots for unconfigured peers. They also get any slots that are not reserved for configured peers."""
+"""Peers that are not in our configuration may always use this many connections, even if configured peers have reserved all slots."""
 STRANGERS_PER_ADDRESS_MAX: Final = 16
-"""Limit of unconfigured peers connected from one IP address."""
+"""Maximum number of peers connected from one IP address, not counting the peers in our configuration."""
 INBOUND_STREAMS_PER_PEER_MAX: Final = 64
 """Limit of inbound streams that one peer may have open."""
 KEPT_PEERS_MAX: Final = 256
-"""Limit of configured peers. Each has its own redial task."""
+"""Maximum number of peers in the node's configuration. Each has a task that redials it when the connection drops."""
 LEARNED_PEERS_MAX: Final = 16
-"""Limit of discovered peers to stay connected to. Each has its own redial task."""
+"""Maximum number of discovered peers to stay connected to. Each has a task that redials it when the connection drops."""
 BANNED_PEERS_MAX: Final = 1024
 """Limit of concurrent bans. At the limit, the ban that would expire first is evicted."""
 
@@ -112,7 +112,7 @@ If it raises `Rejection`, the peer that delivered the payload is penalised, beca
 RequestHandler = Callable[[PeerId, bytes], Awaitable[bytes]]
 """Returns the response to one encoded request, or raises `Rejection` to refuse it."""
 Report = Callable[[PeerId, Reason], None]
-"""Callback for a peer's violation. It may disconnect or ban the peer at once."""
+"""Callback that reports a peer's protocol violation to the node. The node may disconnect or ban the peer within the call."""
 Observe = Callable[[str, Mapping[str, str], float], None]
 """Callback that records a metric: its name, its labels, and an increment or a gauge's value."""
 
@@ -171,7 +171,7 @@ class NetworkSettings:
     mesh_degree_low: int = 2
     mesh_degree_high: int = 5
     ping_interval_seconds: float = 2.0
-    """A peer that was silent for this long is pinged."""
+    """Interval between liveness checks. Each check pings the peers that have sent nothing during the last two intervals."""
     ping_timeout_seconds: float = 4.0
     ping_misses_max: int = 2
     """Number of consecutive missed pings after which a peer is disconnected."""
@@ -182,7 +182,7 @@ class NetworkSettings:
     dial_timeout_seconds: float = 2.0
     """Timeout of the TCP connect alone. The handshake has its own, longer timeout."""
     handshake_timeout_seconds: float = 8.0
-    """Timeout from the TCP connect until the first stream can open."""
+    """Time allowed for the libp2p handshake, from the TCP connect until the connection is ready for streams."""
     unacknowledged_timeout_seconds: float = 6.0
     """A connection is closed when sent data stays unacknowledged for this long (TCP_USER_TIMEOUT)."""
     retransmit_seconds_max: float = 1.0

@@ -15,7 +15,7 @@ from primitives.errors import Fault, PeerReason, Reason
 POINTS = 10.0
 """Penalty for one rejected message that was the peer's fault."""
 DROP_POINTS = 20.0
-"""Extra penalty when we disconnect a peer for misbehaving. It makes repeat offences add up: after two more disconnects comes a ban."""
+"""Extra penalty points for a peer that we disconnect for misbehaving. They add up, so two more disconnects lead to a ban."""
 POINTS_OF_REASON: Mapping[Reason, float] = {
     PeerReason.OVER_RATE: 1.0,  # a ban takes a hundred messages over a limit that is already generous
     PeerReason.MALFORMED_FRAME: 50.0,
@@ -46,10 +46,10 @@ class ScoringParameters:
     drop_points: float = 50.0
     ban_points: float = 100.0
     half_life_seconds: float = 120.0
-    """Time in which a penalty halves."""
+    """A peer's penalty points decay by half in this time."""
     ban_seconds: float = 600.0
     peers_max: int = 4096
-    """Limit of peers with a stored penalty. The one with the fewest points is evicted first."""
+    """Maximum number of peers whose penalty points are stored. When the table is full, the peer with the fewest points is evicted."""
     forgiven_points: float = 0.5
     """A peer whose penalty has decayed below this value may be removed from the table."""
 
@@ -82,7 +82,7 @@ class PeerScores:
     def on_fault(self, peer: PeerId, fault: Fault, weight: float, now_seconds: float) -> Verdict:
         """Record one rejected message, and return the action to take against the peer that delivered it.
 
-        Only `Fault.PEER` adds points. `now_seconds` is monotonic. A time before the last violation counts as the time of that violation.
+        Only `Fault.PEER` adds points. `now_seconds` is monotonic. If it is earlier than the last violation, the penalty does not decay.
         """
         assert weight >= 0, "a penalty takes points, it never gives them"
         if fault is not Fault.PEER or weight == 0:

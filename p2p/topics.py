@@ -13,15 +13,15 @@ class TopicKind(StrEnum):
     """The kinds of message that gossip topics carry."""
 
     CONSENSUS = "consensus"
-    """One chain's proposals, votes, certificates and messages that wake an idle leader: `ConsensusBatch`."""
+    """Topic for one chain's consensus messages, such as proposals, votes and certificates. Its payload is a `ConsensusBatch`."""
     TRANSACTIONS = "transactions"
     """User transactions of one shard: `TransactionBatch`."""
     RECEIPTS = "receipts"
-    """Cross-shard receipts addressed to one chain: `Bundle`."""
+    """Topic for the cross-shard receipts that are addressed to one chain. Its payload is a `Bundle`."""
     HEADS = "heads"
-    """Final shard blocks for the beacon chain to crosslink: `ShardHead`. Used from version 2 of the rules."""
+    """Topic for finalized shard blocks that the beacon chain should crosslink. Its payload is a `ShardHead`. Not in rules version 1."""
     OPERATIONS = "operations"
-    """Operations for beacon blocks: `OperationBatch`. Used from version 2 of the rules."""
+    """Topic for operations, such as staking instructions, to include in beacon blocks (`OperationBatch`). Not in rules version 1."""
 
 
 @dataclass(frozen=True, slots=True)

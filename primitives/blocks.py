@@ -19,14 +19,14 @@ INBOUND_PER_BLOCK_MAX = 4096
 EVIDENCE_PER_BLOCK_MAX = 16
 OPERATIONS_PER_BLOCK_MAX = 64
 OPERATION_BYTES_MAX = 1024
-"""Size limit of a signed beacon operation, which is gossiped before a block includes it."""
+"""Size limit of a beacon operation that a validator signs and gossips, such as a staking instruction."""
 BLOCK_OPERATION_BYTES_MAX = 512 * 1024
-"""Size limit of any operation in a beacon block. It is large, because all cross-shard receipts from one shard form one operation."""
+"""Size limit of one operation in a beacon block. It is large because one operation can carry a whole batch of a shard's receipts."""
 
 
 @dataclass(frozen=True, slots=True)
 class SummaryChange(Container):
-    """New totals for one of a shard's cross-shard channels. A crosslink lists only channels that changed since the previous one."""
+    """A crosslink's entry with the new running totals of one cross-shard channel. Channels that did not change have no entry."""
 
     chain: Uint32
     totals: ChannelTotals
@@ -42,15 +42,15 @@ class Crosslink(Container):
     burned: Uint256
     fees: Uint256
     outgoing: Annotated[tuple[SummaryChange, ...], Repeated(CHANNELS_MAX)]
-    """Totals of the outgoing channels that changed, in ascending order of chain number."""
+    """Running totals of the receipts sent to each chain, in chain order. Only those changed since the last crosslink are listed."""
     incoming: Annotated[tuple[SummaryChange, ...], Repeated(CHANNELS_MAX)]
     finalization: Certificate
-    """Certificate with which the shard's committee finalized the header's keccak hash. It also names the consensus instance that signed."""
+    """Certificate that proves that the shard's committee finalized this block. It also identifies that committee."""
 
 
 @dataclass(frozen=True, slots=True)
 class Evidence(Container):
-    """Proof of misbehaviour: two conflicting votes by one validator in the same instance and view."""
+    """Proof of misbehaviour: two conflicting votes that one validator cast in the same view of the same committee."""
 
     first: Vote
     second: Vote
@@ -69,7 +69,7 @@ class BeaconBlock(Container):
     epoch: Uint64
     parent_root: Bytes32
     parent_certificate: Certificate
-    """Notarization or finalization of the parent block. A committee's first block has the unsigned `VoteKind.BASE` certificate instead."""
+    """Certificate that notarized or finalized the parent block. A new committee's first block has an unsigned placeholder instead."""
     proposer: Uint32
     timestamp: Uint64
     """Unix time in seconds."""
@@ -93,7 +93,7 @@ class ShardBlock(Container):
     inbound: Annotated[tuple[CrossShardReceipt, ...], Repeated(INBOUND_PER_BLOCK_MAX)]
     """Cross-shard receipts that the block delivers as its first transactions (docs/reference/protocol/shards.md#inbound-order)."""
     transactions: Annotated[tuple[Annotated[bytes, ByteList(TRANSACTION_BYTES_MAX)], ...], Repeated(TRANSACTIONS_PER_BLOCK_MAX)]
-    """User transactions, signed bytes as received (EIP-2718)."""
+    """The signed user transactions, in the raw EIP-2718 encoding in which they were received."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -104,13 +104,13 @@ class ExtraData(Container):
 
     version: Uint8
     epoch: Uint64
-    """First epoch served by the committee that built the block. It identifies the consensus instance."""
+    """The epoch in which the committee that built this block took over the shard. It identifies that committee."""
     view: Uint64
     proposer: Uint32
     missing: Uint64
-    """Bit mask, by chain number, of the chains whose pending cross-shard receipts the proposer had not received and so left out.
+    """Bit mask of source chains, by chain number. At most `CHANNELS_MAX` bits are used.
 
-    At most `CHANNELS_MAX` bits are used.
+    A set bit means that cross-shard receipts from that chain were due, but the proposer had not received them and left them out.
     """
 
 
@@ -122,7 +122,7 @@ RETURN_CHANNEL_CLOSED = 2
 
 @dataclass(frozen=True, slots=True)
 class ChannelTerms(Container):
-    """The price and status of a destination chain, which a shard needs in order to send messages to it."""
+    """The base fee of a destination chain, and whether it accepts cross-shard messages. A shard needs both to send messages there."""
 
     base_fee: Uint256
     """Base fee in wei per gas, as of the destination's newest crosslink."""
@@ -141,9 +141,9 @@ class ShardReference(Container):
     mix: Bytes32
     """The beacon chain's RANDAO mix. It becomes the shard header's `prev_randao`."""
     terms: Annotated[tuple[ChannelTerms, ...], Repeated(CHANNELS_MAX)]
-    """Price and status of each destination, indexed by chain number."""
+    """The base fee of each destination chain and whether it accepts cross-shard messages, indexed by chain number."""
     inbound: Annotated[tuple[ChannelTotals, ...], Repeated(CHANNELS_MAX)]
-    """Totals of the receipts that each chain has sent to this shard, as the beacon chain records them. Only these may be delivered."""
+    """For each source chain, totals of the receipts sent to this shard. The shard may deliver only receipts that these totals include."""
 
 
 def sources_of(missing: int) -> tuple[int, ...]:
@@ -152,5 +152,5 @@ def sources_of(missing: int) -> tuple[int, ...]:
 
 
 def instance_of(chain: int, extra: ExtraData) -> Instance:
-    """Return the consensus instance in which a shard block was built."""
+    """Return the consensus instance (chain and committee) that built the shard block whose header carries `extra`."""
     return Instance(chain, extra.epoch)

@@ -9,17 +9,17 @@ from primitives.receipts import CrossShardReceipt, ReceiptKind
 from primitives.types import Root
 
 CALLBACK_GAS_BYTES = 8
-"""Size of the callback's gas limit, which is the prefix of a `CALL_WITH_CALLBACK` receipt's data."""
+"""The data of a `CALL_WITH_CALLBACK` receipt starts with the callback's gas limit, encoded in this many bytes."""
 OUTCOME_HEAD_BYTES = 33
 """Size of the fixed prefix in the data of a `RESULT` receipt: the call's 32-byte id, then 1 for success or 0 for failure."""
 
 
 @dataclass(frozen=True, slots=True)
 class Outcome:
-    """The outcome of a cross-shard call with a callback, as carried in the data of its result."""
+    """The outcome of a cross-shard call. It travels back in a `RESULT` receipt, and is passed to the caller's callback."""
 
     call_id: Root
-    """The id of the call's receipt."""
+    """The id of the cross-shard receipt that made the call."""
     success: bool
     returned: bytes
     """The callee's return or revert data, truncated to `callback_data_max`. Empty if the callee did not run."""
@@ -36,7 +36,7 @@ class Outcome:
         return cls(Root(data[:32]), bool(data[32]), data[OUTCOME_HEAD_BYTES:])
 
     def digest(self) -> Root:
-        """Return the hash of this outcome. The Outbox contract stores it if the callback that should receive the outcome fails."""
+        """Return the hash of this outcome. If the caller's callback fails, the Outbox contract stores this hash."""
         return keccak256(self.encode())
 
 
@@ -47,5 +47,5 @@ def callback_gas_in(data: bytes) -> int:
 
 
 def call_data_of(receipt: CrossShardReceipt) -> bytes:
-    """Return the calldata with which a call receipt calls its `to` address."""
+    """Return the calldata that a cross-shard call passes to the contract at `receipt.to`."""
     return receipt.data[CALLBACK_GAS_BYTES:] if receipt.kind == ReceiptKind.CALL_WITH_CALLBACK else receipt.data

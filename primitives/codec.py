@@ -31,11 +31,11 @@ class Codec:
     """Length of an encoding in bytes, or None for a variable-size type."""
     encode: Callable[[Any], bytes]
     decode: Callable[[bytes], Any]
-    """Decoder that raises `InvalidEncoding`. It may accept non-canonical input, which `Container.decode` rejects by re-encoding."""
+    """Function that decodes bytes or raises `InvalidEncoding`. It may accept non-canonical bytes; `Container.decode` checks for those."""
     root: Callable[[Any], bytes]
     """Function that returns a value's hash tree root."""
     is_basic: bool = False
-    """True for basic SSZ types, of which several share one chunk in a list."""
+    """True for SSZ basic types (integers and booleans). In a list, several such values are packed into one 32-byte Merkle chunk."""
 
 
 def malformed(message: str) -> InvalidEncoding:
@@ -220,7 +220,7 @@ def _sequence(element: Codec, limit: int) -> Codec:
 
 @dataclass(frozen=True, slots=True)
 class _Leaf:
-    """One entry of a container's fixed part: a fixed-size field at any nesting depth, or the offset of a variable-size field."""
+    """One entry in the fixed-size part of an SSZ container: a fixed-size field, possibly nested, or a variable-size field's offset."""
 
     path: str
     layout: str
@@ -243,10 +243,10 @@ class _Layout:
         self.variable: list[tuple[str, Codec]] = []
         """Attribute path and codec of each variable-size field, in order."""
         self.make = self._walk(kind, "")
-        """Function that builds the container from an iterator over its decoded leaves."""
+        """Function that builds the container from an iterator over the decoded values of its flattened fields."""
 
     def _walk(self, kind: Any, prefix: str) -> Callable[[Any], Any]:
-        """Add a container's fields to the layout. Return a function that builds the container from an iterator over its leaves."""
+        """Add a container's fields to the layout. Return a function that builds the container from those fields' decoded values."""
         parts: list[Callable[[Any], Any]] = []
         for name, field in zip(kind.names, kind.field_sedes, strict=True):
             path = prefix + name

@@ -11,7 +11,7 @@ TEST_MNEMONIC = "test test test test test test test test test test test junk"
 COIN = 10**18
 """One coin in wei."""
 GRANT_WEI = 100 * COIN
-"""Amount that one faucet request sends."""
+"""Amount in wei that the faucet sends for each request."""
 TEST_ACCOUNT_COINS = 10_000
 """Initial balance of each test account on every shard."""
 FAUCET_COINS = 1_000_000_000

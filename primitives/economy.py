@@ -13,12 +13,12 @@ COIN = 10**18
 BP = 10_000
 """100 % in basis points."""
 STAKING = Address(0x5A04.to_bytes(20, "big"))
-"""Address of the staking contract on every shard. The beacon chain accepts receipts from this sender only."""
+"""Address of the staking contract on every shard. It is the only sender whose cross-shard messages the beacon chain accepts."""
 
 COINS_LIMIT = 1 << 96
-"""Upper bound of the total supply in wei, because the staking contract's messages to the beacon chain hold amounts in 96 bits."""
+"""The total supply in wei must stay below this value, because staking messages to the beacon chain encode amounts in 96 bits."""
 BANK_WEI = 10**30
-"""Balance of the developer account on each shard, if `developer_controls` is on. These 10^12 coins are not counted in the supply."""
+"""Initial balance (10^12 coins) of the developer account on each shard, if `developer_controls` is on. The supply excludes it."""
 ORDER_BYTES_MAX = 4096
 """Maximum number of bytes that one message from a shard's staking contract takes up in a beacon block."""
 
@@ -33,18 +33,18 @@ class Policy(BaseModel):
     model_config = ConfigDict(frozen=True, extra="forbid", strict=True)
 
     burn_bp: BasisPoints = 5000
-    """Share of the fees that is burned."""
+    """Share of the collected transaction fees that is burned, in basis points."""
     treasury_bp: Annotated[int, Field(ge=0, le=5000)] = 1000
-    """Share of the fees that the treasury gets. Stakers get the rest."""
+    """Share of the collected fees that goes to the treasury, in basis points. Stakers get what remains after this and the burn."""
     issuance_max_bp: Annotated[int, Field(ge=0, le=2000)] = 1000
-    """Yearly issuance, as a share of the supply, while nothing is staked."""
+    """New coins issued per year, in basis points of the supply, when nothing is staked. The rate falls as more coins are staked."""
     issuance_min_bp: Annotated[int, Field(ge=0, le=2000)] = 200
-    """Yearly issuance once `issuance_target_bp` of the supply is staked. It falls linearly from `issuance_max_bp` to this value."""
+    """Lowest yearly issuance, in basis points of the supply. The rate falls linearly to this as staking reaches `issuance_target_bp`."""
     issuance_target_bp: Annotated[int, Field(ge=1000, le=9000)] = 5000
     proposer_bp: Annotated[int, Field(ge=0, le=5000)] = 1250
-    """Share of all rewards, in basis points, that is paid to the proposers of beacon blocks for including votes."""
+    """Share of all staking rewards, in basis points, that beacon block proposers earn for including other validators' votes."""
     commission_max_bp: Annotated[int, Field(ge=500, le=BP)] = 3000
-    """Highest commission of a validator. An existing commission above it is lowered to it."""
+    """Highest commission that a validator may charge its delegators, in basis points. It also caps existing commissions."""
 
     @model_validator(mode="after")
     def _consistent(self) -> Self:
@@ -64,32 +64,38 @@ class EconomyRules(BaseModel):
     year: Epochs = 365
     """Number of epochs per year, for computing the issuance."""
     yield_max_bp: BasisPoints = 2000
-    """Upper limit of the yearly issuance, as a share of the total stake."""
+    """Cap on the coins issued per year, in basis points of the total stake. It limits the stakers' yield when little is staked."""
     unbonding: Epochs = 8
-    """Number of epochs until withdrawn stake is released. Meanwhile it earns nothing and can still be slashed."""
+    """Number of epochs between a request to withdraw stake and its payout. Meanwhile the stake earns nothing and can still be slashed."""
     churn_bp: Annotated[int, Field(ge=1, le=BP)] = 1000
-    """Largest share of the total stake that is released in one epoch."""
+    """Limit on the withdrawn stake that is paid out in one epoch, in basis points of the total stake."""
     delegation_min: Annotated[int, Field(ge=COIN // 1000, lt=2**96)] = COIN
-    """Smallest delegation in wei.
+    """Smallest amount that can be delegated to a validator, in wei.
 
-    Tiny delegations would let an attacker inflate a validator's share price, so that others lose to rounding.
+    With tiny delegations, an attacker could inflate the price of a validator's shares. Later delegators would then lose coins to rounding.
     """
     bond_min: Wei = 100 * COIN
     """Minimum stake that a validator's owner must hold, in wei."""
     call_fee: Wei = COIN // 10
-    """Fee in wei for each request from a validator's owner to the beacon chain. It is charged even if the request is rejected."""
+    """Fee in wei that a validator's owner pays per staking request, such as a top-up. It is due even if the request is rejected."""
     reweigh: Epochs = 6
-    """Number of epochs between the updates at which voting weights may grow and more validators become eligible for shard committees."""
+    """Validators' voting weights can grow only once in this many epochs. Only then can new validators qualify for shard committees."""
     growth: Annotated[int, Field(ge=1, le=1000)] = 8
-    """Every `reweigh` epochs, the total voting weight and the number of validators eligible for shards grow by at most 1/`growth`."""
+    """Limits how fast new stake gains power. Every `reweigh` epochs, the total voting weight grows by at most 1/`growth` of itself.
+
+    The same fraction limits the growth of the number of validators that are eligible for shard committees.
+    """
     weight_max_bp: Annotated[int, Field(ge=2500, le=BP)] = 3000
-    """Share of the total voting weight, in basis points, beyond which one validator's weight cannot grow. Unused below 4 validators."""
+    """A validator's voting weight stops growing at this share of the total, in basis points. The cap applies with 4 or more validators."""
     idle: Annotated[int, Field(ge=1, le=255)] = 4
-    """A validator that casts under a quarter of its consensus votes for this many epochs loses its weight, in governance votes too."""
+    """A validator counts as idle after this many epochs in which it cast under a quarter of its consensus votes.
+
+    An idle validator loses its voting weight, both in consensus and in governance.
+    """
     voting: Epochs = 8
-    """Number of epochs for which a governance proposal is open."""
+    """Length of the voting period of a governance proposal, in epochs."""
     spend_bp: BasisPoints = 1000
-    """Largest share of the treasury that one payment can take."""
+    """Largest payment that one governance proposal can make from the treasury, in basis points of the treasury's balance."""
 
     @property
     def notice(self) -> int:

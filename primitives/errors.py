@@ -36,7 +36,7 @@ class Fault(Enum):
     PEER = "peer"
     """The delivering peer could have detected the problem, so its score is lowered."""
     SELF = "self"
-    """This node is behind, has reached one of its own limits, or lacks the state to decide."""
+    """The peer is not at fault: this node is behind, has reached one of its own limits, or lacks the state to validate the message."""
     UNKNOWN = "unknown"
     """Neither side is to blame, for example when a message races with a committee change."""
 
@@ -79,7 +79,7 @@ class StartupRefused(UserError):
 
 
 class StorageFailed(UserError):
-    """The disk is full or broken. The node exits, because it must persist every vote before sending it."""
+    """A database write failed, because the disk is full or broken. The node exits, as it may not send a vote that it has not stored."""
 
 
 class Reason(Enum):
@@ -92,7 +92,6 @@ class Reason(Enum):
 
     @property
     def fault(self) -> Fault:
-        """The party responsible for the rejection."""
         fault = self.value[1]
         assert isinstance(fault, Fault)
         return fault
@@ -108,7 +107,6 @@ class Rejection(ShardnetError):
 
     @property
     def fault(self) -> Fault:
-        """The party responsible for the rejection."""
         return self.reason.fault
 
 
@@ -203,7 +201,7 @@ class BlockReason(Reason):
     NOT_EXECUTABLE = ("not_executable", Fault.UNKNOWN)
     """The executor crashed repeatedly while executing the block."""
     STORAGE_MISSING = ("storage_missing", Fault.SELF)
-    """The block activates a contract moved from another shard, but this node lacks the contract's storage so far. It retries the block."""
+    """The block activates a contract moved from another shard, whose storage this node has not received yet. The node retries later."""
 
 
 class InvalidBlock(Rejection):
@@ -270,11 +268,11 @@ class TransactionReason(Reason):
     STORAGE_MISSING = ("storage_missing", Fault.SELF)
     """The transaction activates a contract moved from another shard, but this node has not received the contract's storage yet."""
     REPLAY_TAKEN = ("replay_taken", Fault.UNKNOWN)
-    """The transaction re-executes a rollup block, but a shard block may hold only one such transaction and already has one."""
+    """A shard block may hold only one transaction that re-executes a rollup block. This would be the second."""
 
 
 class InvalidTransaction(Rejection):
-    """A rejected user transaction; see `TransactionReason`. `details` holds the numbers in the message (wei, gas, nonces)."""
+    """A rejected user transaction; see `TransactionReason`. `details` holds the amounts, gas or nonces that the error text quotes."""
 
     def __init__(self, reason: TransactionReason, message: str = "", **details: int) -> None:
         super().__init__(reason, message)
@@ -303,7 +301,7 @@ class ControlReason(Reason):
     NOT_GRANTED = ("not_granted", Fault.PEER)
     """The genesis file does not enable development controls. They are meant only for networks with a single node."""
     NOT_ALONE = ("not_alone", Fault.PEER)
-    """This node does not run all of the network's validators."""
+    """Development controls need one node that runs all of the network's validators, and this node does not."""
     BAD_TIME = ("bad_time", Fault.PEER)
     """The requested time is before the newest block or too far in the future."""
     TOO_MANY_BLOCKS = ("too_many_blocks", Fault.PEER)
@@ -313,7 +311,7 @@ class ControlReason(Reason):
     SNAPSHOTS_TOO_LARGE = ("snapshots_too_large", Fault.PEER)
     TOO_MANY_ACCOUNTS = ("too_many_accounts", Fault.PEER)
     NOT_IMPERSONATED = ("not_impersonated", Fault.PEER)
-    """The sender of an unsigned transaction is not impersonated on this node."""
+    """An unsigned transaction was submitted, but this node has not been told to impersonate its sender."""
 
 
 class InvalidControl(Rejection):
@@ -341,7 +339,7 @@ class Busy(Unavailable):
 
 
 class ExecutorLost(Unavailable):
-    """A shard's executor process exited before it responded. A request to process a block may have taken effect, but is safe to repeat."""
+    """A shard's executor process exited before it responded. It may already have processed the request, but repeating that is safe."""
 
 
 class RequestCrashed(Unavailable):

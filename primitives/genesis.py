@@ -34,7 +34,7 @@ from primitives.types import Root
 VALIDATORS_MAX = 1024
 ACCOUNTS_MAX = 100_000
 SUPPLY_LIMIT = 1 << 95
-"""Upper bound, in wei, of the initial supply of a network with staking, because the staking contract's messages hold amounts in 96 bits."""
+"""With staking, the initial supply in wei must stay below this value, because staking messages encode amounts in 96 bits."""
 GENESIS_FILE_BYTES_MAX = 64 * 1024 * 1024
 
 
@@ -77,7 +77,7 @@ class _Model(BaseModel):
 
 
 class GenesisValidator(_Model):
-    """An initial validator. It serves in epochs 0 and 1, and afterwards until it exits."""
+    """A validator listed in the genesis file. It is always active in epochs 0 and 1, and stays active until it exits."""
 
     public_key: PublicKeyField
     proof_of_possession: SignatureField
@@ -85,7 +85,7 @@ class GenesisValidator(_Model):
     fee_address: AddressField
     """Address that receives the tips of this validator's blocks on every shard."""
     owner: AddressField | None = None
-    """Account that owns the stake, from version 2 of the rules. None means the fee address."""
+    """Account that owns the validator's stake. If None, `fee_address` owns it. Version 1 of the rules has no owners."""
     owner_shard: Annotated[int, Field(ge=0)] = 0
     """Shard on which the owner's account lives."""
 
@@ -119,7 +119,7 @@ class Genesis(_Model):
     timestamp: Annotated[int, Field(ge=0, lt=2**63)]
     """Unix time of genesis in seconds. No block is older."""
     seed: RootField
-    """Random seed for epochs 0 and 1."""
+    """Random seed for epochs 0 and 1, which have no earlier beacon blocks to take randomness from."""
     validators: Annotated[tuple[GenesisValidator, ...], Field(min_length=1, max_length=VALIDATORS_MAX)]
     accounts: Annotated[tuple[GenesisAccount, ...], Field(max_length=ACCOUNTS_MAX)] = ()
 

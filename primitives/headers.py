@@ -32,7 +32,7 @@ EMPTY_TRIE_ROOT = keccak256(b"\x80")
 HEADER_CACHE_ENTRIES_MAX = 1024
 """Size of the caches of decoded headers, extra data and hashes. Recent headers are decoded and hashed many times."""
 _SHORT_MAX = 55
-"""Longest payload, in bytes, whose length RLP encodes in the prefix byte."""
+"""RLP stores a payload's length in the prefix byte itself if the payload has at most this many bytes."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -63,7 +63,7 @@ class ShardHeader:
     parent_beacon_block_root: bytes
     """Root of the beacon block that this block references."""
     requests_hash: bytes
-    """Hash of the shard's `Summary` (its totals of value sent, received and burned) after this block. See `Summary.requests_hash`."""
+    """EIP-7685 field, reused to commit to the shard's `Summary`: its totals of wei sent, received and burned after this block."""
 
     def encode(self) -> bytes:
         values = []

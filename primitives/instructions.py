@@ -17,13 +17,13 @@ class InstructionKind(IntEnum):
     """The actions that a validator can request in an instruction."""
 
     REDUCE = 1
-    """Withdraw `value` wei of the owner's stake."""
+    """Withdraw `value` wei from the stake that the validator's owner has deposited."""
     LEAVE = 2
     """Withdraw all of the owner's stake."""
     COMMISSION = 3
     """Set the commission to `value` basis points."""
     PROPOSE = 4
-    """Propose a change of the parameter `target`, or a treasury payment of `value` wei to `to` on `shard`."""
+    """Open a governance proposal: either set parameter `target` to `value`, or pay `value` wei from the treasury to `to` on `shard`."""
     VOTE = 5
     """Vote on proposal `target`. `value` is 1 in favour and 0 against."""
 
@@ -35,9 +35,9 @@ class Instruction(Container):
     encoded_bytes_max: ClassVar[int] = 256
 
     validator: Uint32
-    """Registry index of the signer."""
+    """The signing validator's index in the beacon chain's registry."""
     number: Uint64
-    """The validator's nonce: the number of its instructions that earlier blocks included. It prevents replays."""
+    """Nonce that prevents replays. It equals the number of this validator's instructions that earlier blocks have included."""
     kind: Uint8
     target: Uint64
     value: Uint256

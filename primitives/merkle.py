@@ -13,7 +13,7 @@ from primitives.ssz import Container
 from primitives.types import Root
 
 Branch = tuple[bytes, ...]
-"""The sibling of each node on the way up from a leaf, 32 bytes each."""
+"""A Merkle proof: the 32-byte sibling hashes on the path from a leaf up to the root."""
 
 
 def chunk_branch(chunks: Sequence[bytes], limit: int, position: int) -> Branch:

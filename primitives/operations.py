@@ -19,44 +19,44 @@ from primitives.votes import SigningData
 
 DEPOSIT_DOMAIN = b"shardnet.deposit".ljust(32, b"\0")
 FOLLOWING_MAX = 2048
-"""Maximum number of receipt ids in `Inbound.following`. The only sender, shard/contracts/staking.vy, leaves far fewer receipts pending."""
+"""Maximum number of receipt ids in `Inbound.following`. The staking contract never has nearly this many undelivered receipts."""
 READY_DOMAIN = b"shardnet.ready".ljust(32, b"\0")
 
 
 @dataclass(frozen=True, slots=True)
 class Ready(Container):
-    """A validator's signed statement that it has synced a shard's state, so that its new committee can take over from the old one."""
+    """A validator's signed statement that it has synced a shard's state. The shard's next committee needs these to take over."""
 
     encoded_bytes_max: ClassVar[int] = 112
 
     validator: Uint32
-    """Registry index of the signer."""
+    """The signing validator's index in the beacon chain's registry."""
     shard: Uint32
     epoch: Uint64
-    """The epoch in which the validator has the seat."""
+    """The epoch in which the validator is due to serve on the shard's committee."""
     signature: Bytes96
     """BLS signature of `ready_signing_root`."""
 
 
 def ready_signing_root(fork_version: int, genesis_root: Root, shard: int, epoch: int) -> Root:
-    """Return the message that a `Ready` signs. Its own domain separates it from votes."""
+    """Return the hash that a validator signs in a `Ready` operation. It has its own signing domain, so it cannot pass as a vote."""
     return SigningData(READY_DOMAIN, fork_version, genesis_root, shard, epoch, 0, 0, ZERO_ROOT).hash_tree_root()
 
 
 @dataclass(frozen=True, slots=True)
 class Inbound(Container):
-    """A beacon operation that delivers a shard's next cross-shard receipts. It is unsigned, because the shard's crosslink proves them."""
+    """An operation that delivers receipts from a shard to the beacon chain. It is unsigned, as the shard's crosslink proves them."""
 
     encoded_bytes_max: ClassVar[int] = BLOCK_OPERATION_BYTES_MAX
 
     source: Uint32
     receipts: Annotated[tuple[CrossShardReceipt, ...], Repeated(BUNDLE_RECEIPTS_MAX)]
     following: Annotated[tuple[Bytes32, ...], Repeated(FOLLOWING_MAX)]
-    """Ids of the shard's crosslinked receipts that come after `receipts`. They are needed to recompute the crosslinked running hash."""
+    """Ids of the later receipts that the shard's crosslink also covers. Verifiers need them to recompute the crosslink's hash of ids."""
 
 
 def deposit_message(public_key: bytes, shard: int, owner: bytes) -> bytes:
-    """Return the message that a new validator's key signs, so that only this owner on this shard can register the key."""
+    """Return the message that a new validator signs for its deposit. It names the owner and shard, so nobody else can register the key."""
     return sha256(DEPOSIT_DOMAIN + public_key + shard.to_bytes(4, "big") + owner)
 
 

@@ -34,11 +34,11 @@ class Parameters(BaseModel):
     model_config = ConfigDict(frozen=True, extra="forbid", strict=True)
 
     rules_version: Annotated[int, Field(ge=1, le=max(VERSIONS))] = 1
-    """Version of `primitives.rules`. Genesis files of version 1 contain neither `rules_version` nor `rules_draft`."""
+    """Version of the protocol rules (`primitives.rules`). Genesis files of version 1 omit this field and `rules_draft`."""
     rules_draft: Annotated[int, Field(ge=0, lt=2**32)] = 0
-    """Revision number within `rules_version`. It must equal `Rules.draft`, so that a genesis file from an earlier draft is rejected."""
+    """Revision of the protocol rules, which can change until a version is released. A node rejects a genesis file with another revision."""
     fork_version: Annotated[int, Field(ge=0, lt=2**32)] = 1
-    """Version number that every signature covers. A change of a wire or storage format raises it."""
+    """Version number that is part of every signed message. It is increased whenever a wire or storage format changes."""
     shard_count: Annotated[int, Field(ge=1, le=SHARDS_MAX)] = 2
     chain_id_base: Annotated[int, Field(ge=1, lt=2**32)] = 735_700
     """Shard s has chain id `chain_id_base + s`."""
@@ -53,11 +53,11 @@ class Parameters(BaseModel):
     block_time_ms: Milliseconds = 1000
     idle_block_time_ms: Milliseconds = 5000
     delta_ms: Milliseconds = 250
-    """The network delay Δ that consensus timeouts assume. This is its initial value: it grows while views fail."""
+    """Initial estimate of the network delay Δ, from which consensus timeouts are derived. The estimate grows while views keep failing."""
     execution_budget_ms: Milliseconds = 500
-    """Time that a view's timeout allows for executing the proposed block."""
+    """Time allowed for executing a proposed block. It is added to the timeout of each consensus view."""
     build_budget_ms: Milliseconds = 250
-    """Wall-clock time for executing user transactions while building a block."""
+    """A proposer spends at most this much wall-clock time on executing user transactions when it builds a block."""
     skip_views: Annotated[int, Field(ge=1, le=64)] = 8
     clock_drift_max_ms: Milliseconds = 500
 
@@ -65,13 +65,16 @@ class Parameters(BaseModel):
     """Number of beacon blocks per epoch."""
     committees: Committees = Committees.EVERYONE
     handover_blocks: Annotated[int, Field(ge=1, le=1000)] = 10
-    """Number of beacon blocks to wait for the last crosslink of a shard's outgoing committee, before the new one takes over anyway."""
+    """A shard's new committee waits for the old one's last crosslink. After this many beacon blocks, it takes over regardless."""
     slash_percent: Annotated[int, Field(ge=1, le=100)] = 50
     """Share of its stake that a validator loses when it is slashed."""
     evidence_reward_percent: Annotated[int, Field(ge=0, le=100)] = 10
     """Share of the slashed stake that goes to the proposer who includes the evidence. The rest is burned."""
     reference_lag_max: Annotated[int, Field(ge=1, le=1000)] = 8
-    """Maximum age, in beacon blocks, of the beacon block that a shard block references. Each voter measures it from its finalized head."""
+    """Each shard block references a beacon block. Validators do not vote for it if that is more than this many beacon blocks out of date.
+
+    Each validator measures the age from its own finalized beacon head.
+    """
 
     gas_limit: Gas = 30_000_000
     """Gas limit of a shard block."""
@@ -79,14 +82,14 @@ class Parameters(BaseModel):
     """Base fee of the shards' genesis blocks, in wei per gas."""
     block_bytes_max: Annotated[int, Field(ge=65_536, le=BLOCK_BYTES_MAX)] = 2 * 1024 * 1024
     inbound_gas_share_percent: Annotated[int, Field(ge=1, le=90)] = 50
-    """Share of the gas limit that inbound receipts may use."""
+    """Share of a shard block's gas limit that may be spent on delivering receipts from other chains."""
     inbound_call_gas_max: Gas = 1_000_000
-    """Gas that inbound calls may use together in one block. It bounds the worst-case execution time.
+    """Total gas that calls from other shards may use in one block. It bounds the block's worst-case execution time.
 
     See docs/decisions/0009-call-receipts-priced-by-time.md.
     """
     inbound_bytes_max: Annotated[int, Field(ge=RECEIPT_FIXED_BYTES + RECEIPT_DATA_BYTES_MAX, le=BLOCK_BYTES_MAX)] = 524_288
-    """Size limit of all inbound receipts of one block. Each receipt counts 384 bytes plus its data."""
+    """Total size limit of the cross-shard receipts that one block delivers. Each receipt counts as 384 bytes plus its data."""
     receipt_gas_max: Gas = 1_000_000
     """Highest gas limit of one cross-shard call."""
     receipts_per_block_max: Annotated[int, Field(ge=1, le=10_000)] = 500
@@ -94,17 +97,17 @@ class Parameters(BaseModel):
     data_max: Annotated[int, Field(ge=0, le=RECEIPT_DATA_BYTES_MAX)] = RECEIPT_DATA_BYTES_MAX
     """Size limit of a cross-shard call's data, in bytes."""
     callback_data_max: Annotated[int, Field(ge=32, le=RECEIPT_DATA_BYTES_MAX - OUTCOME_HEAD_BYTES)] = 1024
-    """Maximum bytes of a cross-shard call's return data that reach the caller's callback. The rest is cut off. At least one ABI word."""
+    """A cross-shard call's return data is truncated to this many bytes before it goes to the caller's callback. The minimum is 32."""
     channel_backlog_max: Annotated[int, Field(ge=2, le=1_000_000)] = 10_000
-    """Number of undelivered receipts at which a channel closes. It reopens below half of that."""
+    """A cross-shard channel stops accepting messages when this many are undelivered. It reopens once fewer than half as many remain."""
     crosslink_gap_max: Annotated[int, Field(ge=1, le=2**32)] = 1_000_000
-    """Largest number of shard blocks that one crosslink may cover."""
+    """A crosslink may be at most this many shard blocks ahead of the shard's previous crosslink."""
     beacon_receipts_max: Annotated[int, Field(ge=1, le=4096)] = 64
     beacon_receipt_bytes_max: Annotated[int, Field(ge=1024, le=BLOCK_BYTES_MAX)] = 65_536
     economy: EconomyRules = EconomyRules()
     """Parameters of staking and rewards. Genesis files of version 1 do not have them."""
     replay_gas: Annotated[int, Field(ge=100_000, le=2**32)] = 400_000
-    """Gas limit of a rollup block, which bounds the time to replay one (docs/decisions/0026-rollups.md). Absent in version 1."""
+    """Gas limit of a rollup block, so that a shard can re-execute it in time (docs/decisions/0026-rollups.md). Not in version 1."""
 
     @property
     def beacon(self) -> int:
@@ -113,17 +116,17 @@ class Parameters(BaseModel):
 
     @property
     def inbound_gas_max(self) -> int:
-        """Gas that inbound receipts may use in one block."""
+        """Total gas that one shard block may spend on delivering receipts from other chains."""
         return self.gas_limit * self.inbound_gas_share_percent // 100
 
     @cached_property
     def rules(self) -> Rules:
-        """The rules of the network's version."""
+        """The features and constants of the protocol version that this network uses."""
         return VERSIONS[self.rules_version]
 
     @cached_property
     def receipt_form(self) -> ReceiptForm:
-        """The encoding of this network's cross-shard receipts as transactions."""
+        """The constants that this network uses to encode a cross-shard receipt as a transaction."""
         return ReceiptForm(self.rules.receipt_type, self.chain_id_base)
 
     def chain_id(self, chain: int) -> int:
@@ -132,7 +135,7 @@ class Parameters(BaseModel):
 
     @model_serializer(mode="wrap")
     def _as_released(self, write: SerializerFunctionWrapHandler) -> dict[str, Any]:
-        """Serialise rules version 1 without the fields added later. Writing them would change the genesis root of existing networks."""
+        """Serialise the parameters. For rules version 1, omit the newer fields, which would change existing networks' genesis roots."""
         values: dict[str, Any] = write(self)
         if self.rules_version == 1:
             del values["rules_version"], values["rules_draft"], values["economy"], values["replay_gas"]

@@ -14,13 +14,13 @@ from primitives.ssz import ByteList, Bytes20, Bytes32, Container, Repeated, Uint
 from primitives.types import ZERO_ROOT, Address, Root
 
 CHANNELS_MAX = 33
-"""Number of chains with which a shard can have a channel: 32 shards and the beacon chain."""
+"""Maximum number of chains that can exchange cross-shard receipts: 32 shards and the beacon chain."""
 RECEIPT_DATA_BYTES_MAX = 4096
 """Hard limit of a receipt's calldata. The parameter `data_max` may be lower."""
 RECEIPT_FIXED_BYTES = 384
-"""Bytes that each cross-shard receipt counts against size limits in addition to its data. It is roughly the ABI encoding of its fields."""
+"""For size limits, a cross-shard receipt counts as this many bytes plus its data. That is about the ABI size of its other fields."""
 BUNDLE_RECEIPTS_MAX = 64
-"""Largest number of receipts in one bundle."""
+"""Maximum number of cross-shard receipts in one `Bundle`, the batch in which they travel between nodes."""
 SUMMARY_REQUEST_TYPE = 0x5A
 _RECEIPT_ABI = ("uint256", "uint32", "uint64", "uint8", "address", "address", "uint256", "uint64", "uint256", "address", "bytes")
 
@@ -46,15 +46,15 @@ class ReceiptKind(IntEnum):
     CALL_REFUND_THERE = 2
     """A contract call whose unused fee is paid to `refund_to` on the destination shard."""
     CALL_WITH_CALLBACK = 3
-    """A contract call that always sends back a `RESULT`, which carries its outcome and any refund."""
+    """A contract call that always sends a `RESULT` receipt back to the source shard, with the call's outcome and any refund."""
     RESULT = 4
-    """The outcome of a cross-shard call, sent back to the caller `to`. Its callback runs with `gas_limit`; `refund_to` gets `amount`."""
+    """Returns a cross-shard call's outcome to the caller, `to`, whose callback runs with `gas_limit`. `refund_to` is paid `amount`."""
     MOVE = 6
-    """A message that moves contracts between shards, sent between their Mover contracts. `amount` is their balance. Not in version 1."""
+    """Moves contracts to another shard. The shards' Mover system contracts exchange it. `amount` is the moved balance. Not in version 1."""
 
 
 CALL_KINDS = frozenset((ReceiptKind.CALL, ReceiptKind.CALL_REFUND_THERE, ReceiptKind.CALL_WITH_CALLBACK))
-"""The receipt kinds that call a contract. The callee sees an address derived from the sender (`alias_of`) as its caller."""
+"""The receipt kinds that call a contract. In such a call, `msg.sender` is not the sender itself but an alias of it (`alias_of`)."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -64,16 +64,16 @@ class CrossShardReceipt(Container):
     source: Uint32
     destination: Uint32
     nonce: Uint64
-    """Position in the channel from `source` to `destination`. It counts from 0 without gaps."""
+    """Sequence number among the receipts from `source` to `destination`. It counts from 0 without gaps."""
     kind: Uint8
-    """A `ReceiptKind`. A corrupted source may have written any other value."""
+    """A `ReceiptKind` value. It is a plain integer, because a compromised source shard could have written any number."""
     sender: Bytes20
     to: Bytes20
     amount: Uint256
     """Value transferred to `to`, in wei."""
     gas_limit: Uint64
     fee: Uint256
-    """Wei that pays the gas of a call."""
+    """Wei prepaid for the gas that a cross-shard call uses on the destination shard."""
     refund_to: Bytes20
     data: Annotated[bytes, ByteList(RECEIPT_DATA_BYTES_MAX)]
 
@@ -90,22 +90,21 @@ class CrossShardReceipt(Container):
 
     @classmethod
     def from_transaction_bytes(cls, raw: bytes, form: ReceiptForm) -> CrossShardReceipt:
-        """Decode the receipt from a delivery transaction of a valid block."""
+        """Decode a receipt from the transaction that delivered it. `raw` must come from a valid block, because it is not validated."""
         chain_id, source, nonce, kind, sender, to, amount, gas_limit, fee, refund_to, data = abi_decode(_RECEIPT_ABI, raw[1:])
         sender, to, refund_to = (bytes.fromhex(address[2:]) for address in (sender, to, refund_to))
         return cls(source, chain_id - form.chain_id_base, nonce, kind, sender, to, amount, gas_limit, fee, refund_to, data)
 
     def identity(self, form: ReceiptForm) -> Root:
-        """Return the receipt's id, which Outbox returns to the sender. It is also the hash of the delivery transaction."""
+        """Return the receipt's id, which is the hash of the transaction that delivers it. Outbox gives the sender the same id."""
         return keccak256(self.transaction_bytes(form))
 
 
 @dataclass(frozen=True, slots=True)
 class ChannelTotals(Container):
-    """Totals of the receipts in one direction of one channel, since genesis."""
+    """Running totals, since genesis, of the cross-shard receipts from one chain to another."""
 
     count: Uint64
-    """Number of receipts."""
     value: Uint256
     """Sum of the receipts' amounts and fees, in wei."""
     accumulator: Bytes32
@@ -130,20 +129,20 @@ class Summary(Container):
     burned: Uint256
     """Wei burned on this shard."""
     fees: Uint256
-    """Wei set aside for the beacon chain's fee pool."""
+    """Total fees, in wei, that this shard has passed to the beacon chain's fee pool since genesis."""
     outgoing: Annotated[tuple[ChannelTotals, ...], Repeated(CHANNELS_MAX)]
-    """Totals sent, indexed by destination chain. There are `shard_count + 1` entries, and the shard's own stays empty."""
+    """Totals of the receipts sent to each chain, indexed by chain number (`shard_count + 1` entries). The shard's own entry stays empty."""
     incoming: Annotated[tuple[ChannelTotals, ...], Repeated(CHANNELS_MAX)]
-    """Totals received, indexed by source chain."""
+    """Totals of the receipts received from each chain, indexed by chain number."""
 
     @property
     def net(self) -> int:
-        """Change of the shard's total balance since genesis, in wei: received minus sent, burned and paid as fees."""
+        """Change in the sum of the shard's balances since genesis, in wei: received - sent - burned - fees."""
         taken, sent = (sum(channel.value for channel in side) for side in (self.incoming, self.outgoing))
         return taken - sent - self.burned - self.fees
 
     def requests_hash(self) -> Root:
-        """Return the header's `requests_hash`, which commits to this summary by hashing it as an EIP-7685 request of a custom type."""
+        """Return the value for the block header's `requests_hash`. It is the hash of this summary, wrapped as a custom EIP-7685 request."""
         return sha256(sha256(bytes([SUMMARY_REQUEST_TYPE]) + self.encode()))
 
 
@@ -155,7 +154,7 @@ def empty_summary(shard_count: int) -> Summary:
 
 @dataclass(frozen=True, slots=True)
 class Bundle(Container):
-    """A batch of consecutive cross-shard receipts of one channel. The channel's running hash after the last receipt verifies them all."""
+    """A batch of consecutive receipts from one chain to another. Their ids form a hash chain, so the last hash verifies them all."""
 
     encoded_bytes_max: ClassVar[int] = 64 + BUNDLE_RECEIPTS_MAX * (RECEIPT_DATA_BYTES_MAX + 256)
 
@@ -163,11 +162,11 @@ class Bundle(Container):
     destination: Uint32
     first_nonce: Uint64
     accumulator_before: Bytes32
-    """The channel's accumulator before the first receipt."""
+    """Running hash of the ids of all earlier receipts from `source` to `destination`."""
     receipts: Annotated[tuple[CrossShardReceipt, ...], Repeated(BUNDLE_RECEIPTS_MAX)]
 
     def accumulator_after(self, form: ReceiptForm) -> Root:
-        """Return the channel's accumulator after the last receipt."""
+        """Return the running hash of the channel's receipt ids, up to and including this bundle's last receipt."""
         accumulator = self.accumulator_before
         for receipt in self.receipts:
             accumulator = keccak256(accumulator + receipt.identity(form))
@@ -175,5 +174,5 @@ class Bundle(Container):
 
 
 def alias_of(source: int, sender: bytes) -> Address:
-    """Return the address that a cross-shard call from `sender` on chain `source` has as its caller at the destination."""
+    """Return the `msg.sender` that the called contract sees in a cross-shard call from `sender` on chain `source`."""
     return Address(keccak256(b"shardnet.alias" + source.to_bytes(4, "big") + sender)[12:])

@@ -24,35 +24,35 @@ class Rules(NamedTuple):
     """The features and constants that differ between versions of the protocol rules."""
 
     draft: int
-    """Revision number of this version, which genesis files must give as `rules_draft`. It stops changing once the version is released."""
+    """Revision number of these rules. It changes until the version is released. A genesis file's `rules_draft` must match it."""
     receipt_type: int
-    """Type of the transaction that delivers a receipt; it is part of the receipt's id."""
+    """EIP-2718 type of the transactions that deliver cross-shard receipts. Receipt ids depend on it, being hashes of those transactions."""
     presigned: frozenset[bytes]
-    """Hashes of transactions that are valid on every shard although they name no chain id."""
+    """Hashes of well-known deployment transactions that are signed without a chain id. As an exception, every shard accepts them."""
     has_staking: bool = False
-    """Accounts stake and vote through the staking contract, and validators can join after genesis."""
+    """True if accounts can stake and vote through the staking contract, and validators can join after genesis."""
     has_fee_pool: bool = False
     """Base fees go to the beacon chain's fee pool. Otherwise they are burned."""
     has_sampled_committees: bool = False
-    """A shard may have its own committee. Shard heads and operations then reach the beacon chain by gossip."""
+    """True if each shard may have its own committee. Beacon proposers then learn of shard blocks and operations by gossip."""
     has_state_sync: bool = False
-    """Nodes serve snapshots of a shard's state, and can join from one."""
+    """True if nodes serve snapshots of a shard's state, so that a new node can start from one instead of executing all blocks."""
     has_contract_moves: bool = False
-    """The Mover contract exists, and moves contracts between shards."""
+    """True if contracts can be moved between shards. The Mover system contract carries out the moves."""
     has_replay: bool = False
-    """The Replay system contract exists. It re-executes a disputed rollup block to decide a challenge."""
+    """True if shards have the Replay system contract, which re-executes a disputed rollup block to decide whether it was valid."""
     has_optional_inbound: bool = False
-    """A shard block may deliver more cross-shard receipts than the minimum that the protocol requires of it."""
+    """Each shard block must deliver a certain number of pending cross-shard receipts. If True, the proposer may also deliver more."""
     has_call_with_callback: bool = False
-    """The Outbox contract has the `callWithCallback` function, and counts the call results that each caller has received."""
+    """True if the Outbox contract has `callWithCallback`. It then also counts how many call results each caller has received."""
     bounds_crosslink_time: bool = False
     """The beacon chain rejects a crosslink whose shard block is dated in the future."""
     skips_handovers: bool = False
-    """A proof of a cross-shard receipt may skip the beacon committee changes that are not needed to verify it."""
+    """A receipt proof lists the changes of the beacon committee since genesis. If True, it may omit those not needed to verify it."""
     resolves_forks: bool = False
     """If a shard forks, nodes follow the branch that the beacon chain crosslinks. If False, a node that sees a fork halts that shard."""
     checks_block_supply: bool = False
-    """A shard block is invalid if the balances after it do not add up to the supply that its summary implies."""
+    """If True, a shard block is valid only if all balances add up to the supply expected from the wei sent, received and burned."""
 
 
 VERSIONS = {
@@ -78,5 +78,5 @@ VERSIONS = {
 NEWEST = max(VERSIONS)
 """The rules version that new networks use."""
 DRAFT = VERSIONS[NEWEST].draft
-"""The `rules_draft` that genesis files of new networks name."""
+"""Revision number of the newest protocol rules. New genesis files store it as `rules_draft`."""
 RECEIPT_TYPES = frozenset(rules.receipt_type for rules in VERSIONS.values())

@@ -17,7 +17,7 @@ class BoundedBytes(sedes.ByteList):  # type: ignore[misc]
 
 
 class Structure(sedes.Container):  # type: ignore[misc]
-    """The SSZ container type of one Python class, with the class's field names in order."""
+    """An SSZ container type that also stores the Python class it describes, and that class's field names in order."""
 
     def __init__(self, cls: type[object], names: Sequence[str], field_sedes: Sequence[Any]) -> None:
         super().__init__(field_sedes)

@@ -60,11 +60,11 @@ class Container:
 
     __slots__ = ()
     encoded_bytes_max: ClassVar[int] = 16 * 1024 * 1024
-    """Size limit that `decode` enforces before parsing. Types that are sent over the network set a smaller one."""
+    """`decode` rejects longer input before parsing it. Subclasses that are sent over the network override this with a lower limit."""
     caches_root: ClassVar[bool] = False
-    """True to cache each value's hash tree root. Meant for classes without slots that are hashed repeatedly."""
+    """If True, each instance caches its hash tree root. Set it on classes that are hashed repeatedly. They must not use `__slots__`."""
     caches_encoding: ClassVar[bool] = False
-    """True to cache each value's encoding. Meant for rarely changing parts of larger values that are encoded repeatedly."""
+    """If True, each instance caches its SSZ encoding. Set it on values that rarely change but are often encoded inside larger ones."""
 
     @classmethod
     def sedes(cls) -> Any:

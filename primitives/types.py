@@ -14,7 +14,7 @@ ShardId = NewType("ShardId", int)
 ValidatorIndex = NewType("ValidatorIndex", int)
 """A validator's position in the beacon chain's registry. It is never reused."""
 View = NewType("View", int)
-"""Number of one attempt to agree on a block. Views count from 1 for each new committee; view 0 is the block that it starts from."""
+"""Number of a consensus round, in which one leader may propose a block. Each new committee restarts at 1; 0 marks its starting block."""
 Height = NewType("Height", int)
 """Number of a block in its chain; genesis is 0."""
 Epoch = NewType("Epoch", int)

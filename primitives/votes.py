@@ -21,7 +21,7 @@ class VoteKind(IntEnum):
     """The kinds of consensus votes and certificates."""
 
     BASE = 0
-    """Marks the unsigned certificate, in view 0, of the finalized block on which a new committee starts. Votes never have this kind."""
+    """Kind of the unsigned placeholder certificate for the finalized block that a new committee builds on. No vote has this kind."""
     NOTARIZE = 1
     NULLIFY = 2
     FINALIZE = 3
@@ -34,7 +34,7 @@ class Instance(Container):
     chain: Uint32
     """Chain number; `shard_count` is the beacon chain."""
     epoch: Uint64
-    """The first of the consecutive epochs in which this committee serves the chain."""
+    """The epoch in which this committee took over the chain. The committee may go on to serve for several epochs."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -46,11 +46,11 @@ class Vote(Container):
     instance: Instance
     view: Uint64
     kind: Uint8
-    """A `VoteKind` other than BASE."""
+    """A `VoteKind` value. It is never `VoteKind.BASE`, which only certificates use."""
     root: Bytes32
-    """Root of the block voted for. Zero in a `NULLIFY` vote."""
+    """Root of the block voted for. It is zero in a `NULLIFY` vote, which is a vote to skip the view."""
     validator: Uint32
-    """Registry index of the signer."""
+    """The signing validator's index in the beacon chain's registry."""
     signature: Bytes96
     """BLS signature of `vote_signing_root`."""
 
@@ -65,15 +65,15 @@ class Certificate(Container):
     view: Uint64
     kind: Uint8
     root: Bytes32
-    """Root of the certified block. Zero in a `NULLIFY` certificate."""
+    """Root of the certified block. It is zero in a `NULLIFY` certificate, which skips the view without a block."""
     participation: Annotated[tuple[bool, ...], Bits(COMMITTEE_SIZE_MAX)]
     """One bit per committee member, in committee order, set for those who signed."""
     signature: Bytes96
-    """Aggregate of the members' signatures over the same signing root; zero for BASE."""
+    """Aggregate BLS signature of the members who voted. It is zero in the unsigned `VoteKind.BASE` certificate."""
 
 
 def base_certificate(instance: Instance, root: Root) -> Certificate:
-    """Return the unsigned certificate of the finalized block `root`, from which a consensus instance starts."""
+    """Return the unsigned placeholder certificate for the finalized block `root`, on which a new committee builds its first block."""
     return Certificate(instance, 0, VoteKind.BASE, root, (), EMPTY_SIGNATURE)
 
 
@@ -86,9 +86,9 @@ class Proposal(Container):
     block: Annotated[bytes, ByteList(BLOCK_BYTES_MAX)]
     """The encoded block. Empty if it is too large to gossip; peers then fetch it by `vote.root`."""
     parent: Certificate
-    """Certificate of the parent block. If the leader re-proposes the committee's last block in a later view, that block's certificate."""
+    """Certificate of the parent block. If the leader proposes its committee's last block again, this certifies that block instead."""
     vote: Vote
-    """The leader's notarize vote, which identifies the instance, view, block root and leader."""
+    """The leader's own vote to notarize the block. It tells receivers the committee, view, block root and leader of the proposal."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -106,12 +106,12 @@ class SigningData(Container):
     """The fields that a consensus signature covers. Their hash tree root is the signed message."""
 
     domain: Bytes32
-    """Purpose of the signature, ASCII padded with zeros, so that no signature serves two purposes."""
+    """ASCII tag, padded with zeros, that names the signature's purpose. A signature made for one purpose is then invalid for any other."""
     fork_version: Uint32
     genesis_root: Bytes32
     chain: Uint32
     epoch: Uint64
-    """First epoch served by the signing committee. It identifies the consensus instance."""
+    """The epoch in which the signing committee took over the chain. It keeps the signature from being valid for another committee."""
     view: Uint64
     kind: Uint8
     root: Bytes32
@@ -122,7 +122,7 @@ RANDAO_DOMAIN = b"shardnet.randao".ljust(32, b"\0")
 
 
 SIGNING_ROOT_CACHE_ENTRIES_MAX = 4096
-"""Size of the cache of signing roots. Every vote and certificate for the same block needs the same root."""
+"""Number of signing roots to cache. All votes of one kind for the same block sign the same root, so it is needed many times."""
 
 
 @functools.lru_cache(SIGNING_ROOT_CACHE_ENTRIES_MAX)
@@ -132,5 +132,5 @@ def vote_signing_root(fork_version: int, genesis_root: Root, instance: Instance,
 
 
 def randao_signing_root(fork_version: int, genesis_root: Root, beacon: int, height: int) -> Root:
-    """Return the message for a block height that a beacon proposer signs as its RANDAO reveal."""
+    """Return the message that the proposer of the beacon block at `height` signs. The signature is its RANDAO reveal."""
     return SigningData(RANDAO_DOMAIN, fork_version, genesis_root, beacon, 0, height, 0, ZERO_ROOT).hash_tree_root()

@@ -16,7 +16,7 @@ READ_BYTES: Final = 64 * 1024
 
 
 async def read_buffered(self: TrioTCPStream, n: int | None = None) -> bytes:
-    """Return up to `n` bytes, or none at the end of the stream. This replaces `TrioTCPStream.read`.
+    """Return up to `n` bytes, or empty bytes at the end of the stream. This replaces `TrioTCPStream.read`.
 
     Raises:
         ConnectionClosedError: the peer has reset the connection.

@@ -22,18 +22,18 @@ from primitives.log_events import LogEvent
 log = logging.getLogger(__name__)
 
 ADDRESSES_TRIED_MAX: Final = 4
-"""Largest number of a host name's addresses to try in one dial."""
+"""A host name may resolve to several IP addresses. One dial tries at most this many of them."""
 LOG_INTERVAL_SECONDS: Final = 60.0
 """Minimum interval between log lines about the same dial failure of the same peer."""
 LOG_DELAY_SECONDS: Final = 5.0
-"""Time for which dials must keep failing before the first failure is logged, because the peer may still be starting."""
+"""Failed dials are logged only after they have kept failing for this long, because the peer may still be starting."""
 CAUSES_FOLLOWED_MAX: Final = 32
 """Largest number of chained exceptions to inspect when classifying a failed dial."""
 _ADDRESS_LIFE_SECONDS: Final = 60
 
 
 class DialFailure(Enum):
-    """Reasons why a dial failed, ordered by how far it got."""
+    """Reasons why a dial failed, in order of connection stage: from name lookup to the check of the peer id."""
 
     UNRESOLVED = "unresolved"
     """The host name did not resolve."""
@@ -42,7 +42,7 @@ class DialFailure(Enum):
     UNREACHABLE = "unreachable"
     TIMEOUT = "timeout"
     HANDSHAKE = "handshake"
-    """The listener is not a shardnet node, or it rejected this node."""
+    """TCP connected, but the handshake failed: the other side is not a shardnet node, or it rejected this node."""
     OTHER_PEER_ID = "other_peer_id"
     """A different node listens at the address, or the configured peer id is wrong."""
 
@@ -57,7 +57,6 @@ class DialLog:
         self._logged_at: dict[DialFailure, float] = {}
 
     def reached(self) -> None:
-        """Record that the peer is connected."""
         self._failing_since = None
 
     def failed(self, reason: DialFailure) -> None:
@@ -128,7 +127,6 @@ class Connectivity:
         return list(self._peers)
 
     async def wait_until(self, peer: Any, *, connected: bool) -> None:
-        """Wait until the peer's connection state equals `connected`."""
         while self.is_connected(peer) != connected:
             await self._changed.wait()
 

@@ -10,7 +10,7 @@ from p2p.network import EVENT_BYTES_MAX, EVENTS_MAX, PEER_EVENTS_RESERVED, STRAN
 
 
 class EventQueue:
-    """A non-blocking event queue that drops and counts events when full. Connect and disconnect events have reserved space."""
+    """Queue of network events for the node. When full, it drops new events instead of blocking. Gossip cannot fill the last slots."""
 
     def __init__(self, observe: Observe) -> None:
         self._outbox, self.events = trio.open_memory_channel[NetworkEvent](EVENTS_MAX)
@@ -19,7 +19,7 @@ class EventQueue:
         self._bytes = 0
 
     def put(self, event: NetworkEvent, *, by_stranger: bool = False) -> None:
-        """Queue an event without blocking. Under load, drop gossip from unconfigured peers first, so that they cannot delay other peers."""
+        """Queue an event without blocking. If the queue is filling up, drop gossip from peers that are not in our configuration first."""
         waiting = self._outbox.statistics().current_buffer_used
         while len(self._sizes) > waiting:
             self._bytes -= self._sizes.popleft()

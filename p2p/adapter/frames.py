@@ -15,17 +15,17 @@ READ_CHUNK_BYTES: Final = 64 * 1024
 COALESCED_BYTES_MAX: Final = 256 * 1024
 """Queued frames are combined into one write up to this size."""
 RELAY_DELAY_SECONDS: Final = 0.02
-"""Longest time that control frames and relayed messages wait to be combined into one write. Fewer writes save CPU time on both ends."""
+"""Control frames and relayed messages wait up to this long, so that several can share one write. That saves CPU time on both ends."""
 CONTROL_FRAMES_MAX: Final = 1024
-"""Queue space reserved for mesh control frames, so that a flood of messages cannot break the mesh."""
+"""Maximum number of gossip control frames queued for a peer. They have their own queue, so a flood of messages cannot crowd them out."""
 _LENGTH_BYTES_MAX: Final = 5
 
 
 class ByteStream(Protocol):
-    """The part of a libp2p stream that frames need."""
+    """The methods of a libp2p stream that are needed to read and write frames."""
 
     async def read(self, n: int | None = None) -> bytes:
-        """Return at most `n` bytes, or none at the end of the stream."""
+        """Return at most `n` bytes, or empty bytes at the end of the stream."""
 
     async def write(self, data: bytes) -> None:
         """Write all of `data`."""
@@ -90,7 +90,7 @@ EMPTY_FRAME: Final = frame_of(b"")
 
 
 class OutboundQueue:
-    """Frames waiting to be written to one peer. One task drains it, because concurrent writes would corrupt the stream."""
+    """Queue of frames to write to one peer. Only one task drains the queue, because concurrent writes would corrupt the stream."""
 
     def __init__(self) -> None:
         self._messages: OrderedDict[bytes | int, bytes] = OrderedDict()
@@ -130,13 +130,13 @@ class OutboundQueue:
         self._message_bytes -= len(self._messages.pop(relayed_id, b""))
 
     def keep_alive(self) -> None:
-        """Queue an empty frame if nothing else was written since the last call. It shows that we are alive, more cheaply than a ping."""
+        """Queue an empty frame if nothing else was written since the last call. The peer then sees that we are alive without pinging us."""
         if self._is_quiet and not self:
             self.push(EMPTY_FRAME, control=True)
         self._is_quiet = True
 
     async def take(self) -> bytes | None:
-        """Wait for frames and return them as one write, control frames first. Return None once the queue is closed."""
+        """Wait for frames and return them joined into one byte string, control frames first. Return None once the queue is closed."""
         while not (self._control or self._messages):
             if self._closed:
                 return None

@@ -44,9 +44,9 @@ from primitives.log_events import LogEvent
 log = logging.getLogger(__name__)
 
 RPC_BYTES_MAX: Final = limits.FRAME_LIMIT.bytes_max
-"""Size limit of a pubsub frame, which holds one message with its envelope or one control message."""
+"""Size limit of a pubsub frame. A frame holds either one gossip message with its metadata, or one control message."""
 MESSAGES_BETWEEN_PAUSES_MAX: Final = 16
-"""Number of messages in one frame to validate before yielding to other tasks."""
+"""One frame may hold many gossip messages. After validating this many, the reader yields so that other tasks can run."""
 _SIGNATURE_BYTES_MAX: Final = 128
 _SEQUENCE_BYTES: Final = 8
 _SIGNING_PREFIX: Final = PUBSUB_SIGNING_PREFIX.encode()
@@ -70,15 +70,15 @@ class GossipPorts:
     """The callbacks and services that the host provides to the gossip layer."""
 
     deliver: Callable[[GossipReceived, bool], None]
-    """Passes a message to the node, with a flag that is True if an unconfigured peer delivered it."""
+    """Callback that passes a gossip message to the node. Its flag is True if the delivering peer is not in our configuration."""
     guard: Guard
     observe: Observe
     on_activity: Callable[[ID], None]
     """Called whenever a peer sends a frame, which shows that it is alive."""
     on_malformed: Callable[[ID], None]
-    """Called when a peer violates the protocol, in order to close its connections."""
+    """Callback that closes a peer's connections. It is called when the peer violates the protocol."""
     known_peers: Callable[[], bool]
-    """Returns whether the node has, or expects, any peers."""
+    """Callback that returns whether the node has any connected peers, or any that it keeps dialling. If not, publishing is skipped."""
 
 
 class Gossip(Pubsub):  # type: ignore[misc,unused-ignore]
@@ -109,7 +109,7 @@ class Gossip(Pubsub):  # type: ignore[misc,unused-ignore]
     # Subscribing
 
     def add_topic(self, topic: str, limit: limits.MessageLimit, decoder: Decoder) -> None:
-        """Start accepting messages on `topic`. Peers learn of the subscription only through `join_topic`."""
+        """Start accepting messages on `topic`. This does not announce the subscription to peers; `join_topic` does that."""
         assert topic in self._topics or len(self._topics) < TOPICS_MAX, "more topics than TOPICS_MAX"
         assert limit.bytes_max <= GOSSIP_BYTES_MAX, "a frame holds a message of GOSSIP_BYTES_MAX"
         self._topics[topic] = _Topic(limit, decoder)
@@ -341,7 +341,7 @@ class Gossip(Pubsub):  # type: ignore[misc,unused-ignore]
     # Peers
 
     async def _handle_new_peer(self, peer_id: ID) -> None:
-        """Open our gossip stream to a new peer. Our subscriptions are sent through its outbound queue, to keep one writer per stream."""
+        """Open our gossip stream to a new peer. Queue our subscriptions instead of writing them, as only one task may write to a stream."""
         if peer_id in self.peers or peer_id in self._opening or peer_id == self.my_id:
             return
         self._opening.add(peer_id)

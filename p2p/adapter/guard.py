@@ -39,14 +39,14 @@ class Guard:
     # Connections
 
     def accepts(self, address: str) -> bool:
-        """Return whether to start a handshake with a new connection, according to the connection rate of its IP address."""
+        """Return whether to start a handshake on a new connection. Return False if its IP address is opening connections too fast."""
         if self._limiter.take(address, CONNECTION_LIMIT.name, CONNECTION_LIMIT, 0, trio.current_time()):
             return True
         self._observe("p2p_limit_hits", {"limit": CONNECTION_LIMIT.name}, 1)
         return False
 
     def admits(self, peer: ID, address: str) -> bool:
-        """Admit a peer after the handshake. Return False if it is blocked, or its address has too many unconfigured peers."""
+        """Admit a peer after the handshake. Return False if it is blocked, or if too many unconfigured peers share its IP address."""
         if self.is_blocked(peer):
             return False
         if not self._is_configured(peer):
@@ -60,7 +60,6 @@ class Guard:
         return True
 
     def address_of(self, peer: ID) -> str | None:
-        """Return the IP address of a connected peer."""
         return self._addresses.get(peer) or None
 
     def is_stranger(self, peer: ID) -> bool:
@@ -124,10 +123,11 @@ class Guard:
         return self._address_allows(peer, limit, size_bytes, scope)
 
     def accepts_author(self, deliverer: ID, author: ID) -> bool:
-        """Return whether to process a gossip message by `author`. Reject banned authors, and limit the rate of new authors per forwarder.
+        """Return whether to process a gossip message signed by `author` and forwarded by `deliverer`. Reject banned authors.
 
-        The author is penalised for invalid content, so an attacker could escape penalties by signing each message with a new key. A
-        forwarder that exceeds the rate is not penalised, because honest peers relay whatever they receive.
+        Penalties for invalid content go to the author, so an attacker could escape them by signing each message with a new key. We
+        therefore limit how fast one peer may forward messages by unknown authors. The excess is dropped without a penalty, because honest
+        peers relay whatever they receive.
         """
         if self.is_banned(author):
             return False
@@ -173,7 +173,7 @@ class Guard:
             self._limiter.charge(address, limit.name, limit, size_bytes, now, ADDRESS_FACTOR)
 
     def may_publish(self, limit: MessageLimit, size_bytes: int, topic: str) -> bool:
-        """Return whether to publish one more of our own messages now. A burst of user transactions must not exceed peers' rate limits."""
+        """Return whether we may publish another message now. We pace ourselves, so that a burst does not exceed our peers' rate limits."""
         return not limit.is_paced or self._sent.take("", topic, limit, size_bytes, trio.current_time(), OWN_FACTOR)
 
     def may_request(self, peer: ID, limit: MessageLimit, size_bytes: int) -> bool:
@@ -187,7 +187,7 @@ class Guard:
         return False
 
     def charge_response(self, peer: ID, limit: MessageLimit, size_bytes: int) -> None:
-        """Charge a response's bytes to our budget for requests to this peer, because the peer counts them against our rate limit too."""
+        """Count a received response against our own estimate of the peer's rate limit, because the peer also charges us for those bytes."""
         if limit.is_blamed:
             self._sent.charge(peer.to_base58(), limit.name, limit, size_bytes, trio.current_time(), REQUEST_FACTOR)
 

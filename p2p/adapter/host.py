@@ -57,7 +57,7 @@ log = logging.getLogger(__name__)
 
 _CUT_SECONDS: Final = 2.0
 _CONNECTIONS_PER_KEPT_PEER: Final = 2
-"""Connection slots reserved per configured peer. Both ends may dial at the same time."""
+"""Number of connection slots reserved for each configured peer. One is not enough, because both ends may dial at the same time."""
 
 
 class Network:
@@ -148,7 +148,7 @@ class Network:
         return await self._requests.send(identity, payload, timeout_s)
 
     def keep(self, addresses: Iterable[PeerAddress]) -> None:
-        """Add configured peers to stay connected to, before or during `run`. Skip our own address, because libp2p would connect to it."""
+        """Add configured peers to stay connected to, before or during `run`. Skip our own address, or libp2p would dial this node."""
         for address in addresses:
             if address.peer_id == self.peer_id or address.peer_id in self._kept:
                 continue
@@ -160,7 +160,7 @@ class Network:
                 self._start_keeping(address)
 
     def learn(self, address: PeerAddress) -> bool:
-        """Stay connected to a discovered peer until `unlearn`. It does not get the privileges of a configured peer.
+        """Stay connected to a peer found by peer discovery, until `unlearn` is called. Rate limits still treat it as unconfigured.
 
         Return False if the peer is already known, or if `LEARNED_PEERS_MAX` is reached.
         """
@@ -351,7 +351,7 @@ class Network:
         self._spawn(keep_connected, self._libp2p, address, self._connectivity, self._settings, self._observe, dial_log)
 
     async def _maintain(self) -> None:
-        """Periodically ping peers that were silent for two intervals, send keep-alives, and expire bans and queued messages.
+        """Run periodic upkeep: ping peers that have gone silent, send keep-alives, and expire bans and queued messages.
 
         We need our own ping, because libp2p keeps a connection open even when its pings get no response.
         """

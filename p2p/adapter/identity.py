@@ -17,7 +17,7 @@ from p2p.network import PEER_ID_CHARACTERS_MAX, InvalidNodeKey, PeerId
 from primitives.errors import EncodingReason, InvalidEncoding
 
 _ID_PREFIX = bytes.fromhex("002508021221")
-"""Prefix of a peer id that embeds a compressed secp256k1 key: identity hash code, its length, key type, key length."""
+"""First bytes of every peer id that embeds a compressed secp256k1 key. They encode the multihash header, key type and key length."""
 _ID_BYTES = 39
 
 

@@ -16,27 +16,27 @@ from typing import Final
 from libp2p.peer.id import ID
 
 AUTHORS_MAX: Final = 64
-"""Maximum number of authors whose messages one neighbour can tell us not to relay to it. It limits our own such requests too."""
+"""A neighbour can tell us to stop relaying the gossip of at most this many authors. Our own requests to it have the same limit."""
 OWED_IDS_MAX: Final = 512
-"""Maximum number of ids, per topic and heartbeat, that we announce to a neighbour in place of relaying the messages themselves."""
+"""A neighbour may ask for message ids instead of relayed messages. We send it at most this many ids per topic and heartbeat."""
 UNSTEADY_SECONDS: Final = 60.0
-"""Time for which we let neighbours relay an author's messages again, after one of them failed to reach us directly from the author."""
+"""If an author's message fails to reach us directly, we let neighbours relay that author's messages again for at least this long."""
 PEER_ID_BYTES_MAX: Final = 42
-"""Maximum length of a peer id. A message id is its author's peer id plus eight bytes, so the length tells the two apart."""
+"""Maximum length of a peer id. Control messages mix peer ids with message ids, which are eight bytes longer and so exceed this."""
 
 Ids = dict[str, list[bytes]]
-"""Message ids by topic."""
+"""Lists of gossip message ids, keyed by topic name."""
 
 
 class RelayFilter:
-    """Tracks, per neighbour and in both directions, the authors whose messages are not relayed."""
+    """Tracks whose gossip we have told each neighbour not to relay to us, and whose gossip each neighbour has told us not to relay."""
 
     def __init__(self) -> None:
         self._requested: dict[ID, set[bytes]] = {}
-        """Authors whose messages each neighbour does not relay to this node."""
+        """For each neighbour, the authors whose gossip we have told it not to relay to us."""
         self._to_request: dict[ID, set[bytes]] = {}
         self._suppressed: dict[ID, set[bytes]] = {}
-        """Authors whose messages this node does not relay to each neighbour."""
+        """For each neighbour, the authors whose gossip it has told us not to relay to it."""
         self._owed: dict[ID, Ids] = {}
         self._due: dict[ID, Ids] = {}
         self._unsteady: dict[bytes, float] = {}
@@ -49,7 +49,7 @@ class RelayFilter:
             self._to_request.setdefault(neighbour, set()).add(author)
 
     def on_relayed_first(self, neighbour: ID, author: bytes, now_seconds: float) -> bool:
-        """Record that a neighbour delivered a message before its author did. Return True if we had told it not to relay this author."""
+        """Record that a neighbour delivered a message before its author did. Return True if we had turned off such relaying."""
         if author not in self._requested.get(neighbour, ()):
             return False
         self._unsteady[author] = now_seconds + UNSTEADY_SECONDS
@@ -97,14 +97,16 @@ class RelayFilter:
         return True
 
     def announcements(self) -> Iterator[tuple[ID, str, list[bytes]]]:
-        """Yield (neighbour, topic, ids) for messages that we announce instead of relaying. Ids wait a heartbeat for the direct copy."""
+        """Yield (neighbour, topic, message ids) to announce in place of relayed messages.
+
+        Each id is held back for one heartbeat, so that the author's own copy has time to reach the neighbour first.
+        """
         due, self._due, self._owed = self._due, self._owed, {}
         for neighbour, topics in due.items():
             for topic, ids in topics.items():
                 yield neighbour, topic, ids
 
     def forget(self, neighbour: ID) -> None:
-        """Drop all state of a neighbour that has disconnected."""
         for authors in (self._requested, self._to_request, self._suppressed):
             authors.pop(neighbour, None)
         for ids in (self._owed, self._due):

@@ -23,17 +23,17 @@ CACHE_BYTES_MAX: Final = 32 * 1024 * 1024
 SEEN_MESSAGES_MAX: Final = 65_536
 """Number of message ids cached to detect duplicates. The oldest is evicted first."""
 ANNOUNCED_IDS_MAX: Final = 512
-"""Limit of message ids in one announcement, sent or received."""
+"""Maximum number of message ids in one IHAVE, IWANT or IDONTWANT entry that we process, and in one IHAVE that we send."""
 CONTROL_ENTRIES_MAX: Final = 256
-"""Limit of entries of each kind that are processed from one control message."""
+"""Maximum number of entries of each kind (GRAFT, PRUNE, IHAVE and so on) that we process from one gossip control message."""
 WANTED_BYTES_MAX: Final = 4 * 1024 * 1024
 """Limit of payload bytes sent in response to one IWANT request."""
 IDONTWANT_BYTES_MIN: Final = 8 * 1024
-"""Smallest payload worth an IDONTWANT. Below this size, a duplicate costs less than the control message."""
+"""On receiving a payload of at least this size, we tell peers not to send it again (IDONTWANT). Smaller duplicates are not worth that."""
 FEW_PEERS_MAX: Final = 32
-"""Largest number of subscribers to which we send our own small messages directly, instead of through the gossip mesh.
+"""If a topic has at most this many subscribers, we send our own small messages to all of them, not just to our gossip mesh peers.
 
-For large messages, the threshold is the maximum mesh size instead.
+Large messages go to all subscribers only if their number does not exceed the maximum mesh size.
 """
 _GOSSIP_HISTORY: Final = 6
 _GOSSIP_WINDOW: Final = 3
@@ -68,7 +68,7 @@ class SeenMessages:
 
 
 class _BoundedCache(MessageCache):  # type: ignore[misc,unused-ignore]
-    """libp2p's cache of recent messages, with an added limit in bytes."""
+    """libp2p's cache of recent gossip messages, extended with a limit on their total size in bytes."""
 
     def __init__(self, observe: Observe) -> None:
         super().__init__(_GOSSIP_WINDOW, _GOSSIP_HISTORY)
@@ -140,13 +140,13 @@ class Router(GossipSub):  # type: ignore[misc,unused-ignore]
                 self._push(peer, frame, relayed_id=message_id)
 
     def reaches_all(self, topic: str, size_bytes: int) -> bool:
-        """Return whether to send our own message to every subscriber, not just to the mesh. In a small network the mesh may miss some."""
+        """Return whether a topic has so few subscribers that we send our own message to all of them, instead of only to our mesh peers."""
         assert self.pubsub is not None, "the router is attached when pubsub is built"
         subscribers: int = len(self.pubsub.peer_topics.get(topic, ()))
         return subscribers <= (self.degree_high if size_bytes >= IDONTWANT_BYTES_MIN else FEW_PEERS_MAX)
 
     def on_first(self, neighbour: ID, author: bytes) -> None:
-        """Handle a message whose first copy came from a relay. If we had relied on direct copies from its author, request relays again."""
+        """Handle a message that a neighbour delivered before its author did. Ask neighbours to relay that author's messages again."""
         if self._relay_filter.on_relayed_first(neighbour, author, trio.current_time()):
             self._resume_relaying(author)
 
@@ -160,7 +160,7 @@ class Router(GossipSub):  # type: ignore[misc,unused-ignore]
             self._push(neighbour, frame_of(rpc_pb2.RPC(control=wish).SerializeToString()), control=True)
 
     def remove_peer(self, peer_id: ID) -> None:
-        """Remove a peer, and request that the other neighbours relay its messages again."""
+        """Remove a peer. Its messages no longer reach us directly, so tell the other neighbours to relay them to us again."""
         super().remove_peer(peer_id)
         self._relay_filter.forget(peer_id)
         self._resume_relaying(peer_id.to_bytes())
@@ -173,10 +173,10 @@ class Router(GossipSub):  # type: ignore[misc,unused-ignore]
         await super().handle_idontwant(rpc_pb2.ControlIDontWant(messageIDs=ids), sender_peer_id)
 
     async def flush_pending_messages(self, peer_id: ID) -> None:
-        """Do nothing. libp2p's version writes to the stream directly, bypassing our outbound queue, which would interleave frames."""
+        """Do nothing. libp2p's version writes to the stream directly, so its bytes could interleave with those of our outbound queue."""
 
     async def send_recent_messages(self, peer_id: ID, topic: str) -> None:
-        """Do not replay messages to a new subscriber, which fetches them itself. libp2p's replay would bypass our outbound queue."""
+        """Do nothing. libp2p would resend recent messages to a new subscriber, bypassing our queue. Nodes fetch what they missed."""
 
     async def emit_control_message(self, control_msg: Any, to_peer: ID) -> None:
         self._push(to_peer, frame_of(rpc_pb2.RPC(control=control_msg).SerializeToString()), control=True)

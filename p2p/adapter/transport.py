@@ -134,7 +134,7 @@ class _SocketListener(TCPListener):  # type: ignore[misc,unused-ignore]
             log.debug(LogEvent("listener_closed", error=repr(error)))
 
     async def _handle(self, socket_stream: trio.SocketStream) -> None:
-        """Serve one inbound connection, and return when it closes. libp2p's handler alone never returns, which leaks a connection slot."""
+        """Serve one inbound connection until it closes. libp2p's own handler never returns, and so would leak a connection slot."""
         try:
             address = socket_stream.socket.getpeername()[0]
         except OSError as error:
@@ -178,7 +178,7 @@ class BoundedYamux(Yamux):  # type: ignore[misc,unused-ignore]
     """Yamux that disconnects a peer that exceeds its flow-control window, instead of buffering without limit."""
 
     async def _write_frame(self, data: bytes) -> None:
-        """Write a whole frame, shielded from cancellation. Abandoning an encrypted frame would desynchronise the two ciphers for good."""
+        """Write a whole frame, shielded from cancellation. After a partial write, the peer could not decrypt anything that follows."""
         async with self._write_lock:
             with trio.CancelScope(shield=True, deadline=trio.current_time() + FRAME_WRITE_TIMEOUT_SECONDS) as scope:
                 await self.secured_conn.write(data)

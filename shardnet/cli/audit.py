@@ -17,9 +17,9 @@ from shardnet.client.rpc import CallRefused, Client
 PAGE_ACCOUNTS = 1000
 """Number of accounts fetched per request."""
 BUSY, BUSY_RETRIES_MAX, BUSY_PAUSE_SECONDS = -32005, 60, 0.5
-"""JSON-RPC error code of a busy node, the number of retries after it, and the delay between them."""
+"""The JSON-RPC error code that a busy node returns, how many times to retry the request, and the pause between retries."""
 SUPPLY_TRIES_MAX = 10
-"""Maximum number of attempts to read the supply and the crosslinks at the same beacon block."""
+"""The supply and the crosslinks must come from the same beacon block. If a new block arrives in between, we try up to this many times."""
 _BEACON_TERMS = ("stakes", "unclaimed", "feePool", "treasury")
 
 
@@ -104,7 +104,7 @@ def _number(value: int | str) -> int:
 
 
 def _add_up(supply: dict[str, Any]) -> dict[str, int]:
-    """Return the parts and the sources of the supply in wei, and `imbalance`: the sum of the parts minus (genesis + issued - burned)."""
+    """Return the supply in wei by location (shards, treasury...) and by origin (genesis, issued, burned). `imbalance` is the difference."""
     terms = {
         "shards": sum(int(value, 16) for value in supply["shards"]),
         "in_flight": sum(int(channel["value"], 16) for channel in supply["inFlight"]),

@@ -25,7 +25,7 @@ POLL_SECONDS = 1.0
 """Interval at which the relayer polls both chains."""
 HOLDERS_MAX = 16
 COIN_ORIGIN = "0x" + "00" * 20
-"""Token address that stands for native coins in the bridge contracts."""
+"""Placeholder token address. The bridge contracts use it to mean the chain's native coin instead of an ERC-20 token."""
 _KEY = click.option(
     "--from", "key", type=SENDER, default="0", show_default=True, envvar="SHARDNET_KEY", show_envvar=True,
     help="Secret key, or number of a test account.",

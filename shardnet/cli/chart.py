@@ -20,7 +20,7 @@ text { font: 13px system-ui, sans-serif; fill: #333 } .title { font-size: 17px; 
 """
 
 Lines = Mapping[str, Sequence[float]]
-"""Data series by name. The values of a series are evenly spaced in time."""
+"""The lines of one chart panel: each line's values, keyed by its name. The values are evenly spaced in time."""
 
 
 def draw_chart(title: str, panels: Mapping[str, Lines], years: int) -> str:

@@ -90,7 +90,7 @@ class JsonDisplay:
         self._layout, self._options = layout, options
 
     def polled(self, statuses: Statuses) -> None:
-        """Ignore status polls: they are not JSON events."""
+        """Do nothing, because the JSON output does not include the nodes' periodic status."""
 
     def ready(self, seconds: float) -> None:
         """Print the `ready` event with the network's endpoints and accounts."""

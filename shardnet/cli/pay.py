@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
 Command = TypeVar("Command", bound=Callable[..., Any])
 STOP_TIMEOUT_SECONDS = 5.0
-"""Time to wait at exit for each background thread. If one is still tracking a transaction, that transaction completes without it."""
+"""Time to wait at exit for each background thread. Giving up is safe, because a transaction that was already sent still gets mined."""
 _KEY = click.option("--from", "key", type=SENDER, required=True, help="Secret key, or number of a test account.")
 _PORT = click.option("--port", type=click.IntRange(0, 65_535), default=8700, show_default=True, help="Port for other parties; 0: any.")
 _HOST = click.option("--host", default="127.0.0.1", show_default=True, help="Address to listen on.")
@@ -50,7 +50,7 @@ _ID = ChannelId()
 
 
 class _Account:
-    """An account's stored payment channels, with access to their contract on each shard."""
+    """One account's locally stored payment channels, together with clients for the payment channel contract on each shard."""
 
     def __init__(self, key: str, shard: int, folder: Path, node: int, url: str | None, **settings: Any) -> None:
         import coincurve

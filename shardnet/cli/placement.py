@@ -17,7 +17,7 @@ from shardnet.client.rpc import Client
 from shardnet.cluster.layout import SHARDS_MAX
 
 LIMITS = {"gas": "gas", "inbound": "inbound receipts", "calls": "inbound calls"}
-"""Display name of each per-block capacity limit of a shard, keyed by its name in JSON-RPC."""
+"""Display names of the limits on a shard block's capacity, keyed by the names that JSON-RPC uses for them."""
 TITLES = ("shard", "load", "fullest limit", "crossing", "split")
 
 

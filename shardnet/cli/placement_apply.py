@@ -13,9 +13,9 @@ from shardnet.client.sender import POLL_SECONDS
 from shardnet.client.tracker import NotCompleted, Step, TransactionRequest, TransactionTracker
 
 RETRY_SECONDS = 1.0
-"""Delay before resending a transaction of a contract move. The target shard rejects it until the tokens and storage have arrived."""
+"""While a contract moves, the target shard rejects our transaction until the tokens and storage arrive. We resend it after this delay."""
 TOKEN_SETTINGS_BYTES = 224
-"""Size of the immutables that follow the runtime code of the standard token contract."""
+"""Size of the immutable variables at the end of the standard token's deployed code. They differ per token, so comparisons skip them."""
 STEP_TEXTS = {
     "requested": "requested on shard {shard} in block {block}", "closed": "closed on shard {shard} in block {block}",
     "left": "left shard {shard} in block {block}", "arrived": "arrived on shard {shard} in block {block}",
@@ -48,7 +48,7 @@ class ContractMove:
     def steps(self, group: Sequence[str], target: int, assets: Sequence[str], *, finds_tokens: bool = True) -> Iterator[Step]:
         """Request that the contracts in `group` move to shard `target`, or resume such a move. Yield each step as it completes.
 
-        Their holdings of the tokens in `assets` move with them. If `finds_tokens` is set, so do the other standard tokens that they use.
+        The contracts' balances of the tokens in `assets` move too. With `finds_tokens`, other standard tokens that they use are added.
 
         Raises:
             UserError: another account must sign, or the user must decide whether to trust a token.

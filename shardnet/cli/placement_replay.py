@@ -15,13 +15,13 @@ from shard.placement.replay import Outcome, RecordedLoad, join_blocks, replay
 from shardnet.client.rpc import Client
 
 SHARED_MAX = 64
-"""Number of contracts, the most called first, to check for having the same code on every shard."""
+"""The replay checks whether a contract is deployed with the same code on every shard, but only for this many of the most-called ones."""
 _decode = msgspec.msgpack.Decoder(BlockLoad).decode
 
 
 @dataclass(frozen=True, slots=True)
 class ReplayResult:
-    """The recorded load, and its outcome under the current and the proposed contract placement."""
+    """A network's recorded transactions, and the simulated shard load under both the current and the proposed contract placement."""
 
     recorded: RecordedLoad
     now: Outcome

@@ -20,11 +20,11 @@ FILE_BYTES_MAX = 65_536
 
 Percent = Annotated[float, Field(ge=0, le=90)]
 Point = tuple[Annotated[float, Field(ge=0, le=1000)], Percent]
-"""A point of the staking curve: a yield, and the share of all coins staked at that yield, both in percent."""
+"""A point (yield, staked share), both in percent. It says how much of the supply the simulation assumes to be staked at that yield."""
 
 
 def _as_points(value: object) -> object:
-    """Convert the curve's points from lists to tuples, which TOML lacks."""
+    """Convert the staking curve's points from lists to tuples, because TOML has no tuples."""
     return [tuple(point) if isinstance(point, list) else point for point in value] if isinstance(value, list) else value
 
 
@@ -32,7 +32,7 @@ Curve = Annotated[list[Point], BeforeValidator(_as_points), Field(min_length=2, 
 
 
 class Case(Policy):
-    """One policy to simulate, read from a TOML table: the parameters that votes can change, plus assumed supply, fees and staking."""
+    """One economic policy to simulate, read from a TOML table: governance parameters, and the assumed supply, fees and staking."""
 
     coins: Annotated[int, Field(ge=1_000_000, le=10**11)] = 100_000_000
     fees: Annotated[int, Field(ge=0, le=10**9)] = 5000

@@ -44,7 +44,7 @@ class StakingClient:
 
     @property
     def call_fee(self) -> int:
-        """The fee in wei for a validator owner's call to the beacon chain."""
+        """The fee in wei that a validator's owner pays for each staking request, such as a deposit or a top-up."""
         return int(self.client.call("beacon_getStakes")["callFee"], 16)
 
     def call(self, key: str, method: str, *arguments: object, value: int = 0) -> Iterator[Step]:
@@ -69,7 +69,10 @@ class StakingClient:
             raise InvalidConfig("--validator", f"validator {index} has left or was slashed: choose another one of shardnet stake list")
 
     def tickets(self, account: str, validator: int) -> dict[int, bool]:
-        """Return an account's unsettled delegations and undelegations as {order number: ready to settle}. The validator need not exist."""
+        """Map the number of each of an account's unclaimed delegations and undelegations to whether it can be claimed now.
+
+        This also works if the validator does not exist.
+        """
         from eth_abi import decode
 
         from shard.contracts import STAKING_CONTRACT
@@ -156,7 +159,7 @@ def validator_key(folder: Path, validator: int, keys: Path | None = None) -> byt
 
 
 def release_epochs(client: Client) -> dict[tuple[int, int, int], int]:
-    """Return the epoch after which the coins of each pending undelegation are released, keyed by (shard, validator, request number)."""
+    """Return when each pending undelegation is paid out, as {(shard, validator, request number): epoch after which it is paid}."""
     lots = client.call("beacon_getStakes")["unbonding"]
     return {(int(lot["shard"], 16), int(lot["validator"], 16), int(lot["order"], 16)): int(lot["epoch"], 16) for lot in lots}
 

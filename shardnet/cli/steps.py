@@ -13,9 +13,9 @@ from shardnet.client.tracker import ADVICE, NotCompleted, Step
 
 
 def print_steps(steps: Iterable[Step], place: CommandTarget, as_json: bool) -> list[Step]:
-    """Print each step of an operation as it completes, and return the steps. `ADVICE` steps go to standard error and are not returned.
+    """Print each step of an operation as it completes, and return the steps. Hints for the user go to standard error and are not returned.
 
-    If the user presses Ctrl-C after a transaction was sent, raise `NotCompleted` to say that the transaction continues.
+    If the user presses Ctrl-C after a transaction was sent, raise `NotCompleted` to say that the transaction may still be mined.
     """
     started, sent, printed = time.monotonic(), None, []
     try:

@@ -24,7 +24,7 @@ class Holding:
     supply: int
     """The token's total supply on this shard."""
     sent: tuple[int, ...]
-    """Total ever sent to each shard. `arrived` is the total received from each, and `returned` the part of `sent` that was refunded."""
+    """Tokens ever sent to each shard. Likewise, `arrived` counts tokens received from each shard, and `returned` counts refunds."""
     arrived: tuple[int, ...]
     returned: tuple[int, ...]
 
@@ -38,7 +38,7 @@ class Token:
         self._client, self.address, self.interface = client, address, artefact(name)
 
     def read(self, shard: int, calls: list[tuple[Any, ...]], block: str = "latest") -> list[int]:
-        """Call view functions that each return one number, in one request. Raise UserError if there is no token at the address."""
+        """Call several of the token's view functions in one JSON-RPC batch. Return one number each; raise UserError if this is no token."""
         requests = [{"to": self.address, "data": "0x" + self.interface.call(each[0], each[1:]).hex()} for each in calls]
         try:
             results = ShardClient(self._client, shard).batch([("eth_call", (each, block)) for each in requests])
@@ -51,7 +51,7 @@ class Token:
         return [int(result, 16) for result in results]
 
     def require_same_code(self, shards: list[int], block: str = "latest") -> None:
-        """Raise UserError unless the token has identical code on all `shards`. Its copies trust each other, so any other could cheat."""
+        """Raise UserError unless the token has the same code on all `shards`. The copies trust each other, so a fake could cheat."""
         codes = [ShardClient(self._client, shard).call("eth_getCode", self.address, block) for shard in shards]
         for shard, code in zip(shards, codes, strict=True):
             if code == "0x":

@@ -17,15 +17,15 @@ from shardnet.client.sender import Fees, TransactionSender, load_account, poll
 from shardnet.client.tracker import NotCompleted, Step, TransactionRequest, TransactionTracker, run_steps
 
 FUNDS_MULTIPLE = 2
-"""Coins sent to the deployer account, as a multiple of the estimated deployment cost. The base fee may rise before they arrive."""
+"""The deployer account is funded with this multiple of the estimated deployment cost, because the base fee may rise in the meantime."""
 DUPLICATES_MAX = 64
-"""Maximum number of contracts with the same payer, code and arguments. Each has its own deployer key."""
+"""One payer can deploy the same code with the same arguments at most this many times. Each deployment uses a newly derived key."""
 
 
 def deploy_everywhere(client: Client, payer: str, data: bytes, shards: int, timeout: float) -> Iterator[Step]:
-    """Deploy the creation code `data` on every shard, paid by the secret key `payer`. Each shard has `timeout` seconds.
+    """Deploy the creation code `data` on every shard. `payer` is the paying account's secret key, and `timeout` applies per shard.
 
-    Yield a `deployed` step per shard, with the address and, if new, the block. Raise NotCompleted on failure or timeout.
+    Yield a `deployed` step per shard, with the address and, if just deployed, the block. Raise NotCompleted on failure or timeout.
     """
     deployer, address, done = _deployer(client, payer, data, shards)
     for shard in range(shards):
@@ -55,7 +55,10 @@ def deploy_everywhere(client: Client, payer: str, data: bytes, shards: int, time
 
 
 def _deployer(client: Client, payer: str, data: bytes, shards: int) -> tuple[Any, str, set[int]]:
-    """Derive deployer keys in turn until one can still deploy on every shard. Return its account, its contract address and shards done."""
+    """Find the first derived key whose deployment is unfinished and has not failed on any shard.
+
+    Return the key's account, the address of its contract, and the shards that already have the contract.
+    """
     import rlp
 
     seed = keccak256(b"shardnet.deployer" + bytes.fromhex(payer.removeprefix("0x")) + data)

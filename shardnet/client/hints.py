@@ -15,7 +15,7 @@ DEFAULT_FOLDER = Path(".shardnet")
 
 
 def own_command(words: str, folder: Path | None = None) -> str:
-    """Return a command line, such as `shardnet up --detach`, that works here. `folder` is added as --data-dir unless it is the default."""
+    """Return a command line for the user to copy, such as `shardnet up --detach`. Add --data-dir unless `folder` is the default."""
     place = "" if folder is None or folder.absolute() == DEFAULT_FOLDER.absolute() else f" --data-dir {shlex.quote(str(folder))}"
     return f"{_program()} {words}{place}"
 
@@ -27,7 +27,7 @@ def node_command(config: Path) -> str:
 
 @dataclass(frozen=True, slots=True)
 class CommandTarget:
-    """The network and node that a command acts on. Suggested commands use it to address the same ones."""
+    """The network and node that the current command acts on. It builds suggested command lines that target the same network and node."""
 
     folder: Path = DEFAULT_FOLDER
     node: int = 0
@@ -43,7 +43,7 @@ class CommandTarget:
 
     @property
     def status(self) -> str:
-        """The `shardnet status` command line for this network. It shows all nodes, so it has no --node."""
+        """The `shardnet status` command line for this network. It omits --node, because that command shows all nodes."""
         return own_command("status", self.folder) if self.url is None else self.command("status")
 
     @property

@@ -9,13 +9,13 @@ from primitives.rules import NEWEST, VERSIONS
 from shardnet.client.rpc import ShardClient
 
 GAS_MIN = 21_000
-"""Minimum gas limit of a cross-shard call without data, and of a callback."""
+"""Lowest gas limit allowed for a cross-shard call or its callback. A call that carries data needs more."""
 FEE_MULTIPLE = 2
-"""Fee attached to a cross-shard call, as a multiple of the Outbox contract's quote, in case the base fee rises. The excess is refunded."""
+"""A cross-shard call attaches this multiple of the fee that Outbox quotes, in case the base fee rises. The excess is refunded."""
 CALLBACK_QUOTE_PERCENT = 125
-"""Fee attached to a call with a callback, in percent of the Outbox contract's quote, in case the base fee rises before inclusion."""
+"""A cross-shard call with a callback attaches this percentage of the fee that Outbox quotes, in case the base fee rises."""
 CALLBACK_HEAD_BYTES = 8
-"""Size of the callback gas limit that precedes the data of a call with a callback. It counts against the size limit of that data."""
+"""A cross-shard call with a callback stores the callback's gas limit in this many bytes of its data. That leaves less room for calldata."""
 _CLOSED = 1 << 255
 _RETURN_CLOSED = 1 << 254
 
@@ -35,11 +35,10 @@ class Call:
 
 @dataclass(frozen=True, slots=True)
 class SourceTransaction:
-    """The recipient, value and data of a transaction on the source shard."""
+    """The recipient, value in wei and data of a transaction to send on the source shard, such as a call to the Outbox contract."""
 
     to: bytes
     value: int
-    """The transaction's value in wei."""
     data: bytes
 
 

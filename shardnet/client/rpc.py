@@ -16,7 +16,7 @@ from shardnet.client.hints import CommandTarget
 
 RESPONSE_BYTES_MAX = 32 * 1024 * 1024
 RESPONSE_DEPTH_MAX = 4096
-"""Maximum JSON nesting depth of a response. A call trace has two levels for each of 1,024 calls."""
+"""Maximum JSON nesting depth of a response. It must fit a call trace, which nests two JSON levels for each of up to 1,024 nested calls."""
 CALL_TIMEOUT_SECONDS = 15.0
 ERROR_HINTS = {
     -32601: "the node runs another version, or this is not a development network",
@@ -56,9 +56,9 @@ class Client:
         self, url: str, timeout: float = CALL_TIMEOUT_SECONDS, place: CommandTarget = _HERE, hint: Callable[[], str] | None = None,
         option: str = "--rpc",
     ) -> None:  # fmt: skip
-        """Create a client without connecting. Raise InvalidConfig, naming the command-line `option`, if `url` is not an HTTP URL.
+        """Create a client without connecting. If `url` is not an HTTP URL, raise InvalidConfig for the command-line option `option`.
 
-        Commands suggested in error messages are aimed at the network `place`. `hint` returns advice for when the node does not respond.
+        `place` is the network that commands suggested in error messages should target. `hint` returns advice for when the node is down.
         """
         parts = urlsplit(url)
         self.url, self.place, self._hint = url, place, hint
@@ -71,7 +71,7 @@ class Client:
             raise InvalidConfig(option, f"{url} is not a valid JSON-RPC URL: write http://HOST:PORT")
         self._connection = http.client.HTTPConnection(parts.hostname, port or 80, timeout=timeout)
         self._lock = threading.Lock()
-        """Serializes the requests of several threads on the one connection."""
+        """Lets only one thread at a time send a request, because all threads share one connection."""
 
     def call(self, method: str, *arguments: object) -> Any:
         """Return the result of one call. Raise CallRefused if the node returns an error, and Unreachable if it does not respond."""
@@ -150,7 +150,7 @@ class ShardClient:
 
 
 def _decode(response: bytes) -> Any:
-    """Parse JSON, rejecting deep nesting. eth_account raises the recursion limit to 100,000, so deep JSON could overflow the C stack."""
+    """Parse JSON, rejecting deep nesting. Python's recursion limit is no protection here, because eth_account raises it to 100,000."""
     if response.count(b"[") + response.count(b"{") > RESPONSE_DEPTH_MAX:
         if exceeds_depth(response, RESPONSE_DEPTH_MAX):
             raise ValueError("nested too deeply")

@@ -15,11 +15,11 @@ POLL_SECONDS = 0.1
 TIP_WEI = 10**9
 """Default priority fee offered to the proposer, in wei per gas."""
 BASE_FEE_MULTIPLE = 2
-"""Default fee cap as a multiple of the latest base fee. It covers the rise of the base fee over five full blocks in a row."""
+"""The default fee cap is this multiple of the latest base fee. That is enough even if five full blocks in a row raise the base fee."""
 BATCH_MAX = 100
-"""Maximum number of calls that `RetryingClient` puts in one request."""
+"""Maximum number of calls that `RetryingClient` puts in one JSON-RPC batch."""
 ALREADY_SENT = ("already known", "nonce too low")
-"""Error messages which, on a retry, mean that the node accepted the transaction the first time."""
+"""If resending a transaction fails with one of these error messages, the node had already accepted the first attempt."""
 
 Value = TypeVar("Value")
 
@@ -56,7 +56,7 @@ class TransactionSender:
         self._rpc, self._chain_id, self._fee_multiple = rpc, chain_id, fee_multiple
 
     def fees(self, block: dict[str, Any] | None = None, tip: int = TIP_WEI) -> Fees:
-        """Return the fees to offer after `block`, which defaults to the latest block."""
+        """Return the fee cap and tip for a new transaction, based on the base fee of `block` (by default the latest block)."""
         latest = self._rpc.call("eth_getBlockByNumber", "latest", False) if block is None else block
         return Fees(self._fee_multiple * int(latest["baseFeePerGas"], 16) + tip, tip)
 
@@ -75,7 +75,7 @@ class TransactionSender:
         return str(self._rpc.call("eth_sendRawTransaction", raw))
 
     def send_all(self, raws: Sequence[str]) -> list[str]:
-        """Submit signed transactions as a batch and return their hashes. These are computed locally, as a retry may not return them."""
+        """Submit signed transactions in one batch and return their hashes. We compute those, as the node returns none for a resent one."""
         from primitives.hashing import keccak256
 
         self._rpc.batch([("eth_sendRawTransaction", (raw,)) for raw in raws])
@@ -133,7 +133,7 @@ class TransactionSender:
 
 
 class RetryingClient(ShardClient):
-    """A shard client that retries while the node is busy or unreachable. A resent transaction that is already known is no error."""
+    """A shard client that retries while the node is busy or unreachable. It ignores the "already known" error for a resent transaction."""
 
     def __init__(self, client: BatchClient, shard: int, timeout: float, pause: Callable[[float, str], None]) -> None:
         """Retry each request for `timeout` seconds. `pause(deadline, problem)` sleeps between attempts, and raises after the deadline."""
@@ -146,7 +146,7 @@ class RetryingClient(ShardClient):
         return [result for part in parts for result in self._retry(part, time.monotonic() + self._timeout)]
 
     def _retry(self, calls: Calls, deadline: float, is_retry: bool = False) -> list[Any]:
-        """Send one request until it succeeds. Split it in halves if a busy node rejects it."""
+        """Send a JSON-RPC batch, retrying until it succeeds. If a busy node rejects the batch, send each half separately."""
         while True:
             try:
                 return super().batch(calls)

@@ -17,7 +17,7 @@ from shardnet.client.rpc import CallRefused, Client, ShardClient
 from shardnet.client.sender import TransactionSender, load_account, poll
 
 WITH_CALLBACK, RESULT = "0x3", "0x4"
-"""Kinds of cross-shard receipt in JSON-RPC: a call that requests a callback, and the result that comes back."""
+"""JSON-RPC values for two kinds of cross-shard receipt: a call that requests a callback, and the result that it sends back."""
 ADVICE = "advice"
 """The `Step.name` of steps that carry a hint or warning for the user, instead of reporting the transaction's progress."""
 PRECOMPILED_MAX = 0x1FF
@@ -61,11 +61,11 @@ class TransactionRequest:
     nonce: int | None = None
     """The transaction's nonce, or None to use the sender's next one."""
     through: outbox.SourceTransaction | None = None
-    """A prebuilt contract call to send unchanged. If None, a transaction to the recipient, or to Outbox if cross-shard, is built."""
+    """A ready-made contract call to send as it is. If None, the tracker builds the transaction from the other fields."""
     gas: int | None = None
     """The transaction's gas limit, or None to let the node estimate it."""
     chain: str = ""
-    """The display name of the source chain if it is not a shard of the network, such as a rollup."""
+    """Name to show for the sending chain if that is not a shard, for example a rollup. None for a shard."""
 
     @property
     def source(self) -> str:
@@ -198,7 +198,7 @@ class TransactionTracker:
         raise NotCompleted(f"the call failed on {there}: {coins} coins returned to {to_checksum_address(to)} on shard {source}")
 
     def _follow_return(self, message: dict[str, Any]) -> Generator[Step, None, dict[str, Any] | None]:
-        """Follow the refund or result that a delivered call sent back. Return that message's status, or None if nothing was sent."""
+        """Wait for the refund or result that a cross-shard call sent back to its source. Return its status, or None if there is none."""
         from shard.contracts import OUTBOX, OUTBOX_CONTRACT
 
         receipt = ShardClient(self._client, self._request.to_shard).call(
@@ -299,7 +299,7 @@ class TransactionTracker:
             raise NotCompleted(f"{refusal}: {self._advise()}") from error
 
     def _advise(self) -> str:
-        """Return advice for the user about a recipient that rejects the transaction."""
+        """Return a hint for the user on what to try when the recipient contract rejects the transaction."""
         from shard.contracts import OUTBOX
 
         if self._request.shard != self._request.to_shard:

@@ -7,7 +7,7 @@ import re
 
 _NAME = re.compile(r"\w[\w.-]{0,252}")
 _ADDRESS = re.compile(r"[\w.:%-]{1,253}")
-"""Characters allowed in an IP address. The zone after % in IPv6 could be any text, but addresses are also used as folder names."""
+"""Characters allowed in an IP address. This is stricter than IPv6, whose zone id can be any text, because addresses become folder names."""
 _NUMBERS = re.compile(r"[\d.]+")
 
 

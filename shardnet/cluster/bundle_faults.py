@@ -21,7 +21,7 @@ class ChannelFault(OrderedFault):
     """A fault that makes the given nodes drop, delay or otherwise disrupt the receipts of one channel."""
 
     def __init__(self, layout: Layout, options: Options, nodes: Sequence[int], fault: dict[str, object]) -> None:
-        """Create the fault. `fault` holds the fields to send to the nodes, except the duration."""
+        """Create the fault. `fault` is its JSON description for the nodes, without the duration, which is added when it is injected."""
         super().__init__(layout, options)
         self._nodes, self._fault = nodes, fault
 
@@ -43,7 +43,7 @@ class ChannelFault(OrderedFault):
             raise UserError(f"node {node} has reached its limit of active faults: wait until one ends; status lists them")
 
     def affected_pages(self) -> dict[str, int]:
-        """Return how many batches of cross-shard receipts the fault has affected, by delivery path, summed over the nodes that respond."""
+        """Return the number of receipt batches that the fault has affected on all nodes, keyed by how they travelled, such as by gossip."""
         found: dict[str, int] = {}
         for one in (one for node in self._nodes for one in self._active(node) if self._matches(one)):
             for way, pages in one["pages"].items():

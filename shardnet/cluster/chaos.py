@@ -25,7 +25,7 @@ from shardnet.cluster.supervisor import find_supervisor, read_state
 RECOVERY_TIMEOUT_SECONDS = 120.0
 """Time allowed after a fault for every node to finalize a new block on every chain."""
 MARGIN_SECONDS = 5.0
-"""Grace period after a fault's planned end. After it, nodes remove the fault themselves, in case the injecting command has died."""
+"""Nodes remove a fault on their own this long after its planned end, in case the command that injected it has died."""
 WATCH_SECONDS = 0.5
 """Interval between checks that the network is still running during a fault."""
 
@@ -45,7 +45,7 @@ class Fault(ABC):
     @property
     @abstractmethod
     def remedy(self) -> str:
-        """Advice for the user on how the fault ends if this command cannot remove it."""
+        """Text that tells the user how to end the fault, or when it will expire. It is shown if the command fails to remove the fault."""
 
     @abstractmethod
     def inject(self, seconds: float) -> None:
@@ -59,7 +59,7 @@ class Fault(ABC):
         """Remove the fault from all nodes that still run. Raise `UserError` with a remedy if part of it remains."""
 
     def affected_pages(self) -> dict[str, int]:
-        """Return how many batches of cross-shard receipts the fault has affected, by delivery path. Empty for other kinds of fault."""
+        """Return the number of receipt batches affected, keyed by how they travelled, such as by gossip. Only `ChannelFault` counts any."""
         return {}
 
     def wait(self, seconds: float) -> None:
@@ -92,12 +92,12 @@ class OrderedFault(Fault):
     def __init__(self, layout: Layout, options: Options) -> None:
         super().__init__(layout, options)
         self._ordered: dict[int, int] = {}
-        """Process id, by node number, of each node that has or may have accepted the request to apply this fault."""
+        """Process ids, by node number, of the nodes that may be applying this fault, even if they never confirmed the request."""
         self._until = 0.0
 
     @abstractmethod
     def orders(self, seconds: float) -> Mapping[int, dict[str, object]]:
-        """Return, by node number, the JSON request that makes a node apply this fault for `seconds`. With 0 it removes the fault."""
+        """Return the JSON request to send to each node, by node number. It applies the fault for `seconds`, or removes it if that is 0."""
 
     def check(self, node: int) -> None:
         """Raise `UserError` if the node accepted the request for this fault but is not applying it."""
@@ -262,7 +262,7 @@ class Kill(_ProcessFault):
 
 
 def parse_groups(text: str, nodes: int) -> list[list[int]]:
-    """Parse node groups such as `0,1/2,3`. A single group is split from all other nodes. Raise `InvalidConfig` if invalid."""
+    """Parse node groups such as `0,1/2,3`. If only one is given, the other nodes form a second. Raise `InvalidConfig` if invalid."""
     if nodes == 1:
         raise InvalidConfig("", "the network has only one node, so there is nothing to partition: use one with --nodes 2 or more")
     advice = "or write only 0 to isolate node 0"
@@ -282,9 +282,10 @@ def parse_groups(text: str, nodes: int) -> list[list[int]]:
 
 
 def await_progress(fault: Fault, since: Sequence[int]) -> Iterator[tuple[str, float]]:
-    """Yield (chain name, seconds waited) as each chain recovers, that is, when all nodes have finalized above its height in `since`.
+    """Yield (chain name, seconds waited) as each chain recovers from a fault.
 
-    Raises `UserError` on timeout, or if the network has stopped.
+    A chain has recovered once every node has finalized a block above the height that `since` gives for that chain. Raises `UserError` on
+    timeout, or if the network has stopped.
     """
     poller, started, recovered = StatusPoller(fault.options), time.monotonic(), set[int]()
     try:

@@ -13,9 +13,12 @@ SHARED = frozenset({
 PER_NODE = frozenset({
     "data_dir", "genesis", "log_file", "metrics_port", "node_key", "p2p_port", "peers", "persona", "rpc_port", "shards", "validator_keys",
 })  # fmt: skip
-"""Settings that differ per node, so their `SHARDNET_*` variables are not passed on to the nodes. `shards` is for observer nodes only."""
+"""Settings that differ per node. Their `SHARDNET_*` environment variables are not passed on. Only observer nodes set `shards`."""
 HOST_SETTING = "listen_host"
-"""Setting whose variable `shardnet up` reads as --host instead of passing it to the nodes, because other commands need the host too."""
+"""The listen address setting. Its environment variable is not passed on to the nodes: `shardnet up` reads it as --host instead.
+
+That way the address is stored with the network's options, where other commands can find it.
+"""
 _BUILD_SETTING = "vyper"
 
 

@@ -28,7 +28,7 @@ class _Node:
     index: int
     child: subprocess.Popen[bytes]
     successor: psutil.Process | None = None
-    """The node's new process, if another command restarted the node after the supervisor's child exited."""
+    """The process that replaced this node's original one, if another command restarted the node. It is not the supervisor's child."""
     is_down: bool = False
 
     def has_ended(self) -> bool:
@@ -42,7 +42,7 @@ class _Node:
             return True
 
     def cause(self) -> str:
-        """Describe how the node's process exited. The exit code is known only for the supervisor's own child."""
+        """Describe how the node's process exited. The exit code is known only if the supervisor itself started that process."""
         if self.successor is not None:
             return "ended"
         code = self.child.returncode

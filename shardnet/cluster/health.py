@@ -20,7 +20,7 @@ def fetch_health(options: Options, node: int) -> dict[str, Any] | None:
 
 
 def fetch_health_at(url: str) -> dict[str, Any] | None:
-    """Return the `/health` report from any HTTP port of a node, or None. Only the metrics port reports `faults` and `waiting`."""
+    """Return the `/health` report at `url`, or None. The report has the `faults` and `waiting` fields only on a node's metrics port."""
     parts = urlsplit(url)
     assert parts.hostname is not None, "the address was checked"
     connection = http.client.HTTPConnection(parts.hostname, parts.port, timeout=HEALTH_TIMEOUT_SECONDS)

@@ -25,7 +25,7 @@ class Host:
 
     @property
     def command(self) -> str:
-        """The command that starts this machine's nodes, run in the directory that the folder was copied to."""
+        """The command that starts this machine's nodes. The user runs it on that machine, in the parent directory of the copied folder."""
         return f"{NAME} up --detach --data-dir {shlex.quote(self.folder.name)}"
 
 

@@ -17,7 +17,7 @@ from primitives.texts import decode_text
 from shardnet.client.hints import own_command
 
 NODES_MAX = 100
-"""Maximum number of nodes. Each takes a range of 100 JSON-RPC ports, and larger networks belong on several machines."""
+"""Maximum number of nodes in a local network. Each node reserves 100 JSON-RPC ports. Larger networks should use several machines."""
 RPC_PORTS_PER_NODE = 100
 SHARDS_MAX = 32
 SEATS_MIN = 4
@@ -45,20 +45,20 @@ class Options:
     gas_limit: int = 150_000_000
     chain_id_base: int = 735_700
     committees: str = "auto"
-    """How shard committees are chosen: `everyone`, `sampled` or `auto`. `is_sampled` resolves `auto` at genesis."""
+    """How shard committees are chosen: `everyone`, `sampled` or `auto`. With `auto`, the network's size decides (see `is_sampled`)."""
     listen_host: str = "127.0.0.1"
     rpc_port: int = 8545
     """JSON-RPC port of shard 0 on node 0. The other JSON-RPC ports are derived from it."""
     p2p_port: int = 9000
     metrics_port: int = 9100
     only: tuple[int, ...] | None = None
-    """The nodes in this folder if the rest run on other machines, or None if the folder has all nodes."""
+    """Numbers of the nodes in this folder, if the network's other nodes run on other machines. None if the folder has all nodes."""
     hosts: tuple[str, ...] | None = None
-    """The host of each node if the folder was generated for several machines, or None if the nodes run here."""
+    """Each node's host name or address, if the network was generated for several machines. None if all nodes run on this machine."""
 
     @property
     def is_sampled(self) -> bool:
-        """Whether a new network samples its committees. With `auto`, it does if it has at least 2 shards and 4 nodes per shard."""
+        """Whether each shard gets its own random committee. With `auto`, that requires at least 2 shards and 4 nodes per shard."""
         if self.committees == "auto":
             return self.shards >= 2 and self.nodes >= SEATS_MIN * self.shards
         return self.committees == "sampled"
@@ -91,11 +91,9 @@ class Options:
         return f"http://{self.host_of(node)}:{self.rpc_port_of(node, shard)}"
 
     def explorer_url(self, node: int) -> str:
-        """Return the URL of a node's block explorer."""
         return f"http://{self.host_of(node)}:{self.metrics_port + node}/"
 
     def metrics_url(self, node: int) -> str:
-        """Return the URL of a node's Prometheus metrics."""
         return f"http://{self.host_of(node)}:{self.metrics_port + node}/metrics"
 
     def check(self) -> None:
@@ -151,7 +149,7 @@ class Layout:
 
     @property
     def hosts(self) -> Path:
-        """Path of the directory with one folder to copy to each machine."""
+        """Path of the `hosts` directory of a multi-machine network. It has one subfolder per machine, for the user to copy there."""
         return self.folder / "hosts"
 
     @property
@@ -180,7 +178,6 @@ class Layout:
         return self.node(index) / "node.key"
 
     def validator_keys(self, index: int) -> Path:
-        """Return the path of the file with a node's validator keys."""
         return self.node(index) / "validator-keys.json"
 
     def peer_id(self, index: int) -> Path:
@@ -240,7 +237,7 @@ def how_to_rebuild(layout: Layout) -> str:
 
 
 def is_copied(layout: Layout) -> bool:
-    """Return whether the folder has a genesis file but no stored options, as a copy made for another machine does."""
+    """Return whether this folder was generated elsewhere and copied here. Such a folder has a genesis file but no stored options."""
     return layout.genesis.exists() and not layout.network.exists()
 
 
@@ -273,9 +270,9 @@ def replace_file(path: Path, text: str, mode: int = 0o644) -> None:
 
 
 def new_options(given: dict[str, Any], base: Options = _DEFAULTS) -> Options:
-    """Return the options `base` with the values in `given` applied.
+    """Return a copy of the options `base`, overridden by the values in `given`.
 
-    An idle block time not in `given` is raised to at least the block time.
+    Unless `given` sets the idle block time, it is raised if necessary so that it is not shorter than the block time.
     """
     options = replace(base, **given)
     if "idle_block_time_ms" not in given and options.block_time_ms > options.idle_block_time_ms:

@@ -19,7 +19,7 @@ from shardnet.cluster.layout import Layout
 FOLLOW_SECONDS = 0.25
 """Interval at which a followed log is polled for new lines."""
 READ_BYTES_MAX = 1024 * 1024
-"""Maximum amount read from one followed log per poll."""
+"""Maximum number of bytes to read from one log file each time that it is polled for new lines."""
 BRACKETS_MAX = 500
 """A log line with more opening brackets than this is not parsed as JSON, to avoid deep recursion. Real log lines have far fewer."""
 _TIME = re.compile(r'(?:\{"time": ")?(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z)')

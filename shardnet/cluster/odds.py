@@ -8,7 +8,7 @@ from random import Random
 from consensus.beacon.seats import SEATS_MIN, draw_seats, sizes
 
 TRIALS = 2_000
-"""Number of Monte Carlo trials for the odds of a compromised committee. The exact formula fails if validators serve several shards."""
+"""Number of Monte Carlo trials for estimating the odds of a compromised committee. Used when committees overlap, so no formula applies."""
 SHOWN_MAX = 12
 
 
@@ -18,7 +18,7 @@ def tolerated(validators: int) -> int:
 
 
 def chances_of_bad_committee(validators: int, shards: int) -> list[float]:
-    """Return the probability that some committee is at least one third byzantine after all seats are drawn.
+    """Return the probability that random sampling makes at least one shard committee a third or more byzantine.
 
     The list has one entry for each number of byzantine validators, from 1 up to the most that the beacon chain tolerates.
     """
@@ -56,7 +56,7 @@ def _estimate_by_trials(validators: int, shards: int) -> list[float]:
 
 
 def describe_odds(validators: int, shards: int) -> str:
-    """Describe the odds of a compromised committee in one sentence, for at most `SHOWN_MAX` counts of byzantine validators."""
+    """Return a sentence with the odds of a compromised committee, for up to `SHOWN_MAX` different numbers of byzantine validators."""
     chances = list(enumerate(chances_of_bad_committee(validators, shards), 1))
     step = -(-len(chances) // SHOWN_MAX) or 1
     shown = ", ".join(f"{count}: {_percent(chance)}" for count, chance in chances[::-step][::-1])

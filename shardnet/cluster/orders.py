@@ -25,9 +25,9 @@ from shardnet.cluster.processes import explain_unresponsive, is_paused
 LOCK_FILE = "chaos.lock"
 """Lock file that a command holds while it tells a node to inject or remove a fault. Contains the command's process id."""
 ORDER_TIMEOUT_SECONDS = 5.0
-"""Timeout of each of the two steps of injecting a fault: the node responds to a health check, and then it accepts the request."""
+"""When injecting a fault, we wait this long for the node to respond to a health check, and as long again for it to accept the fault."""
 LOCK_TIMEOUT_SECONDS = 30.0
-"""Time to wait while other commands inject faults into the same node. Each holds the lock for at most twice `ORDER_TIMEOUT_SECONDS`."""
+"""Time to wait for a node's fault injection lock. Another command holds that lock for at most twice `ORDER_TIMEOUT_SECONDS`."""
 POLL_SECONDS = 0.05
 
 
@@ -37,7 +37,7 @@ class OrderNotAccepted(UserError):
 
 @contextmanager
 def order_lock(layout: Layout, node: int) -> Iterator[None]:
-    """Hold the lock for injecting faults into a node, against other threads and processes. Raise `OrderNotAccepted` on timeout."""
+    """Hold the lock that lets only one thread or process at a time inject a fault into a node. Raise `OrderNotAccepted` on timeout."""
     with (layout.node(node) / LOCK_FILE).open("a+") as lock:
         deadline = time.monotonic() + LOCK_TIMEOUT_SECONDS
         while True:
@@ -62,9 +62,10 @@ def order_lock(layout: Layout, node: int) -> Iterator[None]:
 def send_order(
     layout: Layout, options: Options, node: int, process: int, order: dict[str, object], check: Callable[[], None] | None = None
 ) -> None:
-    """Send a node `order`, a request to inject or remove a fault, and wait until it accepts. Then call `check`, still holding `order_lock`.
+    """Send a node a request (`order`) to inject or remove a fault, and wait until the node accepts it.
 
-    Raises `OrderNotAccepted`, after withdrawing the request, if the node does not accept it.
+    Then call `check`, before any other command can send the node a request. If the node does not accept the request, withdraw it and raise
+    `OrderNotAccepted`.
     """
     path = layout.node(node) / ORDER_FILE
     with order_lock(layout, node):

@@ -25,7 +25,7 @@ STOP_TIMEOUT_SECONDS = 9.0
 _TAIL_BYTES = 16 * 1024
 _MODULE = "shardnet"
 _RELEASED_MODULE = "node.cli.main"
-"""Releases before 0.2.0 started nodes with this module, and such nodes may still be running."""
+"""Python module that releases before 0.2.0 ran to start a node. We look for it in command lines, as such nodes may still be running."""
 
 
 def start_node(layout: Layout, index: int, before: Mapping[str, str] | None = None) -> subprocess.Popen[bytes]:

@@ -13,7 +13,7 @@ from shardnet.client.hints import own_command
 from shardnet.cluster.layout import Layout, Options, replace_file
 
 _NO_KEYS = "[]\n"
-"""Empty key list that is written in place of a lost validator key file. The user can later overwrite it with a backup."""
+"""Content of a validator key file without keys. It is written if the real file is lost, and the user can later restore a backup over it."""
 
 
 def rebuild_nodes(layout: Layout, options: Options) -> list[int]:

@@ -1,4 +1,4 @@
-"""A file lock by which `shardnet chaos kill` tells the supervisor that it will restart a node. A crash of the command releases it."""
+"""A file lock that tells the supervisor that `shardnet chaos kill` will restart a node. The OS releases it if that command crashes."""
 
 from __future__ import annotations
 

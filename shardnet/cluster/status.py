@@ -46,7 +46,7 @@ class ChainStatus:
 
 @dataclass(frozen=True, slots=True)
 class Slashed:
-    """A validator that was slashed and has lost its seat."""
+    """A validator that was slashed and has been removed from its committees."""
 
     validator: int
     beacon_height: int
@@ -78,7 +78,7 @@ class StatusPoller:
         self._clients = {node: Client(options.url(node), STATUS_TIMEOUT_SECONDS) for node in options.here}
 
     def poll(self, node: int, with_views: bool = False) -> NodeStatus | None:
-        """Return a node's status, or None if it does not respond. With `with_views`, also fetch shards' epochs and views, and slashings."""
+        """Return a node's status, or None if it does not respond. `with_views` adds each shard's epoch and view, and slashed validators."""
         return _fetch_status(self._clients[node], node, with_views)
 
     def poll_all(self, with_views: bool = False) -> list[NodeStatus | None]:

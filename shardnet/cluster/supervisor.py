@@ -29,9 +29,9 @@ STARTING_POLL_SECONDS = 0.25
 RUNNING_POLL_SECONDS = 1.0
 """Interval between checks of the node processes once the network is ready."""
 READY_TIMEOUT_SECONDS = 180.0
-"""Time after which a detached start fails if the network is still not ready."""
+"""`shardnet up --detach` fails if the network is still not ready after this long."""
 EXPLAIN_SECONDS = 45.0
-"""If the network is not ready after this time, the nodes' health problems are shown. Before that, they usually resolve themselves."""
+"""If the network is still not ready after this long, show the nodes' health problems. Earlier problems are normal during startup."""
 
 Statuses = Sequence[NodeStatus | None]
 
@@ -79,7 +79,7 @@ def lock_folder(layout: Layout) -> Iterator[None]:
 
 @contextmanager
 def _remove_on_failure(layout: Layout, is_new: bool) -> Iterator[None]:
-    """Remove a newly created folder if the start fails before writing anything but the lock file."""
+    """If the start fails, remove the network's folder, provided that this start created it and it holds only the lock file."""
     try:
         yield
     except BaseException:
@@ -273,7 +273,7 @@ class _LogObserver:
     poll_seconds = None
 
     def polled(self, statuses: Statuses) -> None:
-        """Ignore status polls."""
+        """Do nothing, because the log does not include the nodes' periodic status."""
 
     def ready(self, seconds: float) -> None:
         print(f"ready after {seconds:.1f} s", flush=True)
