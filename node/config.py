@@ -18,7 +18,7 @@ CONFIG_FILE_BYTES_MAX = 1024 * 1024
 ENVIRONMENT_PREFIX = "SHARDNET_"
 PEERS_MAX = 256
 _OTHER_VARIABLES = ("SHARDNET_VYPER",)
-"""`SHARDNET_*` environment variables that configure the build rather than a node."""
+"""`SHARDNET_*` environment variables that are not node settings. They configure build tools, so the node ignores them."""
 _PATHS = ("genesis", "data_dir", "node_key", "validator_keys", "log_file")
 _DEFAULT_POOL = PoolLimits()
 
@@ -32,7 +32,6 @@ class PeerConfig(BaseModel):
     model_config = ConfigDict(frozen=True, extra="forbid")
 
     host: Name
-    """Host name or IP address."""
     port: Port
     peer_id: Annotated[str, Field(pattern=r"^[1-9A-HJ-NP-Za-km-z]{40,64}$")]
     """The peer's libp2p id in Base58, as printed in its `started` log line."""
@@ -69,18 +68,18 @@ class NodeConfig(BaseModel):
     """Port for metrics, health, readiness and the explorer."""
     p2p_port: Port = 9000
     shards: Annotated[tuple[Annotated[int, Field(ge=0, le=31)], ...], Field(max_length=32)] | None = None
-    """Shards to host, or None for all. A node with validators also hosts every shard that they serve."""
+    """Shards to host, or None for all. A node also hosts every shard whose committee includes one of its validators."""
     peers: Annotated[tuple[PeerConfig, ...], Field(max_length=PEERS_MAX)] = ()
     allowed_hosts: Annotated[tuple[Name, ...], Field(max_length=256)] = ()
     """Host names accepted in a request's `Host` header, besides `localhost` and IP addresses. `*` accepts any."""
     persona: str | None = None
-    """Name of a misbehaviour to act out on a development network, or None for an honest node."""
+    """Name of a faulty behaviour for this node's validators, such as `double-voter`. Development networks only. None means honest."""
     executor: Literal["process", "inline"] = "process"
     """Where shards execute: each in its own process, or inline in the node's threads."""
     engine: Literal["reference", "fast"] = "fast"
-    """The EVM implementation that executes blocks. Both give identical results."""
+    """The EVM implementation that executes blocks: `reference` or `fast`. Both give identical results."""
     replay_blocks_max: Annotated[int, Field(ge=0, le=2**62)] = 256
-    """Longest chain that the node replays when it starts hosting a shard. A longer one is state-synced, without its old blocks."""
+    """Maximum number of blocks to replay when the node starts hosting a shard. If the shard has more, only its state is downloaded."""
     log_format: Literal["text", "json"] = "text"
     log_level: Literal["debug", "info", "warning", "error"] = "info"
     log_file: Path | None = None
@@ -109,7 +108,6 @@ class NodeConfig(BaseModel):
         return self
 
     def pool_limits(self) -> PoolLimits:
-        """Return the configured limits for a shard's pool."""
         return PoolLimits(
             transactions_max=self.mempool_transactions_max,
             transactions_per_sender_max=self.mempool_transactions_per_sender_max,

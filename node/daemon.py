@@ -141,7 +141,7 @@ async def _start_components(
     config: NodeConfig, identity: wiring.Identity, persona_type: type[Persona] | None, snapshots: Snapshots, store: NodeStore, links: Links,
     core: Core, clock: Clock, log: QueuedLines, nursery: trio.Nursery, executors: trio.Nursery,
 ) -> None:  # fmt: skip
-    """Build the components around the core and start their tasks in `nursery`. Executors that are added later run in `executors`."""
+    """Build the node's components and start their tasks in `nursery`. Shard executors added later run in the `executors` nursery."""
     genesis = identity.genesis
     persona = None if persona_type is None else persona_type(core, Random())
     metrics = NodeMetrics(core)
@@ -210,7 +210,7 @@ def _make_book(config: NodeConfig, network: Network) -> AddressBook:
 async def _start_chaos(
     nursery: trio.Nursery, config: NodeConfig, network: Network, loop: CoreLoop, gate: BundleGate | None
 ) -> chaos.ActiveChaos:
-    """Listen for `shardnet chaos` and `shardnet fault` commands. Called before the servers start, so no command comes too early."""
+    """Listen for `shardnet chaos` and `shardnet fault` commands. Called before the servers start, so a ready node misses none."""
     active_chaos = chaos.ActiveChaos()
     if gate is not None:
         await nursery.start(functools.partial(chaos.serve_commands, config.data_dir, network, loop, gate, active_chaos))
@@ -259,7 +259,7 @@ def _make_snapshot_service(
 
 
 class _ChainSubscriptions:
-    """Keeps gossip subscriptions and executor metrics in step with the hosted chains."""
+    """Updates the gossip subscriptions and the executor metrics when the node starts or stops hosting a shard."""
 
     def __init__(self, network: Network, genesis: Genesis, links: Mapping[int, Executor], metrics: NodeMetrics) -> None:
         self._network, self._genesis, self._links, self._metrics = network, genesis, links, metrics
@@ -281,7 +281,7 @@ class _ChainSubscriptions:
 
 
 def _network_settings() -> NetworkSettings:
-    """Return the network's settings, with a connection limit that fits the limit of open files."""
+    """Return the p2p settings. The maximum number of peers is lowered if the process may not open enough files."""
     connections = scale_connections(CONNECTIONS_MAX)
     if connections < CONNECTIONS_MAX:
         _LOG.warning(LogEvent("open_files_low", peers_max=connections, remedy="raise the hard limit to 1024 (ulimit -Hn)"))
@@ -309,7 +309,7 @@ async def _nursery_within(scope: trio.CancelScope) -> AsyncIterator[trio.Nursery
 
 
 async def _start_all(links: Mapping[int, Executor], executors: trio.Nursery) -> dict[int, HeadInfo]:
-    """Start all executors concurrently, because each needs a CPU second to load the EVM. Return their heads by shard."""
+    """Start all executors and return their heads by shard. They start concurrently, because each takes a second to load the EVM."""
     heads: dict[int, HeadInfo] = {}
 
     async def start(shard: int) -> None:

@@ -6,15 +6,15 @@ import contextlib
 import resource
 
 OPEN_FILES_WANTED = 4096
-"""Soft limit to request. macOS starts with 256, and refuses values above 10,240."""
+"""Soft limit on open files that the node requests at startup. The macOS default is 256, and macOS refuses values above 10,240."""
 _CONNECTIONS = 640
-"""Total of the JSON-RPC and peer connection limits, before they are reduced to fit the process's limit of open files."""
+"""Number of file descriptors needed for sockets if the JSON-RPC and peer connection limits are both reached."""
 _OTHER_FILES = 256
-"""Descriptors reserved for databases, executors' pipes, listeners and metrics connections. At most half of the limit is reserved."""
+"""Number of file descriptors set aside for databases, pipes, listeners and metrics. If the limit is low, half of it is set aside."""
 
 
 def raise_open_files_limit() -> None:
-    """Raise the soft limit as far as the hard limit allows. Child processes inherit it."""
+    """Raise the soft limit on open files to `OPEN_FILES_WANTED`, or to the hard limit if that is lower. Child processes inherit it."""
     soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     wanted = OPEN_FILES_WANTED if hard == resource.RLIM_INFINITY else min(OPEN_FILES_WANTED, hard)
     if soft != resource.RLIM_INFINITY and soft < wanted:
@@ -24,7 +24,7 @@ def raise_open_files_limit() -> None:
 
 
 def scale_connections(connections: int) -> int:
-    """Return a connection limit, reduced in proportion if the process may not open enough files for all connections."""
+    """Return the limit `connections`, scaled down if the process's limit on open files is too low for all of the node's sockets."""
     soft, _ = resource.getrlimit(resource.RLIMIT_NOFILE)
     if soft == resource.RLIM_INFINITY:
         return connections

@@ -16,7 +16,7 @@ __path__: list[str] = []
 
 
 class _AliasImporter(importlib.abc.MetaPathFinder, importlib.abc.Loader):
-    """Resolves each submodule to the module object of its new name, so both names share classes and state."""
+    """An import hook that maps `node.scenarios` submodules to those of `shardnet.apps.scenarios`, so both names give the same module."""
 
     def find_spec(self, fullname: str, path: object = None, target: object = None) -> importlib.machinery.ModuleSpec | None:
         return importlib.machinery.ModuleSpec(fullname, self) if fullname.startswith(f"{__name__}.") else None

@@ -40,13 +40,12 @@ from shard.results import HeadInfo
 
 @dataclass(frozen=True, slots=True)
 class Identity:
-    """A node's genesis, validator keys and permanent shards, as loaded from its files."""
+    """A node's genesis, its validator keys, and the shards that it hosts permanently, as loaded from its files."""
 
     genesis: Genesis
     scheme: BlsScheme
     local: tuple[ValidatorIndex, ...]
     shards: tuple[int, ...]
-    """The shards that the node hosts permanently."""
 
 
 def load_identity(config: NodeConfig) -> Identity:
@@ -85,9 +84,9 @@ def _load_keys(path: Path, genesis: Genesis) -> dict[int, bls.SecretKey]:
 
 
 def shards_at_start(config: NodeConfig, identity: Identity, store: NodeStore) -> frozenset[int]:
-    """Return the shards to host at startup: permanent ones, those where a local validator has a seat, and those hosted at shutdown.
+    """Return the shards to host at startup, and delete the leftover folders of other shards.
 
-    Also delete the leftover folders of other shards.
+    A shard is hosted if it is permanent, has a local validator on its committee, or was hosted at the last shutdown.
     """
     genesis, kept = identity.genesis, frozenset(identity.shards)
     parameters, every = genesis.parameters, frozenset(range(genesis.parameters.shard_count))
@@ -139,7 +138,7 @@ def make_pools(heads: Mapping[int, HeadInfo], limits: PoolLimits) -> dict[int, P
 
 
 def replay_blocks_max(config: NodeConfig, genesis: Genesis) -> int | None:
-    """Return the chain length above which a shard is state-synced, or None if the network has no state sync (old rules, dev chains)."""
+    """Return the most blocks to replay rather than state-sync a shard. None means no state sync, as on dev chains or under old rules."""
     has_snapshots = genesis.parameters.rules.has_state_sync and not genesis.parameters.developer_controls
     return config.replay_blocks_max if has_snapshots else None
 
@@ -179,10 +178,10 @@ def persona_type(config: NodeConfig, identity: Identity) -> type[Persona] | None
 
 
 def topic_names(genesis: Genesis) -> dict[str, Topic]:
-    """Return all gossip topics of the network, keyed by wire name."""
+    """Return all gossip topics of the network, keyed by their libp2p topic string."""
     return {topic.name(genesis.root): topic for topic in topics_of(genesis.parameters.shard_count, genesis.parameters.rules_version)}
 
 
 def topics_of_chains(genesis: Genesis, chains: Container[int]) -> dict[str, Topic]:
-    """Return the gossip topics of the given chains, keyed by wire name."""
+    """Return the gossip topics of the given chains, keyed by their libp2p topic string."""
     return {name: topic for name, topic in topic_names(genesis).items() if topic.chain in chains}

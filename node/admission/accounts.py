@@ -25,9 +25,9 @@ class SenderAccounts:
         self._known: dict[bytes, AccountView] = {}
 
     async def at_head(self, senders: Collection[Address]) -> tuple[Mapping[bytes, AccountView], Unavailable | None]:
-        """Return the senders' accounts at the final head, and an error if some could not be read.
+        """Return the senders' accounts at the shard's latest final block, and an error if some could not be read.
 
-        The result is valid only until the caller next awaits.
+        The head may move during any `await`, so the result is valid only until the caller's next one.
         """
         try:
             await read_at_head(self._chain, lambda root: self._read(root, senders))

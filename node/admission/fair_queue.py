@@ -1,4 +1,4 @@
-"""A fair queue that gives every source an equal share of work. Pure."""
+"""A fair queue that gives every source of items, such as a client or a peer, an equal share of the work. It does no I/O."""
 
 from __future__ import annotations
 
@@ -22,11 +22,9 @@ class FairQueue(Generic[Item]):
 
     def __init__(self) -> None:
         self._queues: dict[Hashable, deque[tuple[Item, int]]] = {}
-        """Queued (item, cost) pairs by source."""
         self._clocks: list[tuple[int, int, Hashable]] = []
-        """Heap of (virtual time after the source's next item, tie-breaker, source)."""
+        """Heap that picks the source to serve next. An entry is (virtual finish time of the source's next item, tie-breaker, source)."""
         self._queued_cost: dict[Hashable, int] = {}
-        """Total cost of the queued items, by source."""
         self._now = self._started = self._count = 0
 
     def __len__(self) -> int:

@@ -9,7 +9,7 @@ from node.core.chains.shard_chain import ShardChain
 from primitives.errors import Busy
 
 HEAD_READS_MAX = 16
-"""Maximum attempts to read at a head that keeps moving. After that the read fails as busy."""
+"""Maximum number of attempts at a state read that is retried because a new block became final. The read then fails as busy."""
 
 Found = TypeVar("Found")
 

@@ -18,9 +18,9 @@ class Impersonated:
         self._rules = rules
         self._accounts: set[bytes] = set()
         self.everyone = False
-        """True if all accounts are impersonated, except the protocol's own."""
+        """True if every account is impersonated, except the system accounts that the protocol reserves."""
         self.operations: frozenset[bytes] = frozenset()
-        """Hashes of the pending account edits that this node sent. The reserved `DEVELOPER` account may send only these."""
+        """Hashes of this node's pending transactions that edit accounts. The pool rejects any other from the `DEVELOPER` account."""
 
     def __contains__(self, address: bytes) -> bool:
         return address in self._accounts or (self.everyone and not is_protected(address, self._rules))
@@ -51,5 +51,4 @@ class Impersonated:
         self._accounts.add(address)
 
     def remove(self, address: bytes) -> None:
-        """Stop impersonating an account. Do nothing if it was not impersonated."""
         self._accounts.discard(address)

@@ -1,4 +1,4 @@
-"""Sends the senders of pooled transactions to the executor, so that it need not recover them again when executing a block."""
+"""Passes the sender addresses of pooled transactions to the executor, which then skips signature recovery for those transactions."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from node.executors.requests.work import LearnSenders
 from primitives.errors import Unavailable
 
 SENDERS_WAITING_MAX = 16_384
-"""Maximum number of senders queued for the executor. Further ones are dropped, and the executor recovers them itself."""
+"""Maximum number of recovered sender addresses queued for the executor. Any more are dropped, and the executor recovers them again."""
 
 
 class KnownSenders:
@@ -31,7 +31,6 @@ class KnownSenders:
             self._observe("limit_hits", {"limit": "senders_waiting_max"}, 1)
 
     async def run(self) -> None:
-        """Send queued senders to the executor until cancelled."""
         while True:
             await self._filled.wait()
             self._filled = trio.Event()

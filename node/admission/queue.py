@@ -11,20 +11,20 @@ from node.admission.fair_queue import FairQueue
 from primitives.errors import Busy
 
 GOSSIPED_WAITING_MAX = 8192
-"""Capacity of a shard's queue of gossiped transactions. Each counts as 1, or more if large. The excess is dropped and counted."""
+"""Maximum number of gossiped transactions that await validation per shard. A large one counts as several. Any more are dropped."""
 GOSSIPED_SHARE = 7
-"""A peer may queue transactions until they take this many times the queue's free space. So one peer can never fill the queue."""
+"""Limit on one peer's share of the transaction queue, as a multiple of the space still free. At 7, a lone peer can fill 7/8 of it."""
 SUBMITTED_WAITING_MAX = 65_536
 """Maximum number of queued JSON-RPC transactions per shard. Further submissions fail as busy."""
 SUBMITTED_WAITING_BYTES_MAX = 128 * 1024 * 1024
 """Maximum bytes of queued JSON-RPC transactions per shard. Further submissions fail as busy."""
 BATCH_COST_MAX = 128
-"""Maximum size of a batch of transactions validated together. Each counts as 1, plus 1 per `BYTES_PER_COST` bytes."""
+"""Maximum number of transactions validated as one batch. A large transaction counts as one more for every `BYTES_PER_COST` bytes."""
 BYTES_PER_COST = 4096
-"""A transaction costs 1, plus 1 per this many bytes, because large ones take longer to decode and hash."""
+"""In queue limits, a transaction counts as one more for every this many bytes, because large ones take longer to decode and hash."""
 
 SOURCE: ContextVar[Hashable] = ContextVar("source", default=None)
-"""Identifies the client or peer for which the current task submits transactions, so that the queue can serve all of them fairly."""
+"""The client or peer whose transactions the current task submits. The validation queue uses it to give each an equal share."""
 
 Outcome = bytes | Exception
 """The hash of an admitted transaction, or the error that rejected it."""
@@ -39,9 +39,8 @@ class SubmittedBatch:
         self.raws, self.peer = raws, peer
         self.outcomes: list[Outcome | None] = [None] * len(raws)
         self.left = len(raws)
-        """Number of transactions that have no outcome yet."""
         self.done = None if is_gossiped else trio.Event()
-        """Set once every transaction has an outcome. None for gossip, whose outcomes nobody awaits."""
+        """An event that is set once every transaction is admitted or rejected. None for gossip, because no caller waits for it."""
         if not raws and self.done is not None:
             self.done.set()
         self.is_local = not is_gossiped
@@ -68,7 +67,7 @@ class AdmissionQueue:
     def __init__(self) -> None:
         self._queue: FairQueue[tuple[SubmittedBatch, int]] = FairQueue()
         self._gossiped = self._submitted = self._submitted_bytes = 0
-        """Space in use: the size-weighted count of gossiped transactions, and the count and bytes of those from JSON-RPC."""
+        """Queue usage: the number of gossiped transactions (large ones count as several), and the number and bytes of JSON-RPC ones."""
         self._filled = trio.Event()
 
     def put_gossiped(self, submitted: SubmittedBatch) -> bool:
@@ -100,7 +99,7 @@ class AdmissionQueue:
         return cost
 
     async def take(self) -> list[tuple[SubmittedBatch, int]]:
-        """Wait for queued transactions, then remove and return the next batch. Each is given as (its `SubmittedBatch`, index in it)."""
+        """Wait for transactions and dequeue the next group to validate. Return a (`SubmittedBatch`, index in that batch) pair for each."""
         if not self._queue:
             self._filled = trio.Event()
             await self._filled.wait()

@@ -19,7 +19,7 @@ from primitives.types import Address
 
 _LOG = logging.getLogger(__name__)
 RECOVERY_TIMEOUT_SECONDS = 5.0
-"""Timeout for one response, which normally takes milliseconds. On timeout the process is killed and a thread recovers the senders."""
+"""Timeout for a response from the sender recovery process. On timeout the process is killed, and a thread does the work instead."""
 RECOVERY_START_TIMEOUT_SECONDS = 30.0
 """Timeout for the recovery process's first response, which includes interpreter startup."""
 KILL_TIMEOUT_SECONDS = 1.0
@@ -36,7 +36,6 @@ class SenderRecovery:
 
     @property
     def pid(self) -> int | None:
-        """Process id of the recovery process, or None if it is not running."""
         return None if self._process is None else self._process.pid
 
     async def signers(self, signed: Sequence[bytes]) -> list[Address | None]:

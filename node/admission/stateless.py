@@ -12,9 +12,9 @@ from primitives.types import Address
 from shard.transactions import Transaction, check_stateless, decode_transaction, recover_sender, signing_hash, unsigned
 
 PROCESS_FROM_SIGNATURES = 8
-"""Minimum batch size for the recovery process. Smaller batches are recovered inline, blocking the event loop for under a millisecond."""
+"""Minimum number of signatures worth sending to the sender recovery process. Fewer take under a millisecond on the event loop."""
 TURN_BYTES_MAX = 32 * 1024
-"""Bytes of transactions decoded before yielding to the event loop. A larger transaction is decoded alone."""
+"""Maximum bytes of transactions to decode before yielding to the event loop. A transaction larger than this is decoded on its own."""
 
 ValidationResult = tuple[Transaction, Address] | Exception
 """A decoded transaction with its sender, or the error that rejects it."""

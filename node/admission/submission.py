@@ -1,6 +1,7 @@
 """Validates transactions from clients and peers in batches, and hands them to the core.
 
-A shard's next batch accumulates while the current one is processed. Each batch costs at most one account request and one core turn.
+A shard's next batch accumulates while the current one is processed. Each batch needs at most one executor request, to read the senders'
+accounts, and one call into the core.
 """
 
 from __future__ import annotations
@@ -30,7 +31,7 @@ RESTORE_BATCH_MAX = 512
 """Number of saved transactions queued at a time when the pools are restored after a restart."""
 
 _Batch = tuple[Sequence[tuple[SubmittedBatch, int]], Mapping[bytes, ValidationJob]]
-"""Transactions on their way to the pool: each as (its `SubmittedBatch`, index in it), and their validation jobs by raw bytes."""
+"""Transactions being validated together: a (`SubmittedBatch`, index) pair for each, and a map from raw transaction to its job."""
 
 
 class Admission:
@@ -56,9 +57,12 @@ class Admission:
         self._waiting: dict[int, AdmissionQueue] = {}
         self._accounts: dict[int, SenderAccounts] = {}
         self._known_senders: dict[int, KnownSenders] = {}
-        """Passes recovered senders to each shard's executor. Empty if all validators run here, since no block then comes from a peer."""
+        """Forwarders of recovered sender addresses to the executors, by shard.
+
+        They speed up the execution of blocks from peers. A node that runs all validators gets no such blocks, so it has no forwarders.
+        """
         self._clients: dict[int, set[SubmittedBatch]] = {}
-        """Submissions whose results a caller is waiting for, by shard."""
+        """The batches of submitted transactions that a caller is still waiting on, by shard."""
         self._running: dict[int, tuple[trio.CancelScope, trio.Event]] = {}
         self._nursery: trio.Nursery | None = None
         for shard in links:
@@ -131,7 +135,7 @@ class Admission:
                 self._clients.get(shard, set()).discard(submitted)
 
     def enqueue(self, admit: Admit) -> None:
-        """Queue transactions from peers, or from reverted blocks (these are gossiped again). Drop and count any that do not fit."""
+        """Queue transactions from peers or from reverted blocks for validation, dropping any that do not fit. Gossip the reverted ones."""
         waiting, submitted = self._waiting.get(admit.shard), SubmittedBatch(admit.transactions, admit.peer, is_gossiped=True)
         submitted.is_local = admit.peer is None
         if waiting is not None and not waiting.put_gossiped(submitted):
@@ -169,7 +173,7 @@ class Admission:
     async def _validate_batches(
         self, shard: int, nursery: trio.Nursery, validated: dict[bytes, ValidationJob], send: trio.MemorySendChannel[_Batch]
     ) -> None:
-        """Start a validation job for each queued batch. `validated` tracks transactions in progress, so none is validated twice."""
+        """Start a validation job for each queued batch. `validated` maps transactions to their running jobs, so none is validated twice."""
         while True:
             places = await self._waiting[shard].take()
             pool = self._chain(shard).pool

@@ -39,7 +39,7 @@ class NodeBackend:
         now: Callable[[], Now] = clocks, controls: ControlsBackend | None = None, kept: frozenset[int] | None = None,
         joining: Mapping[int, Progress] = MappingProxyType({}), perform: Callable[[list[Effect]], None] = lambda effects: None,
     ) -> None:  # fmt: skip
-        """`kept` lists the shards to host permanently, whatever the committee assignments. It defaults to those hosted now."""
+        """`kept` lists the shards that the node always hosts, even with no validator on their committees. Default: those hosted now."""
         self._kept, self._submit = frozenset(core.shards) if kept is None else kept, submit
         self._controls, self._joining, self._perform = controls, joining, perform
         self._now, self._health_monitor = now, HealthMonitor(core, now())
@@ -51,11 +51,11 @@ class NodeBackend:
             self.host(shard)
 
     def host(self, shard: int) -> None:
-        """Start serving a shard that the core has added."""
+        """Start serving JSON-RPC for a shard that the node has begun to host."""
         self._shards[shard] = ShardReads(self._core.shards[shard], self._links[shard], self._submit)
 
     async def release(self, shard: int) -> None:
-        """Stop serving a shard that the core is about to drop."""
+        """Stop serving JSON-RPC for a shard that the node is about to stop hosting."""
         del self._shards[shard]
 
     def joining(self, shard: int) -> float | None:
@@ -104,7 +104,7 @@ class NodeBackend:
             reads.follow(self._core.shards[shard])
 
     def after_turn(self) -> None:
-        """Notify subscribers of new heads and update the health monitor. Called after each core turn."""
+        """Notify subscribers of new heads and update the health monitor. Called after the core handles each batch of events."""
         self._feed.after_turn()
         self._health_monitor.update(self._now())
 
@@ -191,7 +191,7 @@ class NodeBackend:
         return None if proof is None else proof.encode()
 
     def is_ready(self) -> bool:
-        """Return whether the node is caught up and not isolated, with a finalized block on the beacon chain and each permanent shard."""
+        """Return whether the node is synced, has peers if it needs any, and has finalized a block on every chain that it always hosts."""
         core = self._core
         return (
             core.beacon.tree.head.info.height >= 1

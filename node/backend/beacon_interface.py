@@ -18,7 +18,6 @@ class BeaconBlockView:
     root: bytes
     block: BeaconBlock
     size: int
-    """Size of the encoded block, in bytes."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -44,7 +43,7 @@ class CommitteeView:
     """The committee of one chain in one epoch."""
 
     instance_epoch: int
-    """The epoch since which this committee has served without change."""
+    """The first epoch of this committee's term. Its membership has not changed since then."""
     members: tuple[tuple[int, int], ...]
     """(validator index, stake in wei) of each member, in committee order."""
 
@@ -75,11 +74,11 @@ class BeaconBackend(Protocol):
         ...
 
     def accounts(self, epoch: int) -> Accounts | None:
-        """Return the bookkeeping (opening balances, flows, rewards) of the current or a past epoch, or None if this node lacks it."""
+        """Return an epoch's staking ledger (starting balances, coin flows and rewards), or None if this node does not have it."""
         ...
 
     def answer(self, operation: bytes) -> CallResult | None:
-        """Return the outcome of a staking operation or validator instruction by its id, or None if there is none yet."""
+        """Return the result of the staking or governance request with this id, or None if the beacon chain has not processed it yet."""
         ...
 
     def epochs_known(self) -> tuple[int, ...]:
@@ -96,13 +95,13 @@ class ChannelView:
     """Message counters of the channel from one shard to another, counted since genesis."""
 
     sent: int
-    """Messages sent in the source shard's blocks that this node knows."""
+    """Number of messages that the source shard has sent on this channel, as far as this node knows."""
     recorded: int
     """Number of messages whose source block the beacon chain has recorded (crosslinked). Only these can be delivered."""
     delivered: int
-    """Messages delivered in the destination shard's blocks that this node knows."""
+    """Number of this channel's messages that the destination shard has delivered, as far as this node knows."""
     is_closed: bool
-    """True while the Outbox contract rejects new messages on this channel, until its backlog is below half of `channel_backlog_max`."""
+    """True while the channel rejects new messages because too many are undelivered. It reopens below half of `channel_backlog_max`."""
 
 
 class ChannelBackend(Protocol):
@@ -113,5 +112,5 @@ class ChannelBackend(Protocol):
         ...
 
     async def pending(self, source: int, destination: int, first: int, count: int) -> tuple[CrossShardReceipt, ...] | None:
-        """Return up to `count` locally available messages, starting at nonce `first`. Return None if this node hosts neither shard."""
+        """Return up to `count` of a channel's messages, starting at nonce `first`, or None if this node hosts neither of the two shards."""
         ...

@@ -18,7 +18,7 @@ class Mining(Enum):
     PACED = "paced"
     """Produce blocks at the network's normal block time."""
     AT_ONCE = "at_once"
-    """Produce a block as soon as there is work, on the beacon chain too."""
+    """Produce a block as soon as there is something to include (automine). This applies to both shards and the beacon chain."""
     HELD = "held"
     """Produce blocks only on request. Transactions wait in the pool until then."""
 
@@ -82,9 +82,7 @@ class ControlsBackend(Protocol):
         """Reset all chains to genesis and delete all snapshots."""
         ...
 
-    async def set_mining(self, mining: Mining) -> None:
-        """Set the mining mode."""
-        ...
+    async def set_mining(self, mining: Mining) -> None: ...
 
     async def set_interval(self, interval_ms: int) -> None:
         """Mine a shard block every `interval_ms`, even if empty. 0 ends interval mining, after which blocks are mined on request."""
@@ -96,7 +94,7 @@ class ControlsBackend(Protocol):
 
     @property
     def mining(self) -> Mining:
-        """The current mining mode. Interval mining is reported as HELD."""
+        """The current mining mode. While blocks are mined at a fixed interval, the mode is `Mining.HELD`."""
         ...
 
     @property
@@ -116,7 +114,7 @@ class ControlsBackend(Protocol):
         ...
 
     async def increase_time(self, seconds: int) -> int:
-        """Advance the block clock. Return its total offset from system time, in seconds. May raise InvalidControl (BAD_TIME)."""
+        """Advance the clock for block timestamps. Return its offset from system time in seconds, or raise InvalidControl (BAD_TIME)."""
         ...
 
     async def set_next_timestamp(self, shard: int | None, timestamp: int) -> None:

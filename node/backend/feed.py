@@ -18,7 +18,7 @@ from shard.transactions import Transaction
 class Feed:
     """Notifies listeners of new final heads and newly pooled transactions.
 
-    For a shard that this node does not host permanently, a new head is the highest block known from a crosslink, gossip or a local copy.
+    If this node does not host a shard permanently, the shard's head is the highest block seen in a crosslink, in gossip or locally.
     """
 
     def __init__(self, core: Core, kept: Iterable[int] | None = None) -> None:
@@ -33,7 +33,7 @@ class Feed:
         self._listeners.append(listener)
 
     def after_turn(self) -> None:
-        """Notify listeners of every final head that changed in the last core turn. Only a chain's newest block is reported."""
+        """Notify listeners of each chain whose final head has changed since the last call. Only the chain's newest block is reported."""
         for number, highest in enumerate(self._highest):
             if number in self._kept and number in self._core.shards:
                 continue
@@ -82,5 +82,5 @@ class Feed:
 
 @lru_cache(maxsize=64)
 def _number_of(header: bytes) -> int:
-    """Return the block number in an encoded shard header. Cached, because it is needed after every core turn."""
+    """Return the block number in an encoded shard header. Cached, because the same header is checked after every batch of events."""
     return ShardHeader.decode(header).number

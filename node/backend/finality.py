@@ -29,15 +29,15 @@ class FinalityView:
     header: BeaconHeader
     finalization: Certificate
     members: tuple[FrozenMember, ...]
-    """The committee that the light client knows."""
+    """The members of the beacon committee that the light client already trusts."""
     signers: tuple[bool, ...]
     """One flag per entry of `members`: True if that member signed."""
     shard: BlockRef | None
-    """The latest block of the requested shard that this beacon block records. None if the proof covers only a committee change."""
+    """The requested shard's latest crosslinked block as of this beacon block. None if the proof is only for a committee change."""
     branch: Branch
     """Merkle branch from the shard block's hash to the beacon state root."""
     successor: SetProof | None
-    """Proof of the committee that follows this block, or None if the committee is unchanged."""
+    """Proof of the beacon committee that serves after this block. None if that is still the committee that the light client knows."""
 
 
 class FinalityReads:
@@ -70,7 +70,7 @@ class FinalityReads:
         return FinalityView(header, newest, known, signers, BlockRef(record.height, record.hash), branch, successor)
 
     async def _boundary(self, epoch: int, known: tuple[FrozenMember, ...]) -> FinalityView | None:
-        """Return a proof of the latest beacon block that both changes the committee and is signed by a quorum of `known`, or None."""
+        """Return a proof of the latest committee change whose beacon block a quorum of the `known` committee signed, or None."""
         found: tuple[Certificate, tuple[bool, ...], SetProof] | None = None
         began = epoch
         for _ in range(CHANGES_MAX):

@@ -17,10 +17,10 @@ STALL_VIEWS = 8
 While fewer than a third of the leaders are offline, the chance that so many views fail in a row is one in thousands.
 """
 NO_PEERS_TIMEOUT_MS = 10_000
-"""Time without peers after which a node that needs them is unhealthy. It covers the slowest dial and handshake."""
+"""A node that needs peers is unhealthy after this long without any. It is long enough for the slowest dial and handshake."""
 
 CLOCK_BEHIND_MS_MAX = 1_000
-"""Tolerated lag of the local clock behind the newest block's timestamp. Timestamps are whole seconds, so less means nothing."""
+"""Maximum time that the local clock may lag the newest block's timestamp. Timestamps are whole seconds, so a smaller lag is noise."""
 
 
 def stall_timeout_ms(parameters: Parameters) -> int:
@@ -50,7 +50,7 @@ class HealthMonitor:
         self.update(now)
 
     def update(self, now: Now) -> None:
-        """Record which final heads have advanced and whether any peer is connected. Called after each turn."""
+        """Record which chains have finalized a new block, and whether any peer is connected. Called after each batch of core events."""
         for chain in self._core.chains:
             root = chain.tree.head.info.root
             if chain.number not in self._heads or self._heads[chain.number][0] != root:

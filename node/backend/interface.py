@@ -23,16 +23,14 @@ from shard.views import AccountView, BlockSelector, OutgoingReceipt, ReceiptView
 class Feed(Protocol):
     """A stream of node events: new heads, pooled transactions and reverts."""
 
-    def listen(self, listener: FeedListener) -> None:
-        """Register `listener` for all future events."""
-        ...
+    def listen(self, listener: FeedListener) -> None: ...
 
 
 class ShardBackend(Protocol):
     """Access to the chain and transaction pool of a shard that this node hosts."""
 
     def heads(self) -> Heads:
-        """Return the shard's current heads. Never blocks."""
+        """Return the shard's current `latest`, `safe` and `finalized` blocks. Never blocks."""
         ...
 
     async def request(self, request: ClientRequest[Result]) -> Result:
@@ -111,7 +109,7 @@ class NetworkBackend(Protocol):
         ...
 
     def instruct(self, instruction: Instruction) -> None:
-        """Pool and gossip a validator's instruction. Raise InvalidBlock (BAD_OPERATION) if it is badly signed or cannot be applied."""
+        """Pool and gossip a validator's staking or governance request. Raise InvalidBlock (BAD_OPERATION) if the request is invalid."""
         ...
 
     def accuse(self, evidence: Evidence) -> None:
@@ -121,12 +119,12 @@ class NetworkBackend(Protocol):
     def serves(self, shard: int) -> bool:
         """Return whether JSON-RPC calls for a shard are served locally, rather than forwarded to a peer.
 
-        A permanently hosted shard is served locally. Any other must be caught up and have one of this node's validators on its committee.
+        A permanently hosted shard is served locally. Another shard is only if it is synced and a local validator is on its committee.
         """
         ...
 
     def always_hosts(self, shard: int) -> bool:
-        """Return whether the node hosts a shard permanently. Other shards come and go with its validators' committee seats."""
+        """Return whether the node hosts a shard permanently, rather than only while one of its validators is on the shard's committee."""
         ...
 
     @property
@@ -150,11 +148,11 @@ class NetworkBackend(Protocol):
         """Return the number of connected peers."""
 
     def supply(self) -> SupplyTerms:
-        """Return every term of the supply invariant at the latest finalized beacon block."""
+        """Return the amounts that make up the total coin supply at the latest finalized beacon block."""
         ...
 
     def final_at(self, chain: int, height: int) -> int | None:
-        """Return when a block became final at this node, in Unix milliseconds. Return None if that was not seen or has been evicted."""
+        """Return when a block became final at this node, in Unix milliseconds, or None if the node has no record of that time."""
         ...
 
     def arrived_at(self, source: int, destination: int, nonce: int) -> int | None:
@@ -182,7 +180,7 @@ class NetworkBackend(Protocol):
         ...
 
     async def receipt_progress(self, receipt: OutgoingReceipt) -> ReceiptProgress:
-        """Return a cross-shard receipt's progress between its source block and its delivery."""
+        """Return which beacon block crosslinked a cross-shard receipt, and when the receipt reached this node."""
         ...
 
     def is_ready(self) -> bool:
@@ -202,7 +200,7 @@ class RpcObserver(Protocol):
         ...
 
     def limit_hit(self, limit: str) -> None:
-        """Count a rejection by a limit. `limit` is its name in `node.rpc.limits`, in lower case."""
+        """Count a request that was rejected for exceeding a limit. `limit` is the constant's name in `node.rpc.limits`, in lower case."""
         ...
 
     def connections(self, open_now: int) -> None:

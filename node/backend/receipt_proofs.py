@@ -20,7 +20,7 @@ from primitives.votes import Certificate
 from shard.views import OutgoingReceipt
 
 _CHAIN_PREFIX_BYTES = 5
-"""Length of the store key prefix that holds the record kind and the chain number."""
+"""Number of bytes at the start of a database key that identify the kind of record and the chain that it belongs to."""
 
 
 class ReceiptProofs:
@@ -60,7 +60,7 @@ class ReceiptProofs:
         return None if found is None else int.from_bytes(found[1][:8], "big")
 
     async def _up_to_a_finalization(self, height: int) -> tuple[list[BeaconBlock], Certificate]:
-        """Return the beacon blocks from `height` through the next one that has a finalization certificate, and that certificate."""
+        """Return the beacon blocks from `height` up to the first one that has its own finalization certificate, and that certificate."""
         start = certificate_key(self._beacon, height)
         found = self._store.first_from(start, start[:_CHAIN_PREFIX_BYTES])
         assert found is not None, "the final head has a finalization of its own"

@@ -20,7 +20,7 @@ from shard.pool import PoolTransaction
 from shard.views import AccountView, BlockSelector, OutgoingReceipt, ReceiptView, TransactionView, small
 
 ACCOUNTS_PER_READ_MAX = 128
-"""Maximum number of accounts per executor request, so that other clients are served in between."""
+"""Maximum number of accounts read in one executor request. Larger reads are split, so that other clients are served in between."""
 Submit = Callable[[int, Sequence[bytes]], Coroutine[Any, Any, list[bytes | Exception]]]
 """A function that submits raw transactions to a shard's pool and returns the hash or error of each."""
 RequestT = TypeVar("RequestT", bound=Request[Any])
@@ -41,7 +41,6 @@ class ShardReads:
         self._chain = chain
 
     def heads(self) -> Heads:
-        """Return the shard's heads as of the last core turn."""
         head = self._chain.tree.head
         assert head.outcome is not None
         latest = BlockRef(head.info.height, head.info.root)
@@ -57,7 +56,7 @@ class ShardReads:
         return await self._link.request(self._without_tags(request))
 
     def _without_tags(self, request: RequestT) -> RequestT:
-        """Return the request with block tags replaced by heights from the core, so that every result agrees with `heads`."""
+        """Replace a request's block tags with heights from the core, because the executor's own `latest` may be one block ahead."""
         if isinstance(request, Logs):
             wanted = request.wanted
             return replace(request, wanted=replace(wanted, first=self._resolve(wanted.first), last=self._resolve(wanted.last)))

@@ -34,7 +34,6 @@ class PooledTransaction(msgspec.Struct, frozen=True, gc=False):
     """A transaction in the pool, with its sender."""
 
     raw: bytes
-    """The encoded signed transaction."""
     sender: bytes
 
 
@@ -75,27 +74,27 @@ class BeaconHead:
     epoch: int
     view: int
     timestamp: int
-    """Block time in Unix seconds."""
+    """Block timestamp in Unix seconds."""
     proposer: int
     parent_root: bytes
     state_root: bytes
     crosslinks: tuple[CrosslinkView, ...]
-    """Latest crosslink by shard. A shard that was never crosslinked has its genesis block."""
+    """The latest crosslinked block of each shard. For a shard that has no crosslink yet, this is its genesis block."""
 
 
 @dataclass(frozen=True, slots=True)
 class SupplyTerms:
-    """The terms of the supply invariant at one finalized beacon block, in wei (docs/reference/protocol/beacon.md#beacon-blocks)."""
+    """The amounts that make up the coin supply at one finalized beacon block, in wei (docs/reference/protocol/beacon.md#beacon-blocks)."""
 
     block: BlockRef
     crosslinks: tuple[BlockRef, ...]
-    """Each shard's latest crosslinked block: the block at which the shard's account balances add up to its supply in `shards`."""
+    """The latest crosslinked block of each shard. At that block, the shard's account balances must add up to its entry in `shards`."""
     shards: tuple[int, ...]
-    """Recorded coin supply by shard."""
+    """The coin supply of each shard in wei, as the beacon chain records it."""
     in_flight: tuple[tuple[int, int, int], ...]
-    """(source, destination, wei) for each channel with undelivered value."""
+    """Coins sent between shards but not yet delivered, as one (source shard, destination shard, wei) entry per channel."""
     stakes: int
-    """Total stake: own, delegated, queued and unbonding."""
+    """Total stake in wei: the validators' own stake, delegations, and stake that is queued or unbonding."""
     unclaimed: int
     fee_pool: int
     treasury: int
@@ -131,7 +130,7 @@ class HeadMoved:
     number: int
     hash: bytes
     header: bytes
-    """RLP of the shard header. Empty for the beacon chain and for shards that are not hosted permanently."""
+    """The new head's RLP-encoded header. Empty for the beacon chain, and for shards that this node does not host permanently."""
 
 
 class TransactionPooled(msgspec.Struct, frozen=True, gc=False):

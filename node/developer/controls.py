@@ -38,13 +38,13 @@ TIMESTAMP_MAX = 253_402_300_799
 TIP_WEI = 10**9
 """Priority fee of the transactions that edit accounts, in wei per gas."""
 FEE_MULTIPLE = 2
-"""An account-editing transaction offers this multiple of the next base fee."""
+"""Fee cap of a transaction that edits an account on a development chain, as a multiple of the next base fee. The tip is added to it."""
 OPERATION_BLOCKS_MAX = 32
-"""Maximum blocks to mine while waiting for an account-editing transaction. One is enough unless the base fee rises meanwhile."""
+"""Maximum number of blocks to mine until a transaction that edits an account is included. One suffices unless the base fee rises."""
 OPERATIONS_AT_ONCE_MAX = 200
-"""Account-editing transactions per batch when loading a state dump. They fit in `OPERATION_BLOCKS_MAX` blocks even under load."""
+"""Maximum number of account edits sent at once when loading a state dump. A batch must fit in `OPERATION_BLOCKS_MAX` blocks."""
 LOADING_FEE_MULTIPLE = 100
-"""Multiple of the next base fee offered by transactions that load a state dump. They fill blocks, which drives the base fee up."""
+"""Fee cap of transactions that load a state dump, as a multiple of the next base fee. It is high, as full blocks raise the base fee."""
 _EMPTY_CODE = keccak256(b"")
 
 
@@ -60,7 +60,7 @@ class Controls:
         self._snapshots = snapshots
         self.impersonated = impersonated or Impersonated()
         self._sending: dict[int, trio.Lock] = {}
-        """Per-shard lock that makes reading and using the next nonce atomic."""
+        """One lock per shard, held from reading a sender's next nonce until submitting, so that no two transactions get the same nonce."""
         self._lock = trio.Lock()
         self._moved = trio.Event()
         feed.listen(self._on_event)
@@ -71,7 +71,7 @@ class Controls:
 
     @asynccontextmanager
     async def _command(self) -> AsyncIterator[None]:
-        """Hold the command lock. Raise Interrupted if waiting for it and running the command exceed the timeout."""
+        """Hold the lock that serializes commands. Raise Interrupted if the wait and the command together exceed the timeout."""
         with trio.move_on_after(COMMAND_TIMEOUT_SECONDS) as scope:
             async with self._lock:
                 yield
@@ -139,7 +139,7 @@ class Controls:
         return self._height(chain)
 
     def _begun(self, chain: int) -> int:
-        """Return the height of the newest block that is final or being built. A new command can affect only the blocks above it."""
+        """Return the height of the newest block that is final or already being built. It is too late for a command to affect that block."""
         return max(self._height(chain), self._chain(chain).pacer.started_height)
 
     def _height(self, chain: int) -> int:
@@ -222,7 +222,7 @@ class Controls:
 
     @staticmethod
     async def _done(backend: ShardBackend, first: bytes, last: bytes) -> set[bytes]:
-        """Return the hashes of the successful transactions in a range of blocks, whose ends contain transactions `first` and `last`."""
+        """Return the hashes of successful transactions from the block of transaction `first` through the block of transaction `last`."""
         ends = [await backend.receipt(name) for name in (first, last)]
         numbers = [receipt.transaction.block_number for receipt in ends if receipt is not None]
         found: set[bytes] = set()

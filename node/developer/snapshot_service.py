@@ -24,7 +24,7 @@ from shard.results import HeadInfo
 
 _LOG = logging.getLogger("shardnet.node")
 STORE = "node"
-"""Folder name of the node's own store, in the data folder and in snapshots."""
+"""Name of the folder that holds the node's database of consensus records and beacon blocks. Each snapshot has such a folder too."""
 _INCARNATION_BYTES = 8
 
 
@@ -39,7 +39,10 @@ class _SnapshotRequest:
 
 
 class SnapshotService:
-    """Takes and restores snapshots in a dedicated task, so cancelling a caller cannot interrupt one. Failing midway stops the node."""
+    """Takes and restores snapshots of a development chain.
+
+    The work runs in its own task, so that cancelling a caller cannot leave it half done. If a restore fails midway, the node stops.
+    """
 
     def __init__(
         self, snapshots: Snapshots, store: NodeStore, links: Mapping[int, Executor], loop: CoreLoop, call_gate: CallGate,
@@ -51,7 +54,6 @@ class SnapshotService:
         self._send, self._receive = trio.open_memory_channel[_SnapshotRequest](0)
 
     async def run(self) -> None:
-        """Process snapshot and revert requests until cancelled."""
         async for request in self._receive:
             try:
                 request.outcome = await (self._take() if request.revert_to is None else self._revert(request.revert_to))
@@ -69,11 +71,11 @@ class SnapshotService:
         return await self._submit_request(_SnapshotRequest(None))
 
     async def revert(self, id: int) -> bool:
-        """Restore a snapshot, then delete it and later ones. Return False for an unknown id. Raise Busy if earlier calls still run."""
+        """Restore a snapshot and delete it and later ones. Return False for an unknown id. Raise Busy if JSON-RPC calls do not finish."""
         return id != GENESIS_ID and bool(await self._submit_request(_SnapshotRequest(id)))
 
     async def reset(self) -> None:
-        """Reset all chains to genesis and delete all snapshots. Raise Busy if earlier calls do not finish in time."""
+        """Reset all chains to genesis and delete all snapshots. Raise Busy if running JSON-RPC calls do not finish in time."""
         await self._submit_request(_SnapshotRequest(GENESIS_ID))
 
     async def _submit_request(self, request: _SnapshotRequest) -> int:

@@ -24,7 +24,7 @@ SNAPSHOTS_MAX = 256
 SNAPSHOTS_BYTES_MAX = 16 * 1024 * 1024 * 1024
 """Maximum total size of all snapshots, in bytes. Hard-linked files count once per snapshot."""
 GENESIS_ID = 0
-"""Pseudo snapshot id for empty stores, used to reset to genesis. Real ids are higher."""
+"""Reserved snapshot id that stands for empty databases. Reverting to it resets all chains to genesis. Real snapshots have higher ids."""
 _LINKED = (".ldb", ".sst")
 _LEFT_OUT = ("LOCK", "LOG", "LOG.old")
 _FROM = "from"
@@ -37,7 +37,6 @@ class Snapshots:
     """The database snapshots in one data folder."""
 
     folder: Path
-    """The node's data folder."""
     stores: tuple[str, ...]
     """Names of the database folders inside the data folder."""
 

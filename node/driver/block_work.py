@@ -1,4 +1,4 @@
-"""Turns the core's block effects into executor requests, and their results into events. Shared by the daemon and the simulator."""
+"""Sends the core's requests to build and execute blocks to the executors, and returns the results as events. The simulator uses it too."""
 
 from __future__ import annotations
 
@@ -33,13 +33,13 @@ from shard.results import BuiltBlock, FillProgress
 from shard.views import small
 
 Work = Execute | Build | BuildBoth | Finalize | Truncate | ReadOutgoing
-"""The effects that need an executor and produce an event for the core."""
+"""An effect (an action requested by the core) that runs on a shard's executor. Its result returns to the core as an event."""
 
 
 BringStorage = Callable[[int, bytes, float], Awaitable[None]]
-"""A function (shard, parent hash, timeout in seconds) that waits for the storage of contracts that moved here from another shard."""
+"""A function that waits until the storage of contracts that moved to a shard is downloaded. Takes (shard, parent hash, timeout in s)."""
 STORAGE_TIMEOUT_SECONDS = 0.5
-"""Maximum wait for a moved contract's storage that a block needs. The executor then does other work, and the block is retried."""
+"""Maximum time that a block's execution waits for the storage of a contract that moved from another shard. The block is retried later."""
 
 
 class ExecutorClient(Protocol):
@@ -49,13 +49,13 @@ class ExecutorClient(Protocol):
 
 
 class BlockWork:
-    """Performs the core's block effects on a node's executors."""
+    """Builds, executes and finalizes shard blocks on the node's executors, as the core requests."""
 
     def __init__(
         self, executors: Mapping[int, ExecutorClient], observe: Callable[[str, Mapping[str, str], float], None],
         bring_storage: BringStorage | None = None,
     ) -> None:  # fmt: skip
-        """`bring_storage` waits for a moved contract's storage when a block needs it. If None, such a block is retried at once."""
+        """`bring_storage` waits for the download of contract storage that a block needs. Without it, such a block is retried at once."""
         self._executors, self._observe, self._bring_storage = executors, observe, bring_storage
 
     async def event_of(self, effect: Work, number: int | None = None) -> Event:

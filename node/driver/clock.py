@@ -13,9 +13,9 @@ class Clock:
     """A source of monotonic and wall time. Wall time has an adjustable offset; monotonic time, which all timeouts use, has none."""
 
     def __init__(self, stored: bytes | None = None) -> None:
-        """`stored` is the offset that `record` persisted before a restart."""
+        """`stored` is the encoded clock offset that was saved before a restart, if any."""
         self.offset_ms = 0
-        """Milliseconds by which wall time is ahead of the system clock. Negative if it is behind."""
+        """Offset added to the system clock to get the node's wall time, in milliseconds. It may be negative."""
         self.restore(stored)
 
     def restore(self, stored: bytes | None) -> None:

@@ -52,7 +52,7 @@ from primitives.votes import Certificate
 INBOX_EVENTS_MAX = 2048
 """Capacity of the core's event inbox. Senders block while it is full."""
 TURN_EVENTS_MAX = 64
-"""Maximum number of events that the core handles in one turn, before their effects are performed."""
+"""Maximum number of events that the core handles in one iteration of its loop. Their effects are performed together afterwards."""
 REQUEST_TIMEOUT_SECONDS = 6.0
 DELAYED_MESSAGES_MAX = 4096
 """Maximum number of outgoing messages delayed by fault injection. Further ones are dropped and counted."""
@@ -64,7 +64,7 @@ def clocks() -> Now:
 
 
 class _PauseRequest:
-    """A request to pause the core loop between turns."""
+    """A request to pause the core's event loop after its current iteration."""
 
     def __init__(self, *, restart: bool) -> None:
         self.restart = restart
@@ -90,7 +90,10 @@ class CoreLoop:
         now: Callable[[], Now] = clocks,
         bring_storage: BringStorage | None = None,
     ) -> None:
-        """`persona` and `gate` inject faults on development networks. `bring_storage` waits for the storage of moved contracts."""
+        """`persona` (a misbehaving validator) and `gate` (which tampers with cross-shard receipts) inject faults on development networks.
+
+        `bring_storage` waits until the storage of contracts that moved from another shard is downloaded.
+        """
         self._now = now
         self._core, self._store, self._network, self._links, self._topics = core, store, network, links, topics
         self._names = {topic: name for name, topic in topics.items()}
@@ -103,9 +106,9 @@ class CoreLoop:
         self._send, self._receive = trio.open_memory_channel[Event | None](INBOX_EVENTS_MAX)
         self._extra: list[Effect] = []
         self._dropped: set[str] = set()
-        """Peers that this node disconnected, until the core receives the disconnect event. Their queued gossip is discarded."""
+        """Peers that this node has disconnected, but whose disconnect event is still queued. Any queued gossip from them is discarded."""
         self._executing: dict[int, tuple[bytes, int]] = {}
-        """(block root, execution number) of the latest execution started, by shard."""
+        """The block execution most recently started on each shard, as (block root, id). The id is used to cancel the execution."""
         self._executed = 0
         self._nursery: trio.Nursery | None = None
         self._stop: _PauseRequest | None = None
@@ -115,7 +118,7 @@ class CoreLoop:
         self._delay_seconds, self._delay_until = seconds, trio.current_time() + for_seconds
 
     def perform_soon(self, effects: list[Effect]) -> None:
-        """Schedule effects that the core produced outside a turn. The next turn performs them."""
+        """Schedule effects that the core returned to a caller other than this loop. The loop performs them in its next iteration."""
         self._extra.extend(effects)
         try:
             self._send.send_nowait(None)
@@ -127,7 +130,6 @@ class CoreLoop:
         await self._send.send(event)
 
     async def run(self) -> None:
-        """Start the core and process events until cancelled."""
         while True:
             async with trio.open_nursery() as nursery:
                 self._nursery = nursery
@@ -198,7 +200,7 @@ class CoreLoop:
         await trio.lowlevel.checkpoint()
 
     def _take(self, event: Event | None, events: list[Event]) -> None:
-        """Append an event to this turn's batch, unless it is gossip from a peer that was dropped or banned while it was queued."""
+        """Append an event to `events`, unless it is gossip from a peer that was disconnected or banned while the event was queued."""
         match event:
             case None:
                 return
@@ -215,7 +217,7 @@ class CoreLoop:
         return False
 
     def _route_to_admission(self, heard: GossipReceived) -> bool:
-        """Pass a gossiped transaction batch straight to admission, bypassing the core. Return False for any other message."""
+        """Pass gossiped transactions straight to the validation queue, bypassing the core. Return False for any other kind of message."""
         if not isinstance(heard.message, TransactionBatch):
             return False
         if not self._is_blocked(heard.peer):

@@ -30,7 +30,7 @@ from shard.pool import Pool
 from shard.results import HeadInfo
 
 POOL_TIMEOUT_SECONDS = 60.0
-"""Timeout for fetching a newly hosted shard's pending transactions from peers. The node cannot drop the shard during the fetch."""
+"""Timeout for fetching a newly hosted shard's pending transactions from peers. A slow fetch would block the shard's removal."""
 
 _LOG = logging.getLogger("shardnet.node")
 
@@ -39,42 +39,42 @@ class ShardListener(Protocol):
     """A component that keeps per-shard state and must know when the node adds or drops a shard."""
 
     def host(self, shard: int) -> None:
-        """Set up state for a shard that the node has added."""
+        """Set up state for a shard that the node has started to host."""
 
     async def release(self, shard: int) -> None:
         """Release the state of a shard that the node is dropping."""
 
 
 class ShardRotation:
-    """Keeps the set of hosted shards in step with the committee seats of the node's validators."""
+    """Starts and stops hosting shards as the node's validators join and leave their committees."""
 
     def __init__(
         self, core: Core, links: Links, loop: CoreLoop, now: Callable[[], Now], listeners: tuple[ShardListener, ...],
         state_sync: StateSync, *, kept: frozenset[int], replay_blocks_max: int | None, make_link: Callable[[int], Executor],
         make_pool: Callable[[], Pool], folder_of: Callable[[int], Path],
     ) -> None:  # fmt: skip
-        """`listeners` are notified of each added or dropped shard, before a dropped one's executor stops. `links` is updated in place.
+        """`listeners` are notified when a shard is added, and before a dropped shard's executor stops. `links` is updated in place.
 
-        The shards in `kept` are always hosted. A chain longer than `replay_blocks_max` is state-synced; None disables state sync.
+        The shards in `kept` are always hosted. A shard with more than `replay_blocks_max` blocks is state-synced, unless that is None.
         """
         self._core, self._links, self._loop, self._now, self._listeners, self._state_sync = core, links, loop, now, listeners, state_sync
         self._kept, self._replay_blocks_max = kept, replay_blocks_max
         self._make_link, self._make_pool, self._folder_of = make_link, make_pool, folder_of
         self._turned = trio.Event()
         self._changing: set[int] = set()
-        """Shards that are being added or dropped."""
+        """Shards that the node is in the middle of starting or ceasing to host."""
         self._joining: dict[int, trio.CancelScope] = {}
-        """Cancel scopes of the running state syncs, by shard. Cancelling one drops the shard."""
+        """The cancel scope of each running state sync, by shard. Cancelling a sync also deletes the shard's data."""
         self._lost: set[int] = set()
-        """Shards whose local state has diverged from the crosslinked one. They need state sync, however short their chain is."""
+        """Shards whose local state differs from the state that the beacon chain crosslinked. They are always rebuilt by state sync."""
 
     def after_turn(self) -> None:
-        """Wake the tasks that wait for the next core turn."""
+        """Wake the tasks that wait for the core to handle its next batch of events."""
         turned, self._turned = self._turned, trio.Event()
         turned.set()
 
     async def run(self, executors: trio.Nursery) -> None:
-        """Add and drop shards as seats change, until cancelled. New executors run in the `executors` nursery."""
+        """Add and drop shards as committee assignments change, until cancelled. New executors run in the `executors` nursery."""
         looked_at = None
         async with trio.open_nursery() as changes:
             while True:
@@ -109,9 +109,9 @@ class ShardRotation:
         return self._replay_blocks_max is not None and state.shards[shard].height > self._replay_blocks_max
 
     async def _change(self, shard: int, change: Callable[[], Awaitable[None]]) -> None:
-        """Run `change` for a shard, blocking other changes to that shard meanwhile.
+        """Run `change`, which adds, drops or resyncs a shard. No other change to that shard can start meanwhile.
 
-        If the executor exits, the shard's data stays on disk, and the shard is added again at the next beacon block.
+        If the shard's executor exits, its data stays on disk, and the shard is added again at the next beacon block.
         """
         self._changing.add(shard)
         try:

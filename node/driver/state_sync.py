@@ -31,7 +31,7 @@ from primitives.types import ZERO_ROOT
 from shard.results import HeadInfo, JoinStep
 
 BLOCKS_BEHIND_MAX = 128
-"""If the shard advances by more blocks than this during a sync, another round fetches the state changes up to its latest block."""
+"""Maximum number of blocks that a downloaded state may lag the shard's head. If it lags more, the sync repeats for a newer block."""
 ROUNDS_MAX = 4
 POOL_PAGES_MAX = 256
 LOG_SHARE = 0.1
@@ -65,7 +65,6 @@ class StateSync:
         """`admit` receives the pooled transactions fetched from peers."""
         self._core, self._peers, self._observe, self._penalize, self._admit = core, peers, observe, penalize, admit
         self.progress: dict[int, Progress] = {}
-        """Progress of each running sync, by shard."""
 
     async def bring(self, shard: int, link: Executor) -> HeadInfo:
         """Sync a shard to a recent final block, retrying until it succeeds. Return the executor's new head."""
@@ -99,7 +98,7 @@ class StateSync:
         return state.shards[shard].height, state.shards[shard].hash
 
     async def _begin(self, shard: int, link: Executor) -> tuple[int, Summary]:
-        """Start a state sync at the parent of the latest crosslinked block. Return the crosslinked height and the parent's `Summary`.
+        """Start a state sync at the parent of the latest crosslinked block. Return the crosslinked height and the parent's value totals.
 
         Syncing stops one block short so that the node executes the crosslinked block itself, and thereby learns its transactions.
         """
@@ -119,9 +118,10 @@ class StateSync:
             await trio.sleep(PAUSE_SECONDS)
 
     def _check_instance(self, shard: int, header: ShardHeader) -> None:
-        """Raise _NotServedError unless the header names the committee epoch that the beacon chain assigned to the header's height.
+        """Raise _NotServedError unless a shard header names the committee that the beacon chain assigned to its height.
 
-        Consensus resumes with that committee after the sync. No peer is penalized, as this node may lack the latest committee changes.
+        The check matters because consensus resumes with that committee after the sync. A mismatch does not penalize the peer, because this
+        node's own record of committee changes may be out of date.
         """
         openings = map(Opening.decode, self._core.context.scan(instance_key(shard)).values())
         epoch = max((opening.members.epoch for opening in openings if opening.base_height < header.number), default=0)
@@ -156,7 +156,7 @@ class StateSync:
         progress.nodes, progress.share = step.nodes, step.share
 
     async def _fetch_receipts(self, shard: int, link: Executor, summary: Summary) -> None:
-        """Download the cross-shard receipts that the shard sent but are undelivered. The peers that have them may soon stop hosting it."""
+        """Download the shard's undelivered outgoing receipts now, because the peers that have them may soon stop hosting the shard."""
         form = self._core.context.parameters.receipt_form
         for destination, sent in enumerate(summary.outgoing):
             state = self._core.beacon.final_state

@@ -26,27 +26,30 @@ from shard.moving.records import RequiredStorage
 from shard.results import CopyState, CopyStep, Leaving
 
 COPIES_MAX = 8
-"""Maximum number of contracts copied to one shard at a time."""
+"""Maximum number of concurrent storage downloads per shard, for contracts that move there from another shard."""
 EARLY_COPIES_MAX = 4
-"""Number of running storage copies at which no more start for contracts that are only about to move here.
+"""Limit on concurrent storage downloads per shard that applies when prefetching for a contract that has not moved here yet.
 
-A peer can invent such moves, so the remaining slots are reserved for contracts that have really arrived.
+A peer can announce contract moves that never happen. So the slots above this limit are reserved for contracts that have arrived.
 """
 UNPROVEN_BYTES_MAX = 256 * 1024 * 1024
-"""Byte budget for prefetching the storage of contracts that a peer claims will move here. Once spent, copying waits for the move."""
+"""Maximum bytes of contract storage to prefetch on a peer's unverified claim that a contract will move to a shard hosted here.
+
+Once this budget is spent, such a contract's storage is downloaded only after the contract has moved.
+"""
 UNPROVEN_BYTES_PER_DAY = 32 * 1024 * 1024
 """Daily refill of the byte budget for prefetching contract storage on a peer's unverified claim that the contract will move here.
 
 The bytes are not refunded when the contract does arrive, because the peer may still have lied about its storage.
 """
 RECOPY_BLOCKS = 8
-"""Age in blocks from which the prefetched storage of a contract is fetched again, just before the contract moves between shards."""
+"""Minimum age, in blocks, for a prefetched copy of a contract's storage to be refreshed before the contract moves to another shard."""
 LAST_BLOCKS = 2
-"""Number of blocks before a contract leaves its shard at which the target shard refreshes its prefetched copy of the storage."""
+"""A prefetched copy of a contract's storage is refreshed when the contract is at most this many blocks from moving to another shard."""
 POLL_PEERS_BLOCKS = 8
-"""Interval, in beacon blocks, for polling peers about contracts that will soon move out of shards that this node does not host."""
+"""Number of beacon blocks between polls that ask peers which contracts will soon leave the shards that this node does not host."""
 REMEMBERED_MAX = 1024
-"""Maximum number of moving contracts remembered as already prefetched, or as refused by the executor. The oldest is evicted."""
+"""Capacity of two caches about contracts that move between shards: storage already prefetched, and storage that the executor refused."""
 
 _DAY_SECONDS = 86_400
 _LOG = logging.getLogger("shardnet.node")
@@ -55,32 +58,32 @@ Value = TypeVar("Value")
 
 
 class StorageSync:
-    """Copies the storage of moving contracts into the executors of their target shards."""
+    """Downloads the storage of contracts that move between shards, and imports it into the destination shard's executor."""
 
     def __init__(
         self, core: Core, links: Mapping[int, Executor], peers: PeerClient, observe: Callable[[str, Mapping[str, str], float], None],
         penalize: Callable[[str, Reason], None], ask_leaving: Callable[[int], Awaitable[tuple[Leaving, ...]]],
     ) -> None:  # fmt: skip
-        """`ask_leaving` requests from a peer the contracts about to move out of a shard. Its result is empty if no peer responds."""
+        """`ask_leaving(shard)` asks a peer which contracts are about to leave that shard. It returns none if no peer responds."""
         self._core, self._links, self._peers, self._observe, self._penalize = core, links, peers, observe, penalize
         self._ask_leaving = ask_leaving
         self._turned = trio.Event()
         self._under_way: dict[tuple[int, RequiredStorage], trio.Event] = {}
-        """Completion event of each running copy, by target shard and contract."""
+        """An event for each running storage download, keyed by (destination shard, contract). It is set when the download ends."""
         self._copied: dict[tuple[int, bytes], int] = {}
-        """Chain height at which each contract was last prefetched, by target shard and contract."""
+        """Block height at the last prefetch of each contract's storage, keyed by (destination shard, contract)."""
         self._refused: dict[tuple[int, RequiredStorage], None] = {}
         self._nursery: trio.Nursery | None = None
         self._refilled_at = -math.inf
-        """Trio clock time at which the byte budget for prefetching storage on peers' unverified claims will be full again."""
+        """Time on trio's clock when the prefetch byte budget (`UNPROVEN_BYTES_MAX`) will be completely refilled."""
 
     def after_turn(self) -> None:
-        """Wake the task that waits for the next core turn."""
+        """Wake the task that waits for the core to handle its next batch of events."""
         turned, self._turned = self._turned, trio.Event()
         turned.set()
 
     async def run(self) -> None:
-        """Check for moving contracts whenever a final head changes, until cancelled."""
+        """Look for contracts that are moving between shards each time a block becomes final, until cancelled."""
         looked_at: dict[int, int] = {}
         async with trio.open_nursery() as self._nursery:
             while True:
@@ -96,7 +99,7 @@ class StorageSync:
                 await self._turned.wait()
 
     async def bring(self, shard: int, parent: bytes, seconds_max: float) -> None:
-        """Copy the storage of moved contracts that the block after `parent` may need. Return when done, or after `seconds_max`."""
+        """Download the storage of newly arrived contracts, which the block after `parent` may need. Wait at most `seconds_max`."""
         with trio.move_on_after(seconds_max):
             try:
                 wanted = (await self._links[shard].request(work.StorageUnderWay(parent))).arrived
@@ -136,7 +139,7 @@ class StorageSync:
                     _remember(self._copied, place, height)
 
     def _has_budget(self) -> bool:
-        """Return whether bytes remain for prefetching storage on peers' unverified claims. If not, count that in the limit metric."""
+        """Return whether any of the prefetch byte budget (`UNPROVEN_BYTES_MAX`) is left. If not, increment the `limit_hits` metric."""
         used = (self._refilled_at - trio.current_time()) * UNPROVEN_BYTES_PER_DAY / _DAY_SECONDS
         if max(used, 0) < UNPROVEN_BYTES_MAX:
             return True
@@ -147,7 +150,7 @@ class StorageSync:
         self._refilled_at = max(self._refilled_at, trio.current_time()) + size * _DAY_SECONDS / UNPROVEN_BYTES_PER_DAY
 
     def _has_begun(self, shard: int) -> bool:
-        """Return whether this node has blocks of a shard beyond genesis. If not, its database must stay empty for a state sync."""
+        """Return whether this node has any block of a shard after genesis. Until then, a state sync may need the database to be empty."""
         return any(chain.number == shard and chain.tree.head.info.height for chain in self._core.chains)
 
     def _begin(self, shard: int, wanted: RequiredStorage, copies_max: int = COPIES_MAX, *, is_proven: bool = True) -> trio.Event | None:

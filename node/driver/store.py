@@ -36,11 +36,9 @@ class NodeStore:
 
     @classmethod
     def open(cls, path: Path, genesis_root: Root) -> NodeStore:
-        """Open the store in a folder, creating it if needed."""
         return cls(LevelDatabase(path, REMEDY), genesis_root, str(path))
 
     def read(self, key: bytes) -> bytes | None:
-        """Return the value of a key, or None if it is absent."""
         self._check_held()
         if key in self._unwritten:
             return self._unwritten[key]
@@ -64,7 +62,7 @@ class NodeStore:
         return next(iter(self._database.iterate(start, prefix_end(prefix))), None)
 
     async def write(self, records: Sequence[Persist]) -> None:
-        """Write a batch in a worker thread, syncing if any record is durable. Raise StorageFailed if the disk is full or broken."""
+        """Write records in a worker thread, with fsync if any is marked durable. Raise StorageFailed if the disk is full or broken."""
         if not records:
             return
         items = [(record.key, record.value) for record in records]
@@ -86,7 +84,7 @@ class NodeStore:
         await trio.to_thread.run_sync(self._database.close)
 
     async def resume(self) -> None:
-        """Reopen the database after `hold`. Its files may have been replaced."""
+        """Reopen the database that `hold` closed. Its files may have been replaced meanwhile."""
         await trio.to_thread.run_sync(self._database.reopen)
         self._is_held = False
         self._writing.release()

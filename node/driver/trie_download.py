@@ -12,12 +12,12 @@ from primitives.errors import InvalidEncoding, Reason, Unavailable
 REQUESTS_MAX = 4
 """Maximum number of concurrent requests per download."""
 EMPTY_RESPONSES_MAX = 12
-"""Consecutive empty responses after which a download concludes that no peer has the data."""
+"""Maximum number of empty responses in a row. After more, a download concludes that no peer has the data and gives up."""
 
 Parts = tuple[tuple[int, bytes], ...]
 """The (kind, hash) pairs of the trie nodes or code that one request fetches."""
 Fetch = Callable[[Parts], Awaitable[tuple[str, bytes]]]
-"""A function that fetches parts. It returns the responding peer and the encoded nodes, which are empty if no peer has them."""
+"""A function that fetches trie nodes and code by hash. It returns the peer and the encoded data, which is empty if no peer has it."""
 
 
 class Step(Protocol):

@@ -37,7 +37,7 @@ STACK_BYTES = 64 * 1024 * 1024
 PR_SET_PDEATHSIG = 1
 EXIT_BUG = 70
 FINISH_TIMEOUT_SECONDS = 3.0
-"""Time for the worker threads to finish their current requests at shutdown. Unfinished work is abandoned."""
+"""Maximum time to wait at shutdown for the worker threads to finish their current requests. Unfinished work is abandoned."""
 
 
 class _Output:
@@ -57,14 +57,17 @@ class _Output:
 
 
 class _Worker:
-    """A bounded queue for one class of executor requests (a `Lane`), and the thread that serves it."""
+    """A worker thread and its bounded request queue. An executor process has one for each category of request (`Lane`)."""
 
     def __init__(self, lane: Lane, service: Service, output: _Output) -> None:
         self._lane = lane
         self._service = service
         self._output = output
         self._waiting: dict[int, tuple[wire.RequestFrame, int]] = {}
-        """Queued requests by id, oldest first. Each notes how often the database had been closed on arrival, to detect stale calls."""
+        """Queued requests by id, oldest first. Each is paired with the number of times the database had been closed when it arrived.
+
+        If that number has grown by the time a slow client read runs, a snapshot or revert came in between, and the read is aborted.
+        """
         self._current: int | None = None
         self._changed = threading.Condition()
         self._stopping = False
@@ -87,7 +90,6 @@ class _Worker:
                 self._service.end_call()
 
     def end(self) -> None:
-        """Signal the worker thread to exit after its current request."""
         with self._changed:
             self._stopping = True
             self._changed.notify()

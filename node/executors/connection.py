@@ -28,8 +28,6 @@ OUTBOX_FRAMES_MAX = 16
 
 
 class _Pending:
-    """A request that awaits its response."""
-
     def __init__(self, frame: bytes) -> None:
         self.frame = frame
         self.done = trio.Event()
@@ -58,7 +56,10 @@ class Connection:
         self._buffer = bytearray()
         self._outbox, self._to_send = trio.open_memory_channel[_Pending | None](OUTBOX_FRAMES_MAX)
         self._withdrawals = bytearray()
-        """Unsent frames that cancel requests. They go out before the next request; a None in the outbox flushes them without one."""
+        """Encoded cancellations that are not yet sent to the executor process.
+
+        They are written just before the next queued request. To send them without a request, queue None instead.
+        """
         self._ids = count(wire.OPENING_ID + 1)
         self._pending: dict[int, _Pending] = {}
 
@@ -104,7 +105,7 @@ class Connection:
             nursery.cancel_scope.cancel()
 
     async def request(self, request: Request[Result]) -> Result:
-        """Send a request and return its result. Cancelling the caller also cancels a read in the child, but never a write.
+        """Send a request to the executor process and return its result. If the caller is cancelled, a read is too, but a write completes.
 
         Raises:
             ExecutorLost: the child exited before responding.
@@ -204,7 +205,7 @@ class Connection:
 
 
 def environment() -> dict[str, str]:
-    """Return the environment in which a child Python process imports the same copy of this package."""
+    """Return environment variables that make a child Python process import the same copy of this package as the parent."""
     root = str(Path(node.__file__).parent.parent)
     inherited = os.environ.get("PYTHONPATH")
     path = root if not inherited else root + os.pathsep + inherited

@@ -13,23 +13,23 @@ ACCESS_TIMEOUT_SECONDS = 60.0
 
 
 class DatabaseGuard:
-    """A readers-writer lock on a database: operations run concurrently, but none runs between `end` and `begin`."""
+    """A readers-writer lock on a database. Operations share it, and closing the database for a snapshot or revert excludes them all."""
 
     def __init__(self) -> None:
         self._changed = threading.Condition()
         self._at_work = 0
         self.is_ended = False
-        """True while the database is closed to operations."""
+        """True while the database is closed for a snapshot or revert."""
         self.times_ended = 0
-        """Number of times the database has been closed to operations."""
+        """Number of times the database has been closed for a snapshot or revert."""
 
     @contextmanager
     def one(self, generation: int | None = None) -> Iterator[None]:
-        """Hold shared access for one operation, waiting while the database is closed.
+        """Hold the shared lock for one operation, waiting while the database is closed. `generation` is an earlier value of `times_ended`.
 
         Raises:
             Busy: the database stayed closed for too long (use_seconds_max).
-            Interrupted: the database was closed after the caller read `generation` from `times_ended` (executor_stopping).
+            Interrupted: the database has been closed since the caller read `generation` (executor_stopping).
         """
         with self._changed:
             if not self._changed.wait_for(lambda: not self.is_ended or self._is_over(generation), ACCESS_TIMEOUT_SECONDS):
@@ -53,7 +53,7 @@ class DatabaseGuard:
             self._changed.wait_for(lambda: not self._at_work)
 
     def begin(self) -> None:
-        """Allow operations again after `end`."""
+        """Allow database operations again after `end` has blocked them."""
         with self._changed:
             self.is_ended = False
             self._changed.notify_all()

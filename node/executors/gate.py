@@ -1,4 +1,4 @@
-"""Gives block building and execution priority in an executor: long client calls pause meanwhile, and abort at their deadline."""
+"""Gives blocks priority in an executor. Slow client calls pause while a block is built or executed, and abort at their deadline."""
 
 from __future__ import annotations
 
@@ -10,19 +10,18 @@ from primitives.errors import Interrupted
 from shard.engine.interface import Meter
 
 CALL_DEADLINE_MS = 5000
-"""Wall-clock timeout of one client call, including pauses for block work (docs/reference/protocol/shards.md#shard-blocks)."""
+"""Timeout of a client call such as `eth_call`, including time paused for blocks (docs/reference/protocol/shards.md#shard-blocks)."""
 
 EXECUTION_WITHDRAWN = "execution_withdrawn"
-"""Reason for aborting a block's execution: the block is no longer needed, or the executor is stopping."""
+"""Error code for a block execution that was cancelled, because the block is no longer needed or the executor is stopping."""
 READ_PAUSE_MS_MAX = 100
-"""Maximum time that each chunk of a large read waits while a block is being built or executed."""
+"""Maximum pause between two chunks of a large database read. Such a read pauses to let a block be built or executed first."""
 
 
 class Gate:
     """Pauses client calls while a block is built or executed, and interrupts calls and block executions on request."""
 
     def __init__(self, call_deadline_ms: int, monotonic: Callable[[], float]) -> None:
-        """`monotonic` returns the time in seconds."""
         self._deadline = call_deadline_ms / 1000
         self._monotonic = monotonic
         self._open = threading.Event()
@@ -64,7 +63,7 @@ class Gate:
         return check
 
     def execution_meter(self, number: int) -> Meter:
-        """Return a callback for the block execution with id `number` to invoke periodically. It raises Interrupted once cancelled."""
+        """Return a callback that a block execution invokes periodically. It raises Interrupted once execution id `number` is cancelled."""
 
         def check() -> None:
             if number <= self._executions_withdrawn or self._ended:
@@ -73,7 +72,7 @@ class Gate:
         return check
 
     def withdraw_executions(self, number: int) -> None:
-        """Abort the block execution with this number and all lower ones, even if they have not started yet."""
+        """Abort all block executions whose id is at most `number`, even those that have not started yet."""
         self._executions_withdrawn = max(self._executions_withdrawn, number)
 
     def withdraw(self) -> None:
@@ -90,5 +89,5 @@ class Gate:
         self._open.set()
 
     def begin(self) -> None:
-        """Allow new calls again after `end`."""
+        """Allow client calls and block executions again, after `end` has aborted them."""
         self._ended = False

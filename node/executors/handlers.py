@@ -75,7 +75,7 @@ def add_block_work(handlers: Handlers, executor: ShardExecutor, gate: Gate) -> N
     joining, copies = ShardJoin(executor), StorageCopies(executor)
 
     def settle() -> None:
-        """Do nothing. Writes run in order, so the response shows that all earlier ones have finished."""
+        """Do nothing. Write requests run in order, so a response to this one tells the node that all earlier writes have finished."""
 
     on = handlers.on
     on(work.Fill)(executor.fill)
@@ -104,7 +104,7 @@ def add_block_work(handlers: Handlers, executor: ShardExecutor, gate: Gate) -> N
 
 
 def add_reads(handlers: Handlers, executor: ShardExecutor, gate: Gate) -> None:
-    """Register the handlers for client reads. Slow ones get a check from `gate` that can pause or abort them."""
+    """Register the handlers for client reads. Slow handlers periodically call into `gate`, which can pause or abort them."""
     reader = ShardReader(executor)
     simulator, simulations = CallSimulator(executor, reader), BlockSimulator(executor, reader)
     tracing = BlockTracer(executor, reader, simulator)

@@ -20,7 +20,7 @@ from shard.results import HeadInfo
 
 
 class InlineExecutor(Executor):
-    """An executor that runs requests in worker threads. Requests of the same class (`Lane`) run one at a time, in arrival order."""
+    """An executor that runs requests in the node's own threads. Requests of one category (`Lane`) run one at a time, in arrival order."""
 
     def __init__(
         self, genesis: Genesis, shard: int, database: Database, *, call_deadline_ms: int = CALL_DEADLINE_MS, engine: str = DEFAULT_ENGINE

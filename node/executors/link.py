@@ -28,7 +28,7 @@ RESTART_TIMEOUT_SECONDS = 30.0
 """Maximum time that a request waits for its executor process to restart."""
 BACKOFF_SECONDS_MIN = 0.1
 BACKOFF_SECONDS_MAX = 10.0
-"""Cap on the restart delay, which doubles with each attempt. The delay resets once a process has run for longer than this."""
+"""Maximum delay before restarting an executor process. The delay doubles with each attempt, and resets once a process lives this long."""
 
 _LOG = logging.getLogger(__name__)
 _EXITED = "the executor of shard {shard} ended (exit code {exit_code}): starting it anew in {delay_seconds:g} s"
@@ -48,12 +48,11 @@ class ExecutorLink(Executor):
         self._up = trio.Event()
         self._may_open = trio.Event()
         self._may_open.set()
-        """An event that is not set while the database is closed for a snapshot. A restarting process waits for it before opening."""
+        """An event that is set unless a snapshot or revert has closed the database. A restart of the executor process waits for it."""
         self._stopping = False
         self._scope: trio.CancelScope | None = None
         self._ended = trio.Event()
         self.restarts = 0
-        """Number of times the process has been restarted."""
 
     @property
     def process_id(self) -> int | None:
@@ -82,7 +81,7 @@ class ExecutorLink(Executor):
         await self._ended.wait()
 
     async def hold(self) -> None:
-        """Close the shard's database until `resume`. If the process has exited, the database is already closed, so this succeeds."""
+        """Close the shard's database until `resume` is called. This also succeeds if the process has exited, which closes it anyway."""
         self._may_open = trio.Event()
         with suppress(ExecutorLost):
             await super().hold()

@@ -1,4 +1,4 @@
-"""Synchronous request dispatch for one shard's executor. The caller provides one thread per class of requests (`Lane`)."""
+"""Synchronous request dispatch for one shard's executor. The caller provides one thread for each request queue (`Lane`)."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ from shard.results import HeadInfo
 
 
 class Service:
-    """Runs requests on a shard's database. Requests of the same lane must not run concurrently.
+    """Runs requests on a shard's database. The caller must run the requests of each queue (`Lane`) one at a time.
 
     Construction raises StartupRefused if the database belongs to another network or shard, or if a precompile is broken.
     """
@@ -49,10 +49,10 @@ class Service:
         return self._guard.times_ended
 
     def perform(self, request: Request[Result], generation: int) -> Result:
-        """Run a request and return its result. `generation` is the value of `times_held` when the request arrived.
+        """Run a request and return its result. `generation` is the number of times the database had been closed when the request arrived.
 
-        A slow client read is aborted if the database was closed for a snapshot or revert after it arrived, even if it was only queued.
-        It may concern reverted state, and must not delay newer reads.
+        A slow client read is aborted if a snapshot or revert has closed the database since then, even if the read was still queued. Such a
+        read may refer to state that no longer exists, and running it would only delay newer reads.
 
         Raises:
             InvalidBlock, InvalidTransaction, InvalidQuery, Interrupted: see the request type.

@@ -41,7 +41,6 @@ class Opening(msgspec.Struct, frozen=True, array_like=True):
     """Folder of the shard's database."""
     call_deadline_ms: int
     engine: str
-    """Name of the EVM engine to use."""
     parent: int
     """Process id of the node."""
 
@@ -51,7 +50,7 @@ class RequestFrame(msgspec.Struct, frozen=True, array_like=True):
 
     id: int
     kind: str
-    """Name of the request type in `REQUESTS`, or `WITHDRAW` to cancel the request with this id."""
+    """Class name of the request, as listed in `REQUESTS`. The special value `WITHDRAW` cancels the earlier request with the same id."""
     request: msgspec.Raw
 
 
@@ -75,7 +74,7 @@ class ResponseFrame(msgspec.Struct, frozen=True, array_like=True):
 
 WITHDRAW = "withdraw"
 OPENING_ID = 0
-"""Request id carried by the executor's response to its first frame, which holds the startup settings."""
+"""Request id reserved for the startup handshake. The executor process uses it to respond to the frame that carries its settings."""
 
 encode = msgspec.msgpack.Encoder().encode
 decode_opening = msgspec.msgpack.Decoder(Opening).decode
@@ -100,12 +99,12 @@ def frame(message: msgspec.Struct) -> bytes:
 
 
 def request_frame(id: int, request: Request[Any]) -> bytes:
-    """Encode an executor request as a frame."""
+    """Encode an executor request as a frame for the pipe to the executor process."""
     return frame(RequestFrame(id, type(request).__name__, msgspec.Raw(encode(request))))
 
 
 def withdrawal(request_id: int) -> bytes:
-    """Return the frame that cancels a request. It gets no response."""
+    """Return the frame that cancels a request. The executor sends no response to this frame."""
     return frame(RequestFrame(request_id, WITHDRAW, _NOTHING))
 
 
@@ -134,7 +133,7 @@ def success(request_id: int, result: object) -> bytes:
 
 
 def failure(request_id: int, error: ShardnetError) -> bytes:
-    """Return the response frame for an error."""
+    """Return the response frame that reports an error for a request."""
     return frame(ResponseFrame(request_id, _failure_of(error), _NOTHING))
 
 

@@ -1,7 +1,7 @@
-"""Fault injection for bundles of cross-shard receipts, without clock or network (docs/guide/fault-injection.md#message-faults).
+"""Fault injection for bundles (batches) of cross-shard receipts (docs/guide/fault-injection.md#message-faults). It does no I/O.
 
-A channel's faults apply where a bundle leaves its source: between the local executor and the core (and from there into gossip), and in
-responses to peers. The core is unaware of them.
+Faults apply at two points where receipts leave their source shard: on the way from the local executor to the core, which then gossips them,
+and in responses to peers. The core is unaware of the faults.
 """
 
 from __future__ import annotations
@@ -17,15 +17,16 @@ import msgspec
 from primitives.receipts import Bundle, ReceiptForm
 
 FAULTS_MAX = 8
-"""Maximum number of injected cross-shard message faults active on a node. Further ones are rejected."""
+"""Maximum number of faults that may be injected into a node's cross-shard messages at the same time. Further faults are rejected."""
 FAULT_SECONDS_MAX = 4000.0
 FAULT_DELAY_MS_MAX = 60_000
 HELD_BUNDLES_MAX = 64
-"""Maximum number of receipt batches that injected faults hold back. Further ones are dropped and counted, and fetched again later."""
+"""Maximum number of receipt batches that injected faults may delay at once. Any more are dropped, and must be fetched again."""
 CORRUPTED_SENT_MAX = 3
 """Maximum number of corrupted receipt batches that one injected fault sends to peers. Further ones are withheld.
 
-Peers give this node ten penalty points for each and disconnect it at fifty (`p2p.scoring`), which would outlast the fault.
+A peer gives this node ten penalty points per corrupted batch, and disconnects it at fifty (`p2p.scoring`). The limit prevents that
+disconnect, whose effects would continue after the fault has ended.
 """
 NONCE_MAX = 2**63 - 1
 _RECEIPT_ID = re.compile("0x[0-9a-f]{64}")
@@ -60,7 +61,7 @@ class FaultSite(StrEnum):
 
 
 class BundleFault(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
-    """A fault to inject on one channel. It replaces an active fault of the same kind and channel."""
+    """A fault to inject into the receipts from one shard to another. It replaces an active fault of the same kind on that channel."""
 
     kind: FaultKind
     source: Annotated[int, msgspec.Meta(ge=0, le=2**32 - 1)]
@@ -69,9 +70,9 @@ class BundleFault(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     """Duration of the fault in seconds. 0 ends an active fault."""
     first_nonce: Annotated[int, msgspec.Meta(ge=0, le=NONCE_MAX)] = 0
     last_nonce: Annotated[int, msgspec.Meta(ge=0, le=NONCE_MAX)] = NONCE_MAX
-    """The fault affects receipt batches that contain a nonce from `first_nonce` to `last_nonce`, inclusive."""
+    """Inclusive end of the range of receipt nonces that the fault targets. It affects every batch that contains a nonce in the range."""
     receipt: str = ""
-    """Restricts the fault to the bundle with this receipt id (0x and 64 lower-case hex digits). Empty matches any bundle."""
+    """Id of the receipt to target, as 0x and 64 lower-case hex digits. Only a batch that contains it is affected. Empty targets all."""
     delay_ms: Annotated[int, msgspec.Meta(ge=0, le=FAULT_DELAY_MS_MAX)] = 0
 
     def __post_init__(self) -> None:
@@ -112,9 +113,9 @@ class ActiveFault:
     until: float
     """Expiry time in seconds, on the caller's monotonic clock."""
     margin_seconds: float = 0.0
-    """Extra seconds that the fault lasts beyond its requested duration unless it is ended explicitly. Included in `until`."""
+    """Grace period in seconds, included in `until`. The fault expires this long after its requested duration if no command ends it."""
     met: dict[FaultSite, int] = field(default_factory=dict)
-    """Number of receipt batches that the fault has affected, by the point at which it intercepted them."""
+    """Number of receipt batches that the fault has affected, counted separately for each interception point (`FaultSite`)."""
     told: int = 0
     """Number of attempts to send a corrupted batch of receipts to peers."""
 
@@ -185,7 +186,7 @@ class BundleFaults:
     def answer(self, bundle: Bundle, now: float) -> tuple[Bundle | None, float]:
         """Apply faults to a batch of receipts that a peer requested. Return (the batch to send or None, the delay in seconds).
 
-        A HOLD fault drops the batch, because the peer will retry. DUPLICATE and REORDER do nothing, as a response has only one batch.
+        HOLD drops the batch instead of keeping it, since the peer will ask again. DUPLICATE and REORDER cannot apply to a single response.
         """
         active = self._find(bundle, now)
         if active is None or active.fault.kind in (FaultKind.DUPLICATE, FaultKind.REORDER):
@@ -199,7 +200,7 @@ class BundleFaults:
         return None, 0.0
 
     def may_push(self, bundle: Bundle, now: float) -> bool:
-        """Return whether a batch of receipts from the local executor may be gossiped. False once too many corrupted ones were sent."""
+        """Return whether a batch of receipts may be gossiped. False if a CORRUPT fault matches it and has reached `CORRUPTED_SENT_MAX`."""
         active = self._find(bundle, now)
         if active is None or active.fault.kind is not FaultKind.CORRUPT:
             return True

@@ -1,4 +1,4 @@
-"""Connects `node.faults.bundle_faults` to the trio clock."""
+"""Applies injected faults to cross-shard receipts in a running node. It adds trio's clock and timers to `node.faults.bundle_faults`."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from node.faults.bundle_faults import BundleFault, BundleFaults, Observe
 from primitives.receipts import Bundle, ReceiptForm
 
 DELAYED_RESPONSES_MAX = 64
-"""Maximum number of responses to peers that faults delay at once. Further requests get an empty response and are counted."""
+"""Maximum number of responses to peers that injected faults may delay at once. Further requests get an empty response."""
 
 
 class BundleGate:
@@ -63,7 +63,7 @@ class BundleGate:
                 await self._changed.wait()
 
     def report(self) -> list[dict[str, Any]]:
-        """Describe the active faults for `/health`: kind, channel, remaining seconds (0 in the grace period) and bundles affected."""
+        """Describe each active fault for `/health`: its kind, channel, seconds left of its requested duration, and batches affected."""
         now = trio.current_time()
         return [
             {

@@ -21,7 +21,7 @@ from primitives.errors import ShardnetError
 from primitives.log_events import LogEvent
 
 ORDER_FILE = "chaos.json"
-"""Name of the command file in the data folder."""
+"""Name of the file in the node's data folder that carries a fault injection command."""
 ORDER_BYTES_MAX = 64 * 1024
 SECONDS_MAX = 4000.0
 DELAY_MS_MAX = 60_000
@@ -30,7 +30,7 @@ _LOG = logging.getLogger(__name__)
 
 
 class ChaosCommand(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
-    """A command to inject faults into a node. It replaces an earlier command about the same fault."""
+    """A command to inject faults into a node. It overrides any earlier command for the same fault."""
 
     refuse: Annotated[tuple[str, ...], msgspec.Meta(max_length=256)] = ()
     """Ids of the peers to disconnect and ban."""
@@ -40,9 +40,9 @@ class ChaosCommand(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     """Extra delay for all outgoing gossip, in milliseconds. None leaves the delay unchanged."""
     delay_seconds: Annotated[float, msgspec.Meta(ge=0, le=SECONDS_MAX)] = 0.0
     bundles: Annotated[tuple[BundleFault, ...], msgspec.Meta(max_length=FAULTS_MAX)] = ()
-    """Faults to inject into cross-shard receipts. If there are any, the command's peer ban and gossip delay are ignored."""
+    """Faults to inject into cross-shard receipts. A command that has any does nothing else: its ban and delay fields are ignored."""
     margin_seconds: Annotated[float, msgspec.Meta(ge=0, le=MARGIN_SECONDS_MAX)] = 0.0
-    """Extra seconds beyond their duration after which the faults expire, in case the sender never sends the command to end them."""
+    """Grace period in seconds. A second command normally ends the faults; without one, they expire this long after their duration."""
 
 
 class Refuser(Protocol):
@@ -71,7 +71,7 @@ class Gate(Protocol):
 
 @dataclass(slots=True)
 class ActiveChaos:
-    """The injected partition and gossip delay that are in effect. Times are seconds on a monotonic clock."""
+    """The injected network partition and gossip delay that are in effect on this node. Times are seconds on a monotonic clock."""
 
     refused: tuple[str, ...] = ()
     refused_until: float = 0.0
@@ -81,7 +81,7 @@ class ActiveChaos:
     delayed_margin: float = 0.0
 
     def report(self, now: float) -> list[dict[str, Any]]:
-        """Describe the active faults for `/health`, with their remaining seconds (0 during the grace period)."""
+        """Describe the active faults for `/health`, each with the seconds left of its requested duration (0 once that has passed)."""
         found: list[dict[str, Any]] = []
         if self.refused and now < self.refused_until + self.refused_margin:
             found.append({"kind": "partition", "peers": list(self.refused), "seconds_left": _left(self.refused_until, now)})

@@ -9,17 +9,17 @@ import trio
 from node.core.effects import GossipReceived
 
 DELAYED_GOSSIP_MAX = 1024
-"""Maximum number of incoming messages held back. Further ones are dropped and counted."""
+"""Maximum number of incoming gossip messages that a deliberately lagging validator delays at once. Any more are dropped."""
 DELAYED_GOSSIP_BYTES_MAX = 32 * 1024 * 1024
 
 
 class DelayedGossip:
-    """Holds back incoming gossip and delivers each message after its delay. Delayed outgoing gossip has a separate queue and limits."""
+    """Holds back incoming gossip for fault injection, and delivers each message after its delay. Outgoing gossip is delayed elsewhere."""
 
     def __init__(self, hear: Callable[[GossipReceived], None], observe: Callable[[str, Mapping[str, str], float], None]) -> None:
         self._hear, self._observe = hear, observe
         self._waiting: dict[int, tuple[GossipReceived, int]] = {}
-        """Held (message, size in bytes) pairs by sequence number."""
+        """The messages being delayed, as (message, size in bytes) pairs keyed by arrival number."""
         self._bytes = self._count = 0
 
     def add(self, nursery: trio.Nursery, heard: GossipReceived, size_bytes: int, seconds: float) -> None:

@@ -15,7 +15,7 @@ def remove(folder: Path) -> None:
 
 
 def set_aside(folder: Path) -> None:
-    """Rename the folder of a shard whose state has diverged from the crosslinked one. It is kept because it may be the last good copy."""
+    """Rename, rather than delete, the folder of a shard whose state differs from the crosslinked state. It may be the last good copy."""
     _move(folder, LOST)
 
 

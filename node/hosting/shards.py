@@ -19,8 +19,9 @@ from shard.views import small
 def hosted_shards(genesis: Genesis, listed: Collection[int] | None, *, has_validators: bool) -> tuple[int, ...]:
     """Return the shards that a node hosts permanently. Raise InvalidConfig if a listed shard does not exist.
 
-    A node without validators hosts the `listed` shards (None: all). A node with validators hosts all shards, unless committees are sampled:
-    then only the listed ones are permanent, and `node.driver.shard_rotation` follows the validators' seats.
+    A node without validators hosts the `listed` shards, or all if that is None. A node with validators hosts all shards, unless the network
+    samples a separate committee for each shard. In that case only the listed shards are permanent, and `node.driver.shard_rotation` adds
+    others while a local validator is on their committee.
     """
     count = genesis.parameters.shard_count
     for shard in listed or ():

@@ -15,7 +15,7 @@ from node.faults.chaos import ActiveChaos
 
 
 def health_fields(core: Core, gate: BundleGate | None, active: ActiveChaos, joining: Mapping[int, Progress]) -> dict[str, Any]:
-    """Return running state syncs, injected faults and channels with missing receipts. None of these makes the node unhealthy."""
+    """Return the informational `/health` fields: running state syncs, injected faults, and channels whose receipts are missing here."""
     return {
         "joining": [
             {"shard": shard, "height": progress.height, "percent": int(100 * progress.share), "nodes": progress.nodes}

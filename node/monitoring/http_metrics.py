@@ -23,25 +23,28 @@ from p2p.limits import Rate
 from primitives.errors import StartupRefused
 
 CONNECTIONS_MAX = 32
-"""Maximum open connections; more are closed at once (`metrics_connections_max`)."""
+"""Maximum number of open connections to the metrics port. Further ones are closed at once (`metrics_connections_max`)."""
 CLIENT_CONNECTIONS_MAX = 12
-"""Maximum connections per non-local address or IPv6 /64, enough for two browsers (`metrics_client_connections_max`)."""
+"""Maximum number of connections from one remote address or IPv6 /64. Two browsers fit within it (`metrics_client_connections_max`)."""
 BACKLOG_MAX = 32
-"""Connections that the kernel queues until the server accepts them."""
+"""Listen backlog: the number of connections that the kernel queues until the server accepts them."""
 HEAD_BYTES_MAX = 8 * 1024
 HEAD_TIMEOUT_SECONDS = 5.0
 """Time allowed to receive an HTTP request's headers (`metrics_head_seconds_max`).
 
-It counts from connecting for a connection's first request, and from the request's first byte for later ones.
+For a connection's first request, the timer starts when the client connects. For later requests, it starts at their first byte.
 """
 CALLS_RATE = Rate(20, 300)
-"""Requests per second and burst per remote client; more get HTTP 429 (`metrics_calls_rate`). An explorer page makes about 40 requests."""
+"""Rate limit for each remote client, as (requests per second, burst). Excess requests get HTTP 429 (`metrics_calls_rate`).
+
+The burst is large because loading one explorer page takes about 40 requests.
+"""
 REFUSALS_RATE = Rate(5, 50)
-"""Limit (per second, burst) on HTTP 429 responses to one client. Beyond it, the client is disconnected (`metrics_refusals_rate`)."""
+"""A client that provokes HTTP 429 responses faster than this (per second, burst) is disconnected (`metrics_refusals_rate`)."""
 LOCAL_CONNECTIONS = 8
-"""Connections, out of `CONNECTIONS_MAX`, that are reserved for local clients."""
+"""Number of the `CONNECTIONS_MAX` connection slots that are reserved for local clients."""
 IDLE_TIMEOUT_SECONDS = 60.0
-"""Time for which a connection may stay idle between two requests."""
+"""A connection is closed if it stays idle for this long between two requests."""
 WRITE_TIMEOUT_SECONDS = 10.0
 _TEXT = "text/plain; version=0.0.4; charset=utf-8"
 
@@ -52,7 +55,6 @@ _PLAIN = "text/plain; charset=utf-8"
 class _Request:
     method: bytes
     path: str
-    """The request path without the query string."""
     headers: dict[bytes, bytes]
 
     def header(self, name: bytes) -> str:
@@ -159,7 +161,7 @@ async def _exchange(
 
 
 def _over_rate(quota: ConnectionQuota | None, metrics: NodeMetrics) -> HttpResponse | None:
-    """Charge one request. Return a 429 response if the client is over its rate limit, otherwise None."""
+    """Count one request against the client's rate limit. Return a 429 response if the limit is exceeded, otherwise None."""
     if quota is None or (overrun := quota.take(1, trio.current_time())) is None:
         return None
     quota.count_refusal(trio.current_time())

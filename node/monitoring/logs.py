@@ -28,9 +28,9 @@ QUEUE_LINES_MAX = 10_000
 BATCH_LINES_MAX = 256
 """Maximum number of log lines per write."""
 TEXT_CHARACTERS_MAX = 64 * 1024
-"""Length at which a log line's text, a field value or a traceback is truncated."""
+"""Maximum length of a log message, a field value or a traceback. Longer text is truncated."""
 OUTPUT_LINE_BYTES_MAX = 4 * 1024
-"""Length at which captured output without a newline is split into another log line."""
+"""Maximum length of a line captured from standard output or error. Longer output is split into several log lines."""
 EXIT_BUG = 70
 CLOSE_TIMEOUT_SECONDS = 1.0
 """Time to wait for queued log lines to be written at shutdown."""
@@ -39,11 +39,11 @@ _OUTPUT = logging.getLogger("shardnet.output")
 _QUIET = ("libp2p", "multiaddr", "noiseprotocol", "async_service", "anyio", "eth")
 """Noisy libraries, whose records are logged only at level error and above."""
 _RESERVED_KEYS = frozenset({"time", "level", "logger", "event", "exception"})
-"""JSON keys that only the formatter sets. A field with such a name gets the prefix `field_`."""
+"""Keys that the formatter itself writes in a JSON log line. An event field with one of these names gets the prefix `field_`."""
 _EXACT_INTEGER_LIMIT = 10**15
 """Integers of this size or more are logged as strings, because some JSON parsers would round them."""
 _SHORT_LIST_CHARACTERS_MAX = 1002
-"""If a list field prints longer than this, its JSON log line also gets a `message` key, for compatibility with earlier releases."""
+"""Length limit for a list in a JSON log line. A longer list is also written under the `message` key, as earlier releases did."""
 _ESCAPED_LINE_BREAKS = {ord(character): repr(character)[1:-1] for character in "\n\r\v\f\x1c\x1d\x1e\x85\u2028\u2029"}
 _TEXT_LABELS = frozenset({"error", "genesis_root", "hash", "host", "message", "path", "peer", "peer_id", "reason", "why"})
 """Metric labels that are logged as strings even if they consist of digits."""
@@ -92,7 +92,7 @@ class JsonFormatter(logging.Formatter):
 
 
 def _json_value(value: object) -> object:
-    """Return a number or list of integers unchanged if JSON holds it exactly, and any other value as a string of bounded length."""
+    """Convert a log field for JSON. Numbers and integer lists that JSON can hold exactly are kept; the rest become truncated strings."""
     if _is_exact_integer(value) or (isinstance(value, float) and math.isfinite(value)):
         return value
     text = str(value)
@@ -105,9 +105,9 @@ def _is_exact_integer(value: object) -> bool:
 
 
 def _needs_message(value: object) -> bool:
-    """Return whether this field value requires a `message` key in its JSON log line.
+    """Return whether a JSON log line with this field value must also carry the full text under its `message` key.
 
-    Earlier releases logged text with spaces, and long lists, only under `message`. Existing log parsers still look there.
+    This applies to long lists and to text that contains spaces. Earlier releases logged those only under `message`, so parsers look there.
     """
     if isinstance(value, str):
         return " " in value or "\n" in value
@@ -193,7 +193,7 @@ class QueuedLines(logging.Handler):
         super().__init__()
         self.setFormatter(formatter)
         self.on_drop: Callable[[str], None] = lambda limit: None
-        """Callback that receives the limit's name for each dropped line. It may be called from any thread."""
+        """Callback for counting dropped log lines. It gets the name of the exceeded limit, once per line, and from any thread."""
         self._sink = sink
         self._queue: queue.Queue[str | None] = queue.Queue(QUEUE_LINES_MAX)
         self._dropped = 0
@@ -202,7 +202,6 @@ class QueuedLines(logging.Handler):
         self._thread.start()
 
     def emit(self, record: logging.LogRecord) -> None:
-        """Queue a formatted record, or drop it if the queue is full."""
         try:
             self._queue.put_nowait(self.format(record))
         except queue.Full:
@@ -323,7 +322,7 @@ def logging_to(level: str, log_format: str, file: Path | None, bytes_max: int, f
 
 
 def log_observation(name: str, labels: Mapping[str, str]) -> None:
-    """Log an observation with its labels as fields: final blocks as info, faults as warnings or errors, and the rest as debug."""
+    """Log a metric event, with its labels as fields. The level is info for final blocks, warning or error for faults, and else debug."""
     level = _OBSERVATION_LEVELS.get(name, logging.DEBUG)
     if _LOG.isEnabledFor(level):
         fields = {key: _label_value(key, text) for key, text in labels.items()}
@@ -332,7 +331,7 @@ def log_observation(name: str, labels: Mapping[str, str]) -> None:
 
 
 def _label_value(key: str, text: str) -> int | str:
-    """Convert a metric label, which is always a string, to a log field: an integer if it spells one, else text without white space."""
+    """Convert a metric label to a log field. A decimal string becomes an integer; in other text, white space becomes underscores."""
     digits = text.removeprefix("-")
     if key not in _TEXT_LABELS and digits.isdecimal() and len(digits) < 100 and str(int(text)) == text:
         return int(text)

@@ -1,6 +1,6 @@
-"""Prometheus metrics (docs/reference/metrics.md). Each node has its own registry, so several can share a process.
+"""Prometheus metrics (docs/reference/metrics.md). Each node has its own registry, so several nodes can share a process.
 
-Observations feed the counters and histograms. Gauges are read from the core at each scrape.
+Components report events (observations), which update the counters and histograms. Gauges are read from the core at each scrape.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ _SECONDS = (0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.0, 4.0, 8.0, 16.0, 
 
 @dataclass(frozen=True, slots=True)
 class CounterField:
-    """Definition of a Prometheus counter: its name, the reported event that increments it, and which of the event's labels it keeps."""
+    """Definition of a Prometheus counter. `observation` names the event that increments it, and `labels` the event's labels to export."""
 
     observation: str
     name: str
@@ -144,11 +144,11 @@ VIEW_OUTCOMES = ("notarized", "nullified", "finalized")
 LIMIT_OBSERVATIONS = ("simplex_limit_hits_total", "p2p_limit_hits", "transaction_dropped")
 """Names of the reported events that increment `shardnet_limit_hits`. Each event's `limit` label says which limit was hit."""
 STATES = frozenset({"simplex_view", "p2p_peers"})
-"""Names of reported events that update no metric, because a gauge reads the same value directly at each scrape."""
+"""Names of metric events that are deliberately ignored, because a gauge reads the same value directly at each scrape."""
 
 
 class NodeMetrics:
-    """A node's Prometheus metrics: records observations and renders scrapes."""
+    """A node's Prometheus metrics. It updates them from the events that components report, and renders them for `/metrics`."""
 
     def __init__(self, core: Core) -> None:
         disable_created_metrics()  # type: ignore[no-untyped-call]
@@ -182,7 +182,7 @@ class NodeMetrics:
             registry=self.registry,
         )
         self._calls_by_labels: dict[tuple[str, str], Counter] = {}
-        """Cache of `_calls` counters by (method, outcome). Prometheus's label lookup costs more than the increment."""
+        """Cache of the JSON-RPC request counters by (method, outcome). It avoids Prometheus's label lookup, which is slow."""
         self._connections = 0
         self._core, self.pending_receipts, self.usage = core, PendingReceipts(), UsageCollector()
         for shard in core.shards:
@@ -198,7 +198,6 @@ class NodeMetrics:
 
     @property
     def open_connections(self) -> int:
-        """Number of open JSON-RPC connections."""
         return self._connections
 
     def observe(self, name: str, labels: Mapping[str, str], value: float) -> None:

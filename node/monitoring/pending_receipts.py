@@ -8,7 +8,10 @@ from itertools import permutations
 from consensus.beacon.state import BeaconState
 
 MARKS_MAX = 1024
-"""Maximum number of timestamps kept per channel to track the age of undelivered receipts. Further receipts reuse the newest one."""
+"""Maximum number of timestamps stored per channel to measure the age of undelivered receipts.
+
+Once the limit is reached, new receipts share the newest stored timestamp, so their age is overstated.
+"""
 
 
 class PendingReceipts:
@@ -18,7 +21,7 @@ class PendingReceipts:
         self._marks: dict[tuple[int, int], deque[tuple[int, int]]] = {}
 
     def note(self, state: BeaconState) -> None:
-        """Update the timestamps from a final beacon state, which must not be older than the previous one."""
+        """Timestamp the newly crosslinked receipts in a final beacon state, and forget delivered ones. Pass states in chain order."""
         for source, destination in permutations(range(state.beacon + 1), 2):
             sent, taken = state.recorded_out(source, destination).count, state.recorded_in(source, destination).count
             marks = self._marks.get((source, destination))

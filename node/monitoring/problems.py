@@ -20,9 +20,9 @@ _DURATION = re.compile(r"\d+ s\b")
 async def log_problems(health: Callable[[], list[str]]) -> None:
     """Log each health problem when it starts, once a minute while it lasts, and when it ends."""
     logged: dict[str, float] = {}
-    """Time at which each problem was last logged, keyed by `_kind`."""
+    """The time when each ongoing health problem was last logged, keyed by the stable part of its text."""
     last: dict[str, str] = {}
-    """Latest text of each problem, keyed by `_kind`."""
+    """The latest text of each ongoing health problem, keyed by the stable part of that text."""
     while True:
         await trio.sleep(POLL_SECONDS)
         now, found = trio.current_time(), {_kind(problem): problem for problem in health()}

@@ -14,7 +14,6 @@ class ExecutorProcess(Protocol):
     """An executor that runs in its own process."""
 
     restarts: int
-    """Number of times the process has been restarted."""
 
     @property
     def process_id(self) -> int | None:

@@ -1,10 +1,10 @@
 """Peer exchange rules: which addresses to share, and which received ones to dial (docs/reference/protocol/beacon.md#sync-and-restart).
 
-A node announces only its port; its host is taken from the connection. So no node can direct others to a third party by claiming its
-address, and none needs to know its own public address.
+A node announces only its port, and its peers take the IP address from the connection. So a node cannot make others dial a third party, and
+does not need to know its own public address.
 
-A node shares only addresses that pass the check that it applies to received ones, so peers never penalize it for them. A remote peer
-cannot make this node dial loopback or private addresses.
+Peers penalize a node that shares invalid addresses, so it validates them before sharing. A remote peer cannot make this node dial loopback
+or private addresses.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ from primitives.errors import EncodingReason, InvalidEncoding
 
 PORT_MAX = 65_535
 LEARNED_PEER_TIMEOUT_SECONDS = 120.0
-"""Time after which an unreachable discovered peer is forgotten, freeing its slot."""
+"""A discovered peer is forgotten after it has been unreachable for this long, which makes room for another."""
 
 
 _IpAddress = ipaddress.IPv4Address | ipaddress.IPv6Address
@@ -64,7 +64,7 @@ class AddressBook:
         self._ports = {address.peer_id: address.port for address in kept}
         self._announced: dict[PeerId, int] = {}
         self._learned: dict[PeerId, tuple[PeerAddress, float]] = {}
-        """Discovered peers, each with the time at which it was last connected or first learned."""
+        """The address of each discovered peer, with the last time that it was connected (or, if it never was, the time of discovery)."""
         self._turn = 0
 
     def announce(self, peer: PeerId, port: int) -> None:
@@ -96,10 +96,10 @@ class AddressBook:
             return None
 
     def learn(self, source: PeerId, answer: KnownPeers, now_seconds: float) -> bool:
-        """Dial the new addresses in a peer's response while there are free slots. Return whether any was added.
+        """Dial the new addresses that a peer has shared, up to the limit on discovered peers. Return whether any was added.
 
-        Skip addresses more local than the peer's own, such as a private one from a public peer. Skip invalid ones too, and raise
-        InvalidEncoding if all are invalid.
+        Skip addresses with a narrower scope than the peer's own, such as a private address from a public peer. Skip invalid ones too, and
+        raise InvalidEncoding if all are invalid.
         """
         addresses = self._usable(answer)
         if answer.peers and not addresses:
@@ -166,7 +166,7 @@ def _is_unusable(address: _IpAddress) -> bool:
 
 
 def _reach_of(host: str | None) -> Reach:
-    """Return whether a host's IP address is loopback, private or public. An unknown host counts as public."""
+    """Classify a host's IP address as loopback, private or public. An unknown host counts as public."""
     address = None if host is None else _ip(host)
     if address is None or address.is_global:
         return Reach.WORLD

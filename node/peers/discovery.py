@@ -16,11 +16,11 @@ from p2p.network import PeerId, RequestFailed
 from primitives.errors import InvalidEncoding, Reason
 
 PEERS_SOUGHT = 8
-"""Target number of connections. Below it, peers are polled repeatedly for more addresses."""
+"""Target number of connected peers. While the node has fewer, it keeps asking its peers for more addresses."""
 ROUND_SECONDS = 1.0
-"""Interval between discovery rounds."""
+"""Pause between two rounds of peer discovery. Each round asks a few connected peers for addresses."""
 ASK_AGAIN_SECONDS = 10.0
-"""Interval at which the same peer is polled for addresses while the node has too few connections."""
+"""Minimum time before the same peer is asked for addresses again. That happens only while the node has too few connections."""
 ASKED_PER_ROUND_MAX = 4
 REQUEST_TIMEOUT_SECONDS = 6.0
 

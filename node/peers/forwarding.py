@@ -1,6 +1,6 @@
 """Forwards JSON-RPC calls for shards not hosted here to peers, over libp2p (docs/reference/protocol/beacon.md#sync-and-restart).
 
-A peer is trusted only for the content of its response. The form is validated, and a malformed response moves on to the next peer.
+A peer's results are trusted, but its response must be well-formed JSON-RPC. If it is not, the call is retried with the next peer.
 """
 
 from __future__ import annotations
@@ -28,19 +28,22 @@ from primitives.hashing import keccak256
 CALLS_PER_REQUEST_MAX = 100
 """Maximum number of JSON-RPC calls in one forwarded request."""
 FORWARDED_MAX = 64
-"""Maximum number of forwarded requests in flight."""
+"""Maximum number of JSON-RPC requests that this node has forwarded to peers and that still await a response."""
 FORWARDED_PER_PEER_MAX = 8
-"""Maximum forwarded JSON-RPC requests in flight per peer: half of the p2p layer's per-peer limit, to leave room for block requests."""
+"""Maximum number of JSON-RPC requests in flight to one peer. It is half of the p2p limit per peer, which leaves room to fetch blocks."""
 SERVED_MAX = 64
-"""Maximum number of requests forwarded by peers that this node serves at once."""
+"""Maximum number of JSON-RPC requests from peers that this node serves at once."""
 SERVED_PER_PEER_MAX = 8
 PEERS_TRIED_MAX = 3
 HISTORIES_TRIED_MAX = 8
-"""Maximum number of further peers to try when the first one has pruned the old blocks or state that a forwarded call needs."""
+"""Maximum number of other peers to try for a forwarded JSON-RPC call, if the first peer has pruned the blocks or state that it needs."""
 RESPONSE_TIMEOUT_SECONDS = 10.0
-"""Timeout for a forwarded JSON-RPC batch: the peer's time limit for a batch, plus five seconds for an `eth_call` still running then."""
+"""Timeout for a peer's response to a forwarded JSON-RPC batch.
+
+It is the peer's own time limit for a batch, plus five seconds, because an `eth_call` that starts just before that limit may still finish.
+"""
 MESSAGE_CHARACTERS_MAX = 4096
-"""Length at which a peer's error message is truncated."""
+"""Maximum length of a JSON-RPC error message from a peer. Longer messages are truncated."""
 RESPONSE_NESTING_MAX = 2048
 """Maximum JSON nesting depth of a peer's response. The decoder recurses, so this prevents a stack overflow."""
 
@@ -90,9 +93,9 @@ class Forwarder:
         self._in_flight = 0
         self._per_peer: Counter[PeerId] = Counter()
         self._last: dict[int, PeerId] = {}
-        """The peer that last responded, by shard. It is preferred, so that consecutive calls see consistent state."""
+        """The peer that last served a forwarded call, by shard. It is tried first, so that consecutive calls see consistent state."""
         self._oldest: dict[int, PeerId] = {}
-        """For each shard, the peer that last had old data that another peer lacked. It is the first fallback for such calls."""
+        """The peer known to keep the longest history, by shard. It is tried first when another peer has pruned the data for a call."""
 
     async def call(self, shard: int, name: str, calls: Sequence[Sequence[object]]) -> list[object]:
         results: list[object] = []
@@ -164,7 +167,7 @@ class Forwarder:
                 del self._per_peer[peer]
 
     def _hosts(self, shard: int) -> list[PeerId]:
-        """Return the peers to try for a shard. Prefer those that are caught up, then the last one used, then those with a known height."""
+        """Return the peers that host a shard, best first. Prefer synced peers, then the last one used, then those of known height."""
         connected, fetcher = set(self._network.peers()), self._core.context.fetcher
         state = self._core.beacon.final_state
         recorded = state.shards[shard].height
@@ -198,7 +201,7 @@ class Forwarder:
 
 
 def _lacks(result: object) -> bool:
-    """Return whether a result is an error that another peer might not give: pruned history, or a method unknown to an older release."""
+    """Return whether a result is an error specific to one peer: it has pruned the data, or its release lacks the method."""
     return isinstance(result, RpcError) and result.code in (PRUNED, METHOD_NOT_FOUND)
 
 
@@ -214,7 +217,7 @@ def _accepted(arguments: Sequence[object], result: object) -> object:
 
 
 def _bodies(shard: int, name: str, calls: Sequence[Sequence[object]]) -> Iterator[tuple[bytes, int]]:
-    """Split calls into JSON-RPC batches. Yield each encoded batch with its number of calls. Ids start at 0 in each."""
+    """Split calls into JSON-RPC batches. Yield each encoded batch with its number of calls. Call ids restart at 0 in every batch."""
     group: list[bytes] = []
     size = 0
     for arguments in calls:
@@ -234,7 +237,7 @@ def _bodies(shard: int, name: str, calls: Sequence[Sequence[object]]) -> Iterato
 
 
 async def decode_responses(body: bytes, count: int) -> list[object]:
-    """Decode the response to a batch with ids 0 to `count - 1` into results and errors. Raise InvalidEncoding if it is malformed."""
+    """Decode a peer's response to a JSON-RPC batch of `count` calls. Return each result or error. Raise InvalidEncoding if malformed."""
     if await is_deeper(body, RESPONSE_NESTING_MAX):
         raise InvalidEncoding(EncodingReason.TOO_LARGE, f"an answer of more than {RESPONSE_NESTING_MAX} levels")
     try:

@@ -36,7 +36,7 @@ from primitives.receipts import BUNDLE_RECEIPTS_MAX, Bundle
 from primitives.votes import Certificate
 
 AnswerRpc = Callable[[str, int, bytes], Awaitable[bytes]]
-"""A function (peer, chain, body) that serves forwarded JSON-RPC. It returns the encoded response, or empty bytes."""
+"""A function (peer, chain, body) that serves a JSON-RPC batch from a peer. It returns the encoded response, or empty bytes to decline."""
 
 
 class Server:
@@ -161,7 +161,7 @@ class Server:
         return Blocks(tuple(blocks[:certified]), (finalization,)).encode()
 
     def _sent(self, source: int, destination: int) -> int:
-        """Return how many receipts from shard `source` to `destination` are crosslinked. Peers may request only nonces below that."""
+        """Return the number of crosslinked receipts from shard `source` to `destination`. Peers may request only those receipts."""
         chain = self._core.chain(source)
         if chain is None or destination > self._core.context.parameters.shard_count:
             return 0

@@ -1,4 +1,4 @@
-"""Serves peers that state-sync a shard: headers, state and pooled transactions."""
+"""Serves the headers, state and pooled transactions that peers request when they state-sync a shard."""
 
 from __future__ import annotations
 
@@ -22,7 +22,10 @@ class SyncServer:
     def __init__(self, core: Core) -> None:
         self._core = core
         self._reading: defaultdict[int, trio.CapacityLimiter] = defaultdict(lambda: trio.CapacityLimiter(1))
-        """Allows one state read for peers at a time per shard. The node's own reads share that executor queue and must not wait long."""
+        """One limiter per shard, so that only one state read for a peer runs at a time.
+
+        The node's own reads use the same executor queue, and would otherwise wait behind many such reads.
+        """
 
     async def answer(self, request: AncestryOf | StateOf | Pooled, link: Executor) -> bytes:
         """Return the encoded response to a sync request for a hosted shard, or empty bytes if the data is unavailable."""
@@ -39,7 +42,7 @@ class SyncServer:
 
 
 def _pooled(pool: Pool, after: bytes) -> bytes:
-    """Encode the pooled transactions that arrived after hash `after`. If that one has left the pool, start from the beginning."""
+    """Encode the pooled transactions that arrived after the one with hash `after`. If it has left the pool, start from the oldest."""
     last = pool.get(after)
     arrival = -1 if last is None else last.arrival
     following = (pooled.transaction.raw for pooled in pool.by_arrival() if pooled.arrival > arrival)

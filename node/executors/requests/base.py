@@ -1,4 +1,4 @@
-"""Base classes of executor requests, which fix each request's lane and result type.
+"""Base classes of executor requests. A request's base class determines which queue it waits in and the type of its result.
 
 Protocol containers are sent in their own encoding (SSZ, or RLP for headers), and 256-bit integers as `shard.views.Big`.
 """
@@ -13,22 +13,22 @@ import msgspec
 
 
 class Lane(StrEnum):
-    """A class of executor requests that has its own queue and worker thread."""
+    """A category of executor requests. Each category has its own queue and worker thread."""
 
     BLOCK = "block"
     """The queue for all executor requests that write. They run in arrival order."""
     OWN = "own"
-    """The queue for quick reads by the node and its peers. It is separate so that they never wait behind clients."""
+    """The queue for quick reads that the node makes for itself or for peers. It is separate so that JSON-RPC load cannot delay them."""
     READ = "read"
     """The queue for quick client reads."""
     CONTROL = "control"
-    """The queue for closing and reopening the database and cancelling block executions, which must not wait behind other work."""
+    """The queue for requests that must not wait behind other work: closing or reopening the database, and cancelling an execution."""
     CALL = "call"
     """The queue for client reads that may take seconds. They pause while a block is built or executed, and have a deadline."""
 
 
 CLIENTS = frozenset({Lane.READ, Lane.CALL})
-"""The request queues that serve untrusted clients. A bug in such a request fails only that request, not the executor."""
+"""The executor queues that serve JSON-RPC clients. An unexpected exception there fails only one request, instead of the executor."""
 QUEUE_MAX = {Lane.BLOCK: 256, Lane.OWN: 256, Lane.READ: 256, Lane.CONTROL: 4, Lane.CALL: 8}
 """Capacity of each of an executor's request queues, not counting the running request. Further requests fail as busy."""
 
@@ -47,11 +47,11 @@ class Request(msgspec.Struct, Generic[Result_co], frozen=True, array_like=True):
 
     lane: ClassVar[Lane]
     pauses_calls: ClassVar[bool] = False
-    """True if client calls pause while this request runs."""
+    """True if this request has priority: slow client reads such as `eth_call` pause while it runs."""
 
 
 class BlockWork(Request[Result_co], frozen=True):
-    """An executor request that writes to the shard's database or block state."""
+    """An executor request that writes to the shard's database, or builds or executes a block."""
 
     lane = Lane.BLOCK
     pauses_calls = True
@@ -76,29 +76,32 @@ class ClientRead(Request[Result_co], frozen=True):
 
 
 class BackendRead(Request[Result_co], frozen=True):
-    """A quick client read that JSON-RPC may not send directly. `node.backend` wraps it to batch it, or to hide blocks above `latest`."""
+    """A quick executor read that JSON-RPC handlers must make through `node.backend`, rather than directly.
+
+    The backend splits large reads into batches, and hides results from blocks above `latest`.
+    """
 
     lane = Lane.READ
 
 
 class ClientCall(Request[Result_co], frozen=True):
-    """An executor read on behalf of a client that may take seconds."""
+    """A slow executor read for a JSON-RPC client, such as `eth_call`. It may take seconds."""
 
     lane = Lane.CALL
 
 
 ClientRequest = ClientRead[Result_co] | ClientCall[Result_co]
-"""The executor requests that JSON-RPC may send to a shard directly."""
+"""An executor request that a JSON-RPC handler may construct itself and send to a shard."""
 
 
 @cache
 def result_decoder(kind: type[Request[Any]]) -> msgspec.msgpack.Decoder[Any]:
-    """Return the decoder for a request type's result, whose type is the type argument of its base class."""
+    """Return the decoder for the results of a request type. The result type is the `T` of its base class, as in `ClientRead[T]`."""
     (base,) = kind.__orig_bases__  # type: ignore[attr-defined]
     return msgspec.msgpack.Decoder(*get_args(base))
 
 
 @cache
 def request_decoder(kind: type[Request[Any]]) -> msgspec.msgpack.Decoder[Any]:
-    """Return the decoder for requests of one type."""
+    """Return the MessagePack decoder for requests of one type."""
     return msgspec.msgpack.Decoder(kind)

@@ -46,7 +46,7 @@ class ReceiptPath(ClientCall[OutgoingPath | None], frozen=True):
 
     receipt_id: bytes
     count: int
-    """Number of receipts sent on the channel that the proof covers. The returned ids stop before this nonce."""
+    """The channel's total number of sent receipts at the crosslink being proved. Only ids of receipts with a lower nonce are returned."""
 
 
 class Call(ClientCall[CallOutcome], frozen=True):
@@ -64,19 +64,19 @@ class CreateAccessList(ClientCall[AccessOutcome], frozen=True):
 
 
 class EstimateGas(ClientCall[Estimate], frozen=True):
-    """Request for the lowest gas limit at which a simulated call succeeds, or else its failure."""
+    """Request for the lowest gas limit that lets a simulated call succeed. If the call always fails, the result describes the failure."""
 
     selector: BlockSelector
     request: CallRequest
 
 
 class Simulate(ClientCall[tuple[SimulatedBlock, ...]], frozen=True):
-    """Request to simulate a sequence of blocks of calls, each on top of the previous one."""
+    """Request to simulate a sequence of blocks, each holding calls and building on the previous block, as `eth_simulateV1` does."""
 
     selector: BlockSelector
     blocks: tuple[BlockToSimulate, ...]
     validation: bool
-    """True to enforce nonces and base fees."""
+    """True to check the nonces and base fees of simulated calls, as for real transactions."""
     transfers: bool
     """True to emit a log for each value transfer."""
 
@@ -104,7 +104,7 @@ class TraceBlock(ClientCall[bytes | None], frozen=True):
 
 
 class DumpState(ClientCall[bytes], frozen=True):
-    """Request for all accounts after a block, as compressed JSON. May also fail with InvalidQuery (NO_PREIMAGE)."""
+    """Request for a dump of all accounts in a block's post-state, as compressed JSON. May also fail with InvalidQuery (NO_PREIMAGE)."""
 
     selector: BlockSelector
 
@@ -114,12 +114,11 @@ class FeeHistory(ClientCall[tuple[FeeHistoryBlock, ...]], frozen=True):
 
     count: int
     newest: int
-    """Height of the last block in the range."""
     percentiles: tuple[float, ...]
 
 
 class Search(ClientCall[SearchPage], frozen=True):
-    """Request for the transactions that involve an account, ordered by distance from `height`."""
+    """Request for the transactions that involve an account, searching backwards or forwards from block `height`, nearest first."""
 
     address: bytes
     height: int

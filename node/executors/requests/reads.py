@@ -10,7 +10,7 @@ from shard.views import AccountView, BalancePage, Big, BlockSelector, BlockView,
 
 
 class Load(ClientRead[ShardLoad], frozen=True):
-    """Request for the shard's load report over final blocks: its totals, its busiest contracts, and which contracts interact most."""
+    """Request for a report on the shard's usage in final blocks: totals, the busiest contracts, and which contracts interact most."""
 
 
 class RecordedLoad(ClientRead[RecordedPage], frozen=True):
@@ -62,7 +62,7 @@ class TransactionAt(ClientRead[TransactionView | None], frozen=True):
 
 
 class Receipt(BackendRead[ReceiptView | None], frozen=True):
-    """Request for a canonical transaction's receipt. A delivered message uses its id as transaction hash."""
+    """Request for a canonical transaction's receipt. For a delivered cross-shard message, pass the message id as the hash."""
 
     transaction_hash: bytes
 
@@ -78,7 +78,6 @@ class Accounts(BackendRead[tuple[AccountView | None, ...]], frozen=True):
     """Request for many accounts. Results are in request order."""
 
     wanted: tuple[tuple[BlockSelector, bytes], ...]
-    """The (block, address) pair of each account to read."""
 
 
 class Code(ClientRead[bytes | None], frozen=True):
@@ -118,7 +117,7 @@ class AccountsPage(ClientRead[BalancePage], frozen=True):
     """Request for the total balance of one page of accounts, for supply audits. May fail with InvalidQuery (UNKNOWN_BLOCK)."""
 
     height: int
-    """Block height to read at. It is never a tag, because all pages must use the same block."""
+    """Block height to read at. A tag such as `latest` is not allowed, because all pages of an audit must read the same block."""
     after: bytes | None
-    """Pagination cursor: `last` of the previous page, or None for the first page."""
+    """Pagination cursor: the `last` field of the previous page's result, or None for the first page."""
     count: int

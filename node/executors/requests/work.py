@@ -1,4 +1,4 @@
-"""The node's own executor requests: block work, executor control and quick reads."""
+"""Executor requests that the node makes for itself: building and executing blocks, controlling the executor, and quick reads."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ class Fill(BlockWork[FillProgress], frozen=True):
     parent_hash: bytes
     context: BuildContext
     candidates: tuple[tuple[bytes, bytes], ...]
-    """Transactions to try, in order, as (signed bytes, sender)."""
+    """Transactions to try to include in the block, in order. Each is a (raw signed transaction, sender address) pair."""
     budget_ms: float
 
 
@@ -36,7 +36,7 @@ class Build(BlockWork[BuiltBlock], frozen=True):
     parent_hash: bytes
     context: BuildContext
     candidates: tuple[tuple[bytes, bytes], ...]
-    """Transactions to try, in order, as (signed bytes, sender)."""
+    """Transactions to try to include in the block, in order. Each is a (raw signed transaction, sender address) pair."""
     budget_ms: float
 
 
@@ -54,9 +54,9 @@ class Execute(BlockWork[BlockResult], frozen=True):
     """SSZ of `primitives.blocks.ShardReference`."""
     coinbase: bytes
     available: Receipts | None
-    """The verified inbound cross-shard receipts, which the block's deliveries must match. None skips that check."""
+    """The verified cross-shard receipts sent to this shard. Those that the block delivers must match them. None skips that check."""
     number: int | None
-    """Increasing id by which `WithdrawExecutions` can abort this execution. None if it cannot be withdrawn."""
+    """Id for cancelling this execution with `WithdrawExecutions`. Later executions have higher ids. None if it cannot be cancelled."""
 
 
 class Finalize(BlockWork[tuple[FinalizedBlock, ...]], frozen=True):
@@ -89,7 +89,7 @@ class Settle(BlockWork[None], frozen=True):
 
 
 class WithdrawExecutions(Control[None], frozen=True):
-    """Request to abort the block execution with this number and all lower ones. Finished executions keep their results."""
+    """Request to abort all block executions whose id is at most `number`. Executions that have finished keep their results."""
 
     number: int
 
@@ -99,18 +99,18 @@ class Hold(Control[None], frozen=True):
 
 
 class Resume(Control[HeadInfo], frozen=True):
-    """Request to reopen the database after `Hold`. The result is its head."""
+    """Request to reopen the database that a `Hold` request closed. The result is the shard's head block."""
 
 
 class Head(OwnRead[HeadInfo], frozen=True):
-    """Request for the latest canonical block and the crosslinked height."""
+    """Request for the shard's latest canonical block, and the height of its latest crosslinked block."""
 
 
 class LearnSenders(OwnRead[None], frozen=True):
     """Request to cache transaction senders, so that executing a block need not recover them again."""
 
     senders: tuple[tuple[bytes, bytes], ...]
-    """(transaction hash, sender address) pairs that this node recovered itself."""
+    """(transaction hash, sender address) pairs. The executor trusts them, so this node must have recovered the senders itself."""
 
 
 class ResultOf(OwnRead[BlockResult | None], frozen=True):
@@ -126,7 +126,7 @@ class Body(OwnRead[bytes | None], frozen=True):
 
 
 class Blocks(OwnRead[tuple[bytes, ...]], frozen=True):
-    """Request for a range of SSZ-encoded canonical blocks, as many as fit in one page."""
+    """Request for up to `count` SSZ-encoded canonical blocks from `first_height`. Fewer are returned if they exceed the size limit."""
 
     first_height: int
     count: int
@@ -139,7 +139,7 @@ class UserTransactions(OwnRead[tuple[tuple[bytes, bytes], ...]], frozen=True):
 
 
 class OutgoingBundle(OwnRead[bytes | None], frozen=True):
-    """Request for up to `count` cross-shard receipts sent to one destination, as an SSZ `Bundle`. None if `first_nonce` is unknown."""
+    """Request for up to `count` cross-shard receipts sent to one shard, SSZ-encoded. The result is None if `first_nonce` is not stored."""
 
     destination: int
     first_nonce: int
@@ -147,9 +147,10 @@ class OutgoingBundle(OwnRead[bytes | None], frozen=True):
 
 
 class Ancestry(OwnRead[tuple[tuple[bytes, ...], bytes]], frozen=True):
-    """Request for the headers of a final block and its ancestors, newest first, plus the `Summary` (value totals) of its parent.
+    """Request for the data that starts a peer's state sync: the headers of a final block and its ancestors, newest first.
 
-    Both are empty if the block is unknown.
+    The result also has the encoded `Summary` (totals of value sent and received) of the block's parent. Both are empty for an unknown
+    block.
     """
 
     block_hash: bytes
@@ -157,23 +158,23 @@ class Ancestry(OwnRead[tuple[tuple[bytes, ...], bytes]], frozen=True):
 
 
 class StateParts(OwnRead[bytes], frozen=True):
-    """Request for trie nodes and code by hash, for a peer's state sync. Each node in the result is followed by its descendants."""
+    """Request for trie nodes and code by hash, to serve a peer's state sync. The result also includes descendants of each trie node."""
 
     wanted: tuple[tuple[int, bytes], ...]
     bytes_max: int
 
 
 class StorageUnderWay(OwnRead[MovingStorage], frozen=True):
-    """Request for the contracts whose storage is moving to or from this shard."""
+    """Request for the contracts that are moving to or from this shard, and whose storage therefore has to be copied."""
 
     block_hash: bytes | None
     """The block to read at, or None for the latest final block."""
 
 
 class CopyStorage(BlockWork[CopyStep], frozen=True):
-    """Request to import part of a contract's storage and list the parts to fetch next. Does not pause client calls.
+    """Request to import downloaded trie nodes of a contract's storage. The result lists the trie nodes to fetch next.
 
-    Fails with InvalidEncoding if `nodes` contains data that was not requested.
+    Client calls keep running meanwhile. Fails with InvalidEncoding if `nodes` contains data that was not requested.
     """
 
     pauses_calls = False
@@ -183,11 +184,11 @@ class CopyStorage(BlockWork[CopyStep], frozen=True):
     nodes: bytes
     requests: int
     begins: bool
-    """True on the first request of a storage copy. The executor then forgets which nodes an earlier attempt was waiting for."""
+    """True for the first request of a storage download. The executor then discards an earlier attempt's list of pending trie nodes."""
 
 
 class BeginJoining(BlockWork[None], frozen=True):
-    """Request to set the target block of a state sync. Fails with InvalidBlock or InvalidEncoding if the data does not match it."""
+    """Request to start a state sync at a given block. Fails with InvalidBlock or InvalidEncoding if `headers` or `summary` is invalid."""
 
     above: bytes
     headers: tuple[bytes, ...]
@@ -195,7 +196,7 @@ class BeginJoining(BlockWork[None], frozen=True):
 
 
 class Join(BlockWork[JoinStep], frozen=True):
-    """Request to import state sync data and list the parts to fetch next. Fails with InvalidEncoding on unrequested data."""
+    """Request to import trie nodes during a state sync, and list those to fetch next. Unrequested data fails with InvalidEncoding."""
 
     asked: tuple[tuple[int, bytes], ...]
     nodes: bytes
@@ -203,11 +204,14 @@ class Join(BlockWork[JoinStep], frozen=True):
 
 
 class EndJoining(BlockWork[HeadInfo | None], frozen=True):
-    """Request to finish a state sync and make the synced block the head. Returns None while still summing balances: send it again."""
+    """Request to finish a state sync and make the synced block the head.
+
+    The executor first sums all account balances, in several steps. The result is None until that is done, so repeat the request.
+    """
 
 
 class KeepOutgoing(BlockWork[None], frozen=True):
-    """Request to store downloaded cross-shard receipts that the shard sent in blocks that a state sync skipped."""
+    """Request to store outgoing cross-shard receipts downloaded from peers. A state sync skips the blocks that would have created them."""
 
     page: bytes
-    """SSZ of `primitives.receipts.Bundle`."""
+    """The receipts to store, as an SSZ-encoded `primitives.receipts.Bundle`."""

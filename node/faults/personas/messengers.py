@@ -11,17 +11,17 @@ from p2p.messages import Blocks, BlocksByRange, BundleByNonce, Status, request_t
 from primitives.receipts import Bundle
 
 LAG_MS = (500, 6000)
-"""Range of the random delay on each message that a lagger sends or receives, in milliseconds."""
+"""(minimum, maximum) of the random delay that a `Lagger` validator adds to each gossip message, in milliseconds."""
 HEIGHTS_LIED_MAX = 1000
-"""Maximum number of blocks by which a height liar overstates its height."""
+"""Maximum number of blocks that a `HeightLiar` validator adds to its real chain height when it reports to peers."""
 _AHEAD_SHARE = 0.8
-"""Fraction of a height liar's claims that are too high. The rest claim height 0."""
+"""Probability that a `HeightLiar` validator overstates its chain heights in a status message. Otherwise it claims height 0."""
 _WEI_FORGED = 10**18
 """Wei added to the amount of each forged receipt."""
 
 
 class Lagger(Persona):
-    """A persona that sends and receives all gossip late."""
+    """A misbehaving validator that sends and receives all gossip late."""
 
     def alter(self, effect: Effect) -> Iterator[Action]:
         yield Send(effect, self.lag_ms()) if isinstance(effect, Publish) else effect
@@ -31,7 +31,7 @@ class Lagger(Persona):
 
 
 class HeightLiar(Persona):
-    """A persona that claims to be far ahead or at genesis, and omits the last or all blocks from range responses."""
+    """A misbehaving validator that lies about its chain heights. Asked for a range of blocks, it omits the last block or all of them."""
 
     def alter(self, effect: Effect) -> Iterator[Action]:
         """Falsify outgoing status requests, which carry the node's own heights."""
@@ -58,7 +58,7 @@ class HeightLiar(Persona):
 
 
 class BundleWithholder(Persona):
-    """A persona that withholds half of its receipt bundles and forges the rest."""
+    """A misbehaving validator that withholds half of its batches of cross-shard receipts, and inflates the amounts in the rest."""
 
     def alter(self, effect: Effect) -> Iterator[Action]:
         if not (isinstance(effect, Publish) and isinstance(effect.message, Bundle)):

@@ -1,4 +1,4 @@
-"""Persona names and their validation. This module does not import the core, so that commands start quickly."""
+"""Names of the validator misbehaviours (personas), and their validation. It avoids importing the core, so the CLI starts quickly."""
 
 from __future__ import annotations
 

@@ -1,7 +1,7 @@
-"""The base class of personas, which can alter a core's effects, the responses to peers, and the timing of gossip.
+"""The base class of misbehaving validators (personas). They alter the core's effects, responses to peers, and the timing of gossip.
 
-The core behind a persona is honest and unaware of it. A persona signs only with its own node's keys. The daemon and the simulator run
-the same personas.
+The core behind a persona is honest and unaware of it. A persona signs only with its own node's keys. The daemon and the simulator run the
+same personas.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ from p2p.topics import Topic
 from primitives.votes import Vote, VoteKind, vote_signing_root
 
 LEAKED_SHARE = 0.3
-"""Fraction of a misbehaving validator's withheld messages that still reach half of the nodes, if it can choose recipients."""
+"""Probability that a misbehaving validator sends a message to half of the nodes instead of withholding it. Simulator only."""
 _Item = TypeVar("_Item")
 
 
@@ -46,14 +46,14 @@ class Send:
 
 
 Action = Effect | Send | BuildBoth
-"""An effect that a persona returns for the driver to perform."""
+"""An action that a misbehaving validator has the node perform: a normal core effect, a delayed or partial send, or a double build."""
 
 
 class Persona:
     """Base class for misbehaving validators. It behaves honestly; subclasses override the hooks that they need."""
 
     def __init__(self, core: Core, chance: RandomSource, *, can_choose: bool = False) -> None:
-        """Wrap the honest `core`. `can_choose` is True if the network can send a message to only some nodes."""
+        """Wrap the honest `core`. `can_choose` is True if the network lets a sender pick a message's recipients, as the simulator does."""
         self._core, self._chance, self._can_choose = core, chance, can_choose
         self._genesis, self._scheme = core.context.genesis, core.context.scheme
         self._seconds = SecondBlocks()
@@ -66,7 +66,7 @@ class Persona:
             yield effect
 
     def say(self, honest: Publish, batch: ConsensusBatch) -> Iterator[Action]:
-        """Yield the actions to perform instead of publishing a batch of consensus messages."""
+        """Yield the actions that replace the core's honest broadcast of a batch of consensus messages."""
         yield honest
 
     def answer(self, request: bytes, honest: bytes) -> bytes:
@@ -84,7 +84,7 @@ class Persona:
         return self._scheme.can_sign(vote.validator)
 
     def vote(self, like: Vote, kind: VoteKind, root: bytes) -> Vote:
-        """Sign a vote of `kind` for `root`, copying the validator, consensus instance and view from the vote `like`."""
+        """Return a new signed vote of `kind` for block `root`. It has the same validator, chain, epoch and view as the vote `like`."""
         message = vote_signing_root(self._genesis.parameters.fork_version, self._genesis.root, like.instance, like.view, kind, root)
         return Vote(like.instance, like.view, kind, root, like.validator, self._scheme.sign(like.validator, message))
 

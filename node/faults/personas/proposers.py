@@ -1,4 +1,4 @@
-"""Personas that propose two blocks in a view, late blocks, or blocks without their body."""
+"""Misbehaving validators that propose two blocks in one view, propose late, or send proposals without the block body."""
 
 from __future__ import annotations
 
@@ -17,9 +17,9 @@ from primitives.types import ZERO_ROOT
 from primitives.votes import Proposal, VoteKind
 
 SLOW_BLOCK_MS = (300, 3500)
-"""Range of a slow proposer's delay in milliseconds. It straddles the other nodes' proposal timeout."""
+"""(minimum, maximum) of a slow proposer's delay, in milliseconds. Some delays exceed the other nodes' proposal timeout, and some do not."""
 BOTH_TO_ALL_SHARE = 0.3
-"""Fraction of its views in which an equivocating proposer sends both blocks to all nodes."""
+"""Probability that an equivocating proposer sends both of its blocks to all nodes, rather than one block to each half."""
 
 
 class EquivocatingProposer(Persona):
@@ -29,7 +29,7 @@ class EquivocatingProposer(Persona):
     """
 
     def alter(self, effect: Effect) -> Iterator[Action]:
-        """Build a conflicting shard block along with each honest one. It has no user transactions and reuses the parent's timestamp."""
+        """Build a second, conflicting shard block with each honest one. The second has no user transactions and its parent's timestamp."""
         if isinstance(effect, Build) and effect.is_sealed:
             yield self._seconds.build(replace(effect, context=structs.replace(effect.context, timestamp=0), candidates=()), effect)
         else:
@@ -67,7 +67,7 @@ class EquivocatingProposer(Persona):
 
 
 class BlockWithholder(Persona):
-    """A persona that proposes blocks without bodies and serves no blocks. In the simulator, some bodies reach half of the nodes."""
+    """A misbehaving validator that proposes blocks without bodies and serves no blocks. In the simulator, it leaks some bodies."""
 
     def say(self, honest: Publish, batch: ConsensusBatch) -> Iterator[Action]:
         bare = replace(batch, proposals=tuple(replace(one, block=b"") if self.is_own(one.vote) else one for one in batch.proposals))
@@ -83,7 +83,7 @@ class BlockWithholder(Persona):
 
 
 class SlowProposer(Persona):
-    """A persona whose proposals arrive around the time at which the other nodes time out."""
+    """A misbehaving validator that delays its proposals, so that they arrive just before or after the other nodes time out."""
 
     def say(self, honest: Publish, batch: ConsensusBatch) -> Iterator[Action]:
         is_late = any(self.is_own(proposal.vote) for proposal in batch.proposals)

@@ -13,37 +13,40 @@ from primitives.votes import Certificate, Proposal
 from shard.results import BuiltBlock
 
 SECOND_BLOCKS_MAX = 64
-"""Maximum number of alternative blocks that a persona keeps. The oldest is evicted first."""
+"""Maximum number of conflicting blocks that a misbehaving validator caches. The oldest is evicted first."""
 
 
 @dataclass(frozen=True, slots=True)
 class BuildBoth:
-    """An action that builds both the honest block and a persona's alternative. The core gets its block once both are built."""
+    """An action that builds an honest block and a misbehaving validator's conflicting one. The core receives only the honest block."""
 
     extra: Build
     keep: Callable[[BuiltBlock], None]
-    """Callback that receives the alternative block. It is not called if building fails."""
+    """Callback that receives the conflicting block once it is built. It is not called if building fails."""
     honest: Build
 
 
 @dataclass(frozen=True, slots=True)
 class Second:
-    """A block that can be proposed in place of an honest one."""
+    """A conflicting block that a misbehaving validator can propose instead of, or along with, its honest block."""
 
     block: bytes
     root: Root
     parent: Certificate
-    """Certificate of the block's parent."""
+    """The consensus certificate for this block's parent."""
 
 
 class SecondBlocks:
-    """Cache of a persona's alternative blocks, keyed by the honest block's shard, parent and view."""
+    """Cache of a misbehaving validator's conflicting blocks, keyed by the shard, parent and view of the corresponding honest block."""
 
     def __init__(self) -> None:
         self._blocks: OrderedDict[tuple[int, bytes, int], tuple[BuiltBlock, Certificate | None]] = OrderedDict()
 
     def build(self, extra: Build, honest: Build, parent: Certificate | None = None) -> BuildBoth:
-        """Return an action that builds both blocks, `honest` and `extra`. If their parents differ, `parent` certifies that of `extra`."""
+        """Return an action that builds the `honest` block and the conflicting `extra` block.
+
+        If `extra` builds on a different parent block, pass the certificate of that block as `parent`.
+        """
         return BuildBoth(extra, functools.partial(self._keep, honest, parent), honest)
 
     def _keep(self, honest: Build, parent: Certificate | None, built: BuiltBlock) -> None:

@@ -1,4 +1,4 @@
-"""Misbehaving validators that propose a bad block instead of the honest one. They never vote for both, so cannot be slashed."""
+"""Misbehaving validators that propose a bad block instead of the honest one. They vote for only one block, so they avoid slashing."""
 
 from __future__ import annotations
 
@@ -21,24 +21,28 @@ from primitives.types import Root
 from primitives.votes import Certificate, Instance, Proposal, Vote, VoteKind
 
 SUBSTITUTES_MAX = 2048
-"""Maximum number of substituted proposals to remember, so that later votes match them."""
+"""Maximum number of swapped proposals that a misbehaving validator remembers. It needs them to vote for the block that it really sent."""
 INSTANCES_MAX = 128
-"""Maximum number of consensus instances for which a misbehaving validator remembers the first view that it voted in."""
+"""Maximum number of consensus instances (one per chain and committee) that a misbehaving validator tracks to avoid double votes."""
 
 
 class Substitute(Persona):
-    """Base class for misbehaving validators that propose, and vote for, another block than their honest core built.
+    """Base class for misbehaving validators that swap the block that their honest core built for another, and vote for that other block.
 
-    A restart loses the record of these swaps, so resending the core's vote for the honest block could be a slashable double vote. Notarize
-    votes are therefore withheld up to the first view voted in since startup, in each consensus instance.
+    The record of swaps is lost on restart. The core then resends its vote for the honest block, which would be a slashable double vote. To
+    avoid that, notarize votes are withheld in each consensus instance up to and including the first view that the node votes in after
+    startup.
     """
 
     def __init__(self, core: Core, chance: RandomSource, *, can_choose: bool = False) -> None:
         super().__init__(core, chance, can_choose=can_choose)
         self._roots: OrderedDict[tuple[Instance, int], Root | None] = OrderedDict()
-        """Root of each substituted proposal by (instance, view). None if the proposal was withheld."""
+        """Root of the block that was proposed instead of the honest one, by (consensus instance, view). None if nothing was sent."""
         self._before: OrderedDict[Instance, int] = OrderedDict()
-        """The highest view whose notarize vote is withheld, by consensus instance, unless `_roots` has a substitute block for it."""
+        """For each consensus instance, the last view whose swapped proposal may have been forgotten, for example in a restart.
+
+        Up to that view, a notarize vote could be a double vote, so it is withheld unless the swap for its view is still known.
+        """
 
     def substitute(self, proposal: Proposal) -> Proposal | None:
         """Return the proposal to send instead of this node's honest one, or None to send nothing."""
@@ -79,10 +83,13 @@ class Substitute(Persona):
 
 
 class InvalidRootProposer(Substitute):
-    """A persona that proposes blocks with a wrong state root."""
+    """A misbehaving validator that proposes blocks with a wrong state root."""
 
     def substitute(self, proposal: Proposal) -> Proposal | None:
-        """Return the proposal with a wrong state root, or None if it carries no block body: peers would then fetch the honest block."""
+        """Return the proposal with a wrong state root in its block.
+
+        Return None if the proposal has no block body to alter, because sending it unchanged would make peers fetch the honest block.
+        """
         if not proposal.block:
             return None
         wrong = sha256(b"wrong")
@@ -97,7 +104,7 @@ class InvalidRootProposer(Substitute):
 
 
 class ForkBuilder(Substitute):
-    """A misbehaving validator that forks a shard: it builds on the head's parent, as if consensus had skipped the head's view."""
+    """A misbehaving validator that tries to fork a shard. It ignores the head block and proposes a sibling of it."""
 
     def alter(self, effect: Effect) -> Iterator[Action]:
         if isinstance(effect, Build) and effect.is_sealed and (base := self._grandparent(effect)) is not None:
@@ -107,7 +114,7 @@ class ForkBuilder(Substitute):
             yield from super().alter(effect)
 
     def _grandparent(self, honest: Build) -> Certificate | None:
-        """Return a certificate for the grandparent of the block being built, or None if the current instance has none."""
+        """Return a certificate for the grandparent of the block being built, or None if the current committee has not certified it."""
         chain = self._core.shards[honest.shard]
         parent = chain.tree.get(honest.parent)
         if parent is None:

@@ -1,4 +1,4 @@
-"""Personas that lie with votes and certificates."""
+"""Misbehaving validators that cast conflicting votes, withhold votes, or forge votes and certificates."""
 
 from __future__ import annotations
 
@@ -14,7 +14,10 @@ from primitives.votes import Certificate, Vote, VoteKind
 
 
 class DoubleVoter(Persona):
-    """A misbehaving validator that pairs each vote with a conflicting one for a made-up block. A nullify vote gets a finalize vote."""
+    """A misbehaving validator that follows each of its votes with a conflicting vote for a made-up block.
+
+    The second vote has the same kind as the first, except that a vote to nullify (skip) a view is contradicted by a finalize vote.
+    """
 
     def say(self, honest: Publish, batch: ConsensusBatch) -> Iterator[Action]:
         yield honest
@@ -26,7 +29,7 @@ class DoubleVoter(Persona):
 
 
 class VoteWithholder(Persona):
-    """A persona that proposes blocks but withholds its other votes. In the simulator, some of them reach half of the nodes."""
+    """A misbehaving validator that proposes blocks but otherwise withholds its votes. In the simulator, it leaks some to half the nodes."""
 
     def say(self, honest: Publish, batch: ConsensusBatch) -> Iterator[Action]:
         yield from publish(honest.topic, replace(batch, votes=()))
@@ -35,7 +38,7 @@ class VoteWithholder(Persona):
 
 
 class CertificateForger(Persona):
-    """A persona that sends certificates signed only by itself, and votes in other validators' names."""
+    """A misbehaving validator that forges consensus messages: certificates with only its own signature, and votes in others' names."""
 
     def say(self, honest: Publish, batch: ConsensusBatch) -> Iterator[Action]:
         yield honest

@@ -23,7 +23,7 @@ Headers = tuple[tuple[str, str], ...]
 
 @dataclass(frozen=True, slots=True)
 class HttpResponse:
-    """An HTTP response. `headers` excludes content type and length. For a 304, `body` sets the length but is not sent."""
+    """An HTTP response. The server adds the content type and length headers. With status 304 it sends the body's length but no body."""
 
     status: int
     content_type: str
@@ -45,7 +45,7 @@ class Site:
     """The explorer's files, served from memory. A request path never reaches the file system."""
 
     def __init__(self, genesis: Genesis, rpc_ports: Mapping[int, int], version: str, allowed_hosts: Iterable[str]) -> None:
-        """Load the files. `rpc_ports` maps shards to JSON-RPC ports, each of which serves every shard's path.
+        """Load the explorer's files. `rpc_ports` maps each shard to its JSON-RPC port, although any port can serve any shard.
 
         `allowed_hosts` lists the names accepted in the `Host` header, besides `localhost` and IP addresses.
         """
