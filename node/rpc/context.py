@@ -21,10 +21,10 @@ from node.rpc.subscriptions.session import Notifier
 CLIENT_USAGE: ContextVar[ClientUsage | None] = ContextVar("asker", default=None)
 """Resource usage of the client whose request is being handled. None for local clients and for peers."""
 Handler = Callable[["Context", list[object]], Coroutine[Any, Any, object]]
-"""A method's handler. It takes the arguments, padded with None to the maximum count, and may raise `RpcError`."""
+"""A function that serves a JSON-RPC method and may raise `RpcError`. Omitted optional arguments are passed to it as None."""
 
 ManyHandler = Callable[["Context", list[list[object]]], Coroutine[Any, Any, list[object]]]
-"""A handler for several calls at once. It returns each call's result or exception, in order."""
+"""A function that serves several calls of one JSON-RPC method at once. It returns each call's result or exception, in order."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -35,11 +35,11 @@ class Method:
     required: int = 0
     optional: int = 0
     many: ManyHandler | None = None
-    """Optional handler for consecutive calls of this method in a batch, where that is faster than one call at a time."""
+    """Optional handler that serves consecutive calls of this method in a JSON-RPC batch together, which is faster than one by one."""
     joins: Callable[[Context], bool] = lambda context: True
-    """Returns whether the `many` handler is faster right now. If not, each call runs alone, with its own timeout check and error."""
+    """Returns whether calls in a JSON-RPC batch should be served together right now, by the `many` handler. If not, each runs alone."""
     is_control: bool = False
-    """True for a developer control such as dev_revert. Controls run in turn and skip the gate with which they pause ordinary calls."""
+    """True for a developer control such as dev_revert. Controls run one at a time, and ordinary calls are paused while one runs."""
 
 
 @dataclass(slots=True)
@@ -47,11 +47,11 @@ class ShardCache:
     """Per-shard state that the server keeps between calls."""
 
     executions: int = 0
-    """Number of simulated calls that are running or queued."""
+    """Number of expensive calls, such as eth_call and traces, that are running or queued on this shard."""
     tip: tuple[bytes, int] | None = None
-    """Cached tip suggestion: the hash of the head it was computed at, and the tip in wei per gas."""
+    """Cache for the suggested priority fee: the hash of the head block when it was computed, and the fee in wei per gas."""
     starting_block: int | None = None
-    """Height of the head at the first eth_syncing call."""
+    """The shard's block height when eth_syncing was first called. That method reports it as `startingBlock`."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -62,7 +62,7 @@ class Context:
     observe: RpcObserver
     version: str
     chain: int
-    """Number of the chain that this endpoint serves."""
+    """Number of the chain that this endpoint serves, which is a shard or the beacon chain."""
     cache: ShardCache
     faucet: Faucet
     hub: SubscriptionHub
@@ -74,11 +74,10 @@ class Context:
     notifier: Notifier | None = None
     """Creates subscriptions on the caller's WebSocket connection. None over HTTP."""
     nonce_base: int = 0
-    """Offset added to the nonce of a delivered message when it is shown as a transaction. It is 0 on shards; only rollups set it."""
+    """Delivered cross-shard messages are shown as transactions, with this offset added to their nonce. It is 0 except on rollups."""
 
     @property
     def chain_id(self) -> int:
-        """The chain id of this endpoint's chain."""
         return self.backend.genesis.parameters.chain_id(self.chain)
 
     def shard(self) -> ShardBackend:
@@ -94,7 +93,7 @@ class Context:
 
     @contextmanager
     def execution(self) -> Iterator[None]:
-        """Hold a slot in the shard's queue of simulated calls. Raise `RpcError` if the queue is full or the client is at its limit."""
+        """Reserve a place in the shard's queue of simulated calls. Raise `RpcError` if the queue is full or the client has too many."""
         usage = CLIENT_USAGE.get()
         if usage is not None and usage.executions >= CLIENT_EXECUTIONS_MAX:
             self.observe.limit_hit("client_executions_max")

@@ -27,13 +27,13 @@ CREATIONS_MAX = 32
 
 @dataclass(frozen=True, slots=True)
 class Home:
-    """A shard on which a contract lives or used to live."""
+    """A shard that a contract is on now, or was on before it moved to another shard."""
 
     shard: int
     code: bytes
-    """The contract's code on this shard. Empty if the contract has left for good."""
+    """The contract's code on this shard. Empty if the contract has moved away permanently."""
     since: int | None
-    """Number of the block that created the contract, or activated it after a move from another shard. None if that block is pruned."""
+    """Number of the block in which the contract was created here, or activated after moving here. None if that block is pruned."""
     until: int | None = None
     """Number of the block in which the contract left for another shard. None if it is still here."""
 
@@ -65,9 +65,9 @@ async def find_home(context: Context, shard: int, address: bytes) -> Home | None
 
 
 async def _moved(context: Context, shard: int, address: bytes, announced: str, happened: str) -> int | None:
-    """Return the latest block in which a move of contract `address` between shards logged the event named `happened`, or None.
+    """Return the number of the latest block with a `happened` event for a move of contract `address` between shards, or None.
 
-    Moves are matched to the contract by the event named `announced`, whose data lists the contracts that move.
+    `announced` and `happened` are event names. The `announced` event lists a move's contracts, so it tells which moves to consider.
     """
     first, last = (MOVER_CONTRACT.topics[name] for name in (announced, happened))
     try:

@@ -62,12 +62,12 @@ _NAME_CHARACTERS_MAX = 100
 CONTROL_LIMITS = frozenset(
     {ControlReason.TOO_MANY_BLOCKS, ControlReason.TOO_MANY_SNAPSHOTS, ControlReason.SNAPSHOTS_TOO_LARGE, ControlReason.TOO_MANY_ACCOUNTS}
 )
-"""Rejection reasons of developer controls (such as dev_snapshot) that mean a limit was exceeded, and so count in the limit-hit metric."""
+"""Errors of developer controls, such as dev_snapshot, that mean "a limit was exceeded". They are counted in the limit-hit metric."""
 _NOT_FOUND = object()
 """Placeholder for a result that has not been computed yet."""
 Result = TypeVar("Result")
 Charge = Callable[[int], None]
-"""Callback that charges the client's rate limit for a request's calls after the first. If it raises `RateLimitError`, no call runs."""
+"""Callback that charges extra calls, such as the rest of a JSON-RPC batch, to a client's rate limit. `RateLimitError` rejects them all."""
 
 
 class _Call(msgspec.Struct, gc=False):
@@ -92,7 +92,7 @@ _ANYTHING = msgspec.json.Decoder(msgspec.Raw)
 _ENCODER = msgspec.json.Encoder()
 _SPACE = b" \t\r\n"
 _ID_STARTS = b'"-0123456789n'
-"""The bytes with which a JSON string, number or null can start."""
+"""The possible first bytes of a valid request id, which is a JSON string, number or null."""
 
 
 def _failure(identity: bytes, error: RpcError) -> bytes:
@@ -253,7 +253,7 @@ class Dispatcher:
         return b"[" + b",".join(responses) + b"]" if responses else b""
 
     async def _many(self, calls: Sequence[_Call | RpcError], first: int) -> list[object]:
-        """Run `calls[first]` and the directly following calls of the same method together, through the method's batch handler.
+        """Run consecutive calls of one method in a JSON-RPC batch together, starting at `calls[first]`.
 
         Return their results or errors in reverse order, or [] if the calls have to run one by one.
         """

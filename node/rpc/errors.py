@@ -40,7 +40,7 @@ SIMULATION_CODES = {
     TransactionReason.INIT_CODE_SIZE: -38025,
     TransactionReason.NONCE_MAX: INTERNAL,
 }
-"""eth_simulateV1 error codes, by the reason why a simulated call is not a valid transaction. Unlisted reasons get -32602."""
+"""Maps each reason why a simulated call is not a valid transaction to its eth_simulateV1 error code. Other reasons get -32602."""
 CODES = frozenset(
     {PARSE_ERROR, INVALID_REQUEST, METHOD_NOT_FOUND, INVALID_PARAMS, INTERNAL, SERVER, TIMEOUT, RESPONSE_TOO_LARGE, BUSY, REVERTED}
     | {PRUNED}
@@ -132,7 +132,7 @@ _WORDS: dict[TransactionReason, tuple[str, ...]] = {
     _REASON.REPLAY_TAKEN: ("this block judges",),
     _REASON.MALFORMED: ("rlp", "typed transaction", "invalid transaction"),
 }
-"""geth's error message prefixes for each reason to reject a transaction. If our message starts with none, the first listed is prepended."""
+"""The phrases that start geth's error message, by reason for rejecting a transaction. If our message lacks one, the first is prepended."""
 _SENTENCES: dict[TransactionReason, tuple[int, str]] = {
     _REASON.ALREADY_KNOWN: (SERVER, "already known"),
     _REASON.REPLACEMENT_UNDERPRICED: (SERVER, "replacement transaction underpriced"),
@@ -174,7 +174,7 @@ def unavailable_error(error: Unavailable) -> RpcError:
 
 
 def control_error(error: InvalidControl) -> RpcError:
-    """Return the JSON-RPC error for a rejected developer control, with the reason's code as `data`."""
+    """Return the JSON-RPC error for a rejected developer control, such as dev_revert. Its `data` is the code of the rejection reason."""
     return RpcError(SERVER, error.message, error.reason.code)
 
 

@@ -44,9 +44,9 @@ class Faucet:
 
     observe: RpcObserver
     _given: deque[tuple[float, bytes]] = field(default_factory=deque)
-    """Time and recipient of each faucet transfer in the rate limit's window, oldest first. At most `FAUCET_GRANTS_MAX` entries."""
+    """Time and recipient of each recent faucet transfer, oldest first, for rate limiting. It has at most `FAUCET_GRANTS_MAX` entries."""
     _locks: dict[int, trio.Lock] = field(default_factory=dict)
-    """One lock per chain id, so that two grants never take the same nonce."""
+    """One lock per chain id, so that two concurrent faucet transfers never use the same nonce."""
 
     async def give(self, shard: ShardBackend, chain_id: int, address: bytes) -> Grant:
         """Send `GRANT_WEI` to `address`. Raise `RpcError` if rate-limited or out of funds, `InvalidTransaction` if the pool rejects it."""
@@ -94,7 +94,7 @@ class Faucet:
         self._given.append((now, address))
 
     def _forget(self, address: bytes) -> None:
-        """Remove the latest grant to `address` from the rate limit, because it failed."""
+        """Stop counting the latest faucet transfer to `address` against the rate limit, because that transfer failed."""
         for i in reversed(range(len(self._given))):
             if self._given[i][1] == address:
                 del self._given[i]
@@ -102,7 +102,7 @@ class Faucet:
 
 
 async def _stuck(shard: ShardBackend, base_fee: int) -> Transaction | None:
-    """Return the faucet's first pooled transaction whose fee cap is below `base_fee`. It blocks all later ones."""
+    """Return the faucet's first pending transaction whose fee cap is below `base_fee`. It blocks all transactions with higher nonces."""
     waiting = shard.pool_content(_ADDRESS).pending.get(_ADDRESS, {})
     for i, nonce in enumerate(sorted(waiting)):
         if i % ITEMS_PER_TURN == ITEMS_PER_TURN - 1:

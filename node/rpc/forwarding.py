@@ -19,13 +19,13 @@ from node.rpc.remote_shards import RemoteShards
 from primitives.errors import ExecutorLost, InvalidQuery
 
 _SHARD_SPECIFIC = frozenset({"shard_getAccountsPage"})
-"""Methods that every endpoint offers, but whose result depends on the endpoint's shard, so they may need forwarding to a peer."""
+"""Methods that exist on every endpoint but return data of that endpoint's shard. They are forwarded if a peer hosts that shard."""
 _FOR_PEERS = frozenset({"beacon_getDelegations", "shard_getCrossShardTransaction", "shard_getReceiptProof"})
-"""Methods that query all shards and that peers may call too. A peer's call reads only the shards hosted here, and is not forwarded."""
+"""Methods that gather data from all shards and that peers may call too. For a peer, they read only the shards hosted on this node."""
 LOCAL_ONLY = frozenset({"eth_chainId", *filters.METHODS, *subscriptions.SHARD, *controls.METHODS}) | (
     frozenset(EVERYWHERE) - _SHARD_SPECIFIC
 )
-"""Methods that are never forwarded: any node can serve them, or their state belongs to one connection or node."""
+"""Methods that are never forwarded to a peer. Either any node can serve them, or they use state of this connection or this node."""
 
 
 def with_forwarding(methods: Mapping[str, Method]) -> dict[str, Method]:
@@ -93,7 +93,7 @@ def _is_remote(context: Context) -> bool:
 
 
 def _many(method: Method, one: Handler) -> ManyHandler | None:
-    """Wrap a method's batch handler: each call that fails for lack of local data is retried with `one`, which can forward it to a peer."""
+    """Wrap a method's handler for JSON-RPC batches. A call that fails for lack of local data is retried with `one`, which can forward."""
     at_once = method.many
     if at_once is None:
         return None
@@ -128,7 +128,7 @@ PEER_METHODS: dict[str, Method] = (
     | {name: _for_peers(method) for name, method in SHARD.items() if name not in LOCAL_ONLY}
     | {name: SHARD[name] for name in _FOR_PEERS}
 )
-"""The methods that peers may forward to this node. These calls are never forwarded again."""
+"""The methods that peers may forward to this node. This node serves such a call itself and never forwards it to a third node."""
 
 
 def _remote(context: Context) -> RemoteShards:
@@ -138,7 +138,7 @@ def _remote(context: Context) -> RemoteShards:
 
 
 def trimmed(arguments: Sequence[object]) -> list[object]:
-    """Return the arguments without their trailing None padding."""
+    """Return a call's arguments without the trailing None values that stand for omitted optional arguments."""
     end = len(arguments)
     while end and arguments[end - 1] is None:
         end -= 1

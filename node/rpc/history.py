@@ -1,7 +1,7 @@
 """Fetches data from peers when it is older than a shard's local history.
 
 A peer that also lacks the data responds with a `PRUNED` error, and the next peer is tried. A peer reports "not found" as `PRUNED` too, with
-`NOTHING` as the error's data. The original error's message is kept (empty for a null result), so it can be restored for the client.
+`NOTHING` as the error's data. Such an error has the original message (empty for a null result), so the client can be given the original.
 """
 
 from __future__ import annotations
@@ -37,7 +37,7 @@ def unwrap(outcome: object) -> object:
 
 
 async def is_older(context: Context, arguments: list[object], outcome: object) -> bool:
-    """Return True if a call's local outcome suggests that it refers to data older than the local history."""
+    """Return True if a call's local result or error suggests that the requested data is older than the local history."""
     if isinstance(outcome, InvalidQuery) and outcome.reason is QueryReason.HISTORY_BEGINS:
         return True
     return _is_nothing(outcome) and await _may_be_older(context.shard(), arguments)
@@ -50,7 +50,7 @@ def _is_nothing(outcome: object) -> bool:
 
 
 async def _may_be_older(shard: ShardBackend, arguments: list[object]) -> bool:
-    """Return True if a hash that was not found locally may be in pruned history. A transaction that is still in the pool cannot be."""
+    """Return True if a hash that was not found locally may belong to pruned history. Return False for a transaction still in the pool."""
     hashes = list(_hashes(arguments))
     for wanted in hashes:
         if await shard.pooled_transaction(wanted) is not None:
@@ -95,7 +95,7 @@ async def _is_pruned(shard: ShardBackend, number: int) -> bool:
 
 
 async def fetch_older(peers: RemoteShards, shard: int, name: str, arguments: list[object], own: object) -> object:
-    """Return the outcome of a call at a peer with a longer history, or the local outcome `own` if there is no such peer."""
+    """Repeat a call at a peer with a longer history and return its result or error. Without such a peer, return `own`, the local one."""
     try:
         (response,) = await peers.call(shard, name, [arguments])
     except Unhosted:

@@ -11,7 +11,7 @@ from p2p.limits import Rate
 CONNECTIONS_MAX = 512
 """Maximum open connections on all ports; more are closed at once. `node.open_files` lowers it if file descriptors are scarce."""
 LOCAL_CONNECTIONS = 32
-"""Connections reserved for local clients, so that the operator can always reach the node."""
+"""Number of connections reserved for clients on a loopback address, so that the operator can always reach the node."""
 CLIENT_CONNECTIONS_MAX = 128
 """Maximum open connections per client; more are closed at once."""
 CONNECTION_CALLS_RATE = Rate(200, 2_000)
@@ -22,44 +22,47 @@ A wallet makes a few calls per second, and an explorer page a few hundred at onc
 CLIENT_CALLS_RATE = Rate(800, 8_000)
 """Calls per second and burst size per client, over all its connections. Opening a connection costs one call.
 
-The rate is above a network's throughput (533 transactions per second), so that one machine can load it fully.
+The rate exceeds a network's throughput of 533 transactions per second, so that one machine can run a full load test.
 """
 CONNECTION_REFUSALS_RATE = Rate(20, 200)
-"""Rate at which one connection may send requests that the rate limiter rejects. Beyond it the connection is closed (WebSocket: 1008)."""
+"""Limit on how often one connection may exceed its rate limit. If it does so more often, it is closed (WebSocket close code 1008)."""
 CLIENT_REFUSALS_RATE = Rate(80, 800)
-"""Rate at which one client may send requests that the rate limiter rejects. Beyond it the client's new connections are closed at once."""
+"""Limit on how often one client may exceed its rate limit. If it does so more often, its new connections are closed at once."""
 HEAVY_CALL_COST = 5
-"""Rate-limit cost, in ordinary calls, of a method that executes, searches or traces. A request's total is capped at the burst size."""
+"""A call that executes, searches or traces counts as this many calls against the rate limit. A request costs at most the burst size."""
 BYTES_PER_CALL = 64 * 1024
-"""Request bytes that count as one call against the rate limit. The first socket read is free; discarded bytes count too."""
+"""Every this many request bytes, even discarded ones, count as one call against the rate limit. A request's first socket read is free."""
 PART_COST = 0.1
-"""Rate-limit cost, in calls, of each socket read of a request after the first, and of each non-final frame of a WebSocket message."""
-SHORT_PART_BYTES = 1024
-"""Each body chunk shorter than this, except the first and last, counts as a call against the rate limit. Only abusive clients send many."""
-COMMAS_FREE_MAX = 20_000
-"""Commas that a request may contain at no extra cost. A batch of a thousand calls has a few thousand."""
-COMMAS_PER_CALL = 100
-"""Commas that count as one call against the rate limit in a body with over `COMMAS_FREE_MAX`. Commas predict the work of parsing it."""
-REFUSAL_BYTES = 4096
-"""When a batch is rejected, every this many bytes of its error response count as one more request against the limit on rejections."""
-OVERDRAFT_BURSTS_MAX = 2
-"""Maximum debt of a rate limit's token bucket, in multiples of its burst size. At this debt the connection is closed, as are new ones."""
-CLIENTS_REMEMBERED_MAX = 4096
-"""Maximum disconnected clients whose token buckets are still tracked. The client closest to a full bucket is evicted first."""
-CONNECTION_REQUESTS_MAX = 100_000
-"""Requests after which a connection is closed. A connection's requests are handled one at a time."""
-REQUESTS_IN_FLIGHT_MAX = 256
-"""Maximum HTTP requests handled at once; more get -32005."""
-LOCAL_REQUESTS_IN_FLIGHT = 32
-"""In-flight requests reserved for local clients."""
-CLIENT_REQUESTS_IN_FLIGHT_MAX = 64
-"""Maximum in-flight requests per client; more get -32005."""
-EXECUTIONS_QUEUED_MAX = 64
-"""Maximum running or queued executions, such as eth_call and eth_estimateGas, per shard; more get -32005."""
-CLIENT_EXECUTIONS_MAX = 6
-"""Maximum concurrent simulated calls and traces per client, over all shards; more get -32005.
+"""Fraction of a call that is charged to the rate limit when a request arrives in pieces.
 
-It equals the number of connections that a browser opens, and is less than the 9 calls that a shard's executor accepts.
+It is charged for each socket read after a request's first, and for each frame of a WebSocket message except the last.
+"""
+SHORT_PART_BYTES = 1024
+"""An HTTP body chunk shorter than this costs one call of the rate limit, to deter floods of tiny chunks. The first chunk is free."""
+COMMAS_FREE_MAX = 20_000
+"""Number of commas that a request body may contain before they count against the rate limit. A batch of 1,000 calls has a few thousand."""
+COMMAS_PER_CALL = 100
+"""Every this many commas count as one call against the rate limit, if a body has over `COMMAS_FREE_MAX`. They predict parsing work."""
+REFUSAL_BYTES = 4096
+"""Rejected requests have their own rate limit. A rejected JSON-RPC batch counts once more for every this many bytes of error response."""
+OVERDRAFT_BURSTS_MAX = 2
+"""A client may overdraw its token bucket by this many times the burst size. At that debt, its connection and any new ones are closed."""
+CLIENTS_REMEMBERED_MAX = 4096
+"""Maximum number of disconnected clients whose rate limits are remembered. The one whose token bucket is fullest is evicted first."""
+CONNECTION_REQUESTS_MAX = 100_000
+"""Maximum number of requests on one HTTP connection, which is then closed. A connection's requests are handled one at a time."""
+REQUESTS_IN_FLIGHT_MAX = 256
+"""Maximum number of HTTP requests handled at the same time. Further requests get error -32005."""
+LOCAL_REQUESTS_IN_FLIGHT = 32
+"""Number of slots for concurrent requests that are reserved for clients on a loopback address."""
+CLIENT_REQUESTS_IN_FLIGHT_MAX = 64
+"""Maximum number of one client's requests handled at the same time. Further requests get error -32005."""
+EXECUTIONS_QUEUED_MAX = 64
+"""Maximum number of simulated calls, such as eth_call, that may be running or queued per shard. Further calls get error -32005."""
+CLIENT_EXECUTIONS_MAX = 6
+"""Maximum number of concurrent simulated calls and traces per client, over all shards. Further calls get error -32005.
+
+A browser opens this many connections. A shard's executor accepts 9 calls, so one client cannot occupy it alone.
 """
 
 BODY_BYTES_MAX = 5 * 1024 * 1024
@@ -67,7 +70,10 @@ BODY_BYTES_MAX = 5 * 1024 * 1024
 BODY_DRAINED_BYTES_MAX = 32 * 1024 * 1024
 """Maximum bytes of an oversized body that are read and discarded, so that the sender can receive the 413."""
 DISCARD_TIMEOUT_SECONDS = 5.0
-"""Time for which the rest of a body above `BODY_DRAINED_BYTES_MAX` is read and dropped after the response (metric `unread_seconds_max`)."""
+"""After rejecting a body over `BODY_DRAINED_BYTES_MAX`, the server keeps reading and discarding it for at most this long.
+
+This lets the sender read the error response. A timeout is counted under the metric label `unread_seconds_max`.
+"""
 BODIES_BYTES_MAX = 64 * 1024 * 1024
 """Maximum total size of the request bodies being received; beyond it requests get -32005."""
 CLIENT_BODIES_BYTES_MAX = 16 * 1024 * 1024
@@ -77,50 +83,50 @@ ANSWERS_BYTES_MAX = 256 * 1024 * 1024
 CLIENT_ANSWERS_BYTES_MAX = 64 * 1024 * 1024
 """Maximum total size of the responses being sent to one client. A response that would exceed it is replaced by -32005."""
 BODY_TIMEOUT_SECONDS = 20.0
-"""Time allowed from the end of a request's headers to the end of its body (`body_seconds_max`)."""
+"""Time allowed for a request's body to arrive after its headers. The metric label is `body_seconds_max`."""
 HTTP_READ_BYTES = 64 * 1024
 """Maximum bytes per read from an HTTP connection."""
 HEAD_BYTES_MAX = 16 * 1024
 """Maximum size of the request line and headers."""
 HEAD_TIMEOUT_SECONDS = 10.0
-"""Time allowed from a request's first byte to the end of its headers (`head_seconds_max`)."""
+"""Time allowed for a request's headers to arrive after its first byte. The metric label is `head_seconds_max`."""
 IDLE_TIMEOUT_SECONDS = 75.0
-"""Time for which a connection may stay idle between two requests."""
+"""An HTTP connection is closed if it stays idle this long between two requests."""
 DISCONNECT_CHECK_SECONDS = 0.5
-"""Interval between checks for disconnected clients. A request is cancelled if two in a row find its client gone (`gone_seconds_max`)."""
+"""Interval between checks for clients that hung up. A request is cancelled after two such findings in a row (label `gone_seconds_max`)."""
 WRITE_TIMEOUT_SECONDS = 10.0
-"""Time a client has to read each `WRITE_CHUNK_BYTES` of a response (`write_seconds_max`)."""
+"""Time allowed for a client to read each chunk of a response, of size `WRITE_CHUNK_BYTES`. The metric label is `write_seconds_max`."""
 WRITE_CHUNK_BYTES = 256 * 1024
 SHUTDOWN_TIMEOUT_SECONDS = 2.0
 """Time that in-flight requests get to finish when the server stops."""
 ACCEPT_BACKLOG_MAX = 512
-"""Connections that the kernel queues until the server accepts them."""
+"""Maximum number of connections that the kernel queues until the server accepts them."""
 
 NESTING_MAX = 16
 """Maximum depth of arrays and objects in a request. A batch of calls with access lists has depth seven."""
 BRACKETS_UNCHECKED_MAX = 500
-"""A body with at most this many opening brackets skips the depth check, because the decoder can handle that depth."""
+"""A JSON body with at most this many opening brackets skips the nesting check, because it cannot nest deep enough to harm the decoder."""
 BATCH_CALLS_MAX = 1000
 BATCH_TIMEOUT_SECONDS = 10.0
-"""Time after which no further call of a batch is started; the remaining calls get -32002 (`batch_seconds_max`)."""
+"""Time limit of a JSON-RPC batch. Calls that have not started by then get error -32002. The metric label is `batch_seconds_max`."""
 PEER_BATCH_TIMEOUT_SECONDS = 4.0
-"""Time after which no more calls of a peer's batch start. It is short so that a last call of 5 s still ends before the peer gives up."""
+"""Time limit for starting the calls of a JSON-RPC batch from a peer. It leaves the last call 5 s to finish before the peer times out."""
 BATCH_CALLS_PER_TURN = 16
-"""Calls of a batch that run before yielding to the event loop, since some handlers never yield."""
+"""Number of calls in a JSON-RPC batch that run before yielding to the event loop. Some handlers never yield by themselves."""
 BATCH_CALLS_AT_ONCE_MAX = 256
-"""Maximum calls of a batch that are passed to a method's batch handler together."""
+"""Some methods can serve several calls of a JSON-RPC batch in one step. This is the maximum number of calls in such a step."""
 ITEMS_PER_TURN = 64
-"""Transactions or logs that are rendered before yielding to the event loop."""
+"""Number of transactions or logs that are converted to JSON before yielding to the event loop."""
 RENDERED_BYTES_PER_TURN = 256 * 1024
-"""Bytes of logs that are rendered before yielding to the event loop. A single log is never split."""
+"""Number of bytes of logs that are converted to JSON before yielding to the event loop. A single log is never split."""
 RESPONSE_BYTES_MAX = 25 * 1024 * 1024
-"""Maximum size of a batch response. The call that would exceed it, and all later ones, get -32003."""
+"""Maximum size of the response to a JSON-RPC batch. The call that would exceed it, and all later calls, get error -32003."""
 SINGLE_RESPONSE_BYTES_MAX = 64 * 1024 * 1024
 """Maximum size of the response to a single call, enough for a full block's logs and receipts; larger ones become -32003."""
 
 LOGS_ADDRESSES_MAX = 1000
 LOGS_TOPICS_MAX = 1000
-"""Maximum alternatives at one position of a topic filter."""
+"""Maximum number of alternative topics that a log filter may list for one topic position."""
 TOPIC_POSITIONS_MAX = 4
 FEE_HISTORY_BLOCKS_MAX = 1024
 FEE_HISTORY_PERCENTILES_MAX = 100
@@ -129,15 +135,15 @@ STORAGE_VALUES_MAX = 1024
 PROOF_SLOTS_MAX = 1024
 """Maximum storage keys per eth_getProof call."""
 ACCESS_LIST_ENTRIES_MAX = 10_000
-"""Maximum addresses plus storage keys in the access list of a call object."""
+"""Maximum number of addresses and storage keys, counted together, in the access list of a call object."""
 AUTHORIZATIONS_MAX = 1_000
 """Maximum EIP-7702 authorizations in a call object."""
 OVERRIDE_ENTRIES_MAX = 10_000
-"""Maximum accounts plus storage words in the state overrides of a call."""
+"""Maximum number of accounts and storage slots, counted together, in the state overrides of a call."""
 OVERRIDE_BYTES_MAX = 1024 * 1024
 """Maximum total size of the code in the state overrides of a call."""
 OTS_PAGE_MAX = 100
-"""Maximum transactions per page of an ots_* method. A search also returns the rest of the page's last block."""
+"""Maximum number of transactions per page of an Otterscan (ots_*) method. A search may return more, so that no block is split."""
 SIMULATED_BLOCKS_MAX = 256
 """Maximum blocks per eth_simulateV1 call, including the empty blocks that fill gaps; more get -38026."""
 SIMULATED_CALLS_MAX = 1000
@@ -145,18 +151,18 @@ SIMULATED_CALLS_MAX = 1000
 FAUCET_WINDOW_SECONDS = 60.0
 """Length of the sliding window of the faucet's rate limits."""
 FAUCET_GRANTS_MAX = 120
-"""Maximum faucet grants per window, over all shards of a node; more get -32005."""
+"""Maximum number of faucet transfers within `FAUCET_WINDOW_SECONDS`, over all shards of a node. Further requests get error -32005."""
 FAUCET_GRANTS_PER_ADDRESS_MAX = 10
-"""Maximum faucet grants per recipient and window, over all shards; more get -32005."""
+"""Maximum number of faucet transfers to one address within `FAUCET_WINDOW_SECONDS`, over all shards. Further requests get -32005."""
 FAUCET_NONCE_TRIES_MAX = 4
-"""Attempts to send a faucet grant when other transactions keep taking its nonce."""
+"""Number of attempts to send a faucet transfer. An attempt fails if another transaction takes its nonce first."""
 MESSAGES_PER_TRANSACTION_MAX = 64
-"""Maximum messages that shard_getCrossShardTransaction reports for one transaction."""
+"""Maximum number of cross-shard messages that shard_getCrossShardTransaction reports for one transaction."""
 BEACON_BLOCKS_MAX = 32
-"""Maximum beacon blocks that beacon_getCrosslinks or beacon_getEvidence scans. Decoding one can take 20 ms."""
+"""Maximum number of beacon blocks that one beacon_getCrosslinks or beacon_getEvidence call scans. Decoding a block can take 20 ms."""
 BEACON_BLOCKS_DEFAULT = 20
 POOL_LISTED_MAX = 5_000
-"""Maximum transactions that txpool_content and txpool_inspect list; a fuller pool gives -32003."""
+"""Maximum number of transactions that txpool_content and txpool_inspect list. If the pool has more, they return error -32003."""
 POOL_LISTED_BYTES_MAX = 8 * 1024 * 1024
 """Maximum total size of the signed transactions that a txpool_* method lists; more gives -32003."""
 INDEX_BITS = 32
@@ -167,70 +173,76 @@ ACCOUNTS_PER_PAGE_MAX = 1_000
 WEBSOCKETS_MAX = 384
 """Maximum WebSocket connections; more get HTTP 503. It is below `CONNECTIONS_MAX`, to leave room for HTTP."""
 WEBSOCKET_CALLS_MAX = 8
-"""Maximum messages handled at once per WebSocket connection. Reading pauses until a response has been sent."""
+"""Maximum number of requests handled at once per WebSocket connection. At this limit, reading pauses until a response is sent."""
 WEBSOCKET_IDLE_TIMEOUT_SECONDS = 75.0
-"""Time without any byte from a client, despite pings, after which its WebSocket is dropped (`websocket_silence_seconds_max`)."""
+"""A WebSocket is dropped if its client sends nothing for this long, not even a pong. Metric label: `websocket_silence_seconds_max`."""
 WEBSOCKET_PING_SECONDS = 25.0
 WEBSOCKET_CLOSE_TIMEOUT_SECONDS = 2.0
-"""Time a client has to read the close frame and send its own."""
+"""Time allowed for a WebSocket client to read the server's close frame and reply with its own."""
 WEBSOCKET_FRAMES_AFTER_CLOSE_MAX = 256
-"""Maximum client frames processed after the server has started closing; one more aborts the connection."""
+"""Maximum number of frames that a client may send after the server starts closing its WebSocket. One more aborts the connection."""
 WEBSOCKET_READ_BYTES = 16 * 1024
 WEBSOCKET_FRAMES_PER_TURN = 64
-"""WebSocket frames that are processed before yielding to the event loop."""
+"""Number of WebSocket frames that are processed before yielding to the event loop."""
 SUBSCRIPTIONS_MAX = 128
 """Maximum subscriptions per connection; more get -32005."""
 NOTIFICATIONS_QUEUED_MAX = 16_384
-"""Maximum queued notifications per connection, including those buffered until their subscription's id is sent; more close it (1008)."""
+"""Maximum number of notifications waiting to be sent on one WebSocket. Beyond it, the connection is closed with code 1008.
+
+The count includes a new subscription's notifications, which are held back until the client has been sent the subscription's id.
+"""
 NOTIFICATIONS_QUEUED_BYTES_MAX = 8 * 1024 * 1024
-"""Maximum size of a connection's queued notifications; more close it with code 1008."""
+"""Maximum total size of the notifications queued on one WebSocket. Beyond it, the connection is closed with code 1008."""
 NOTIFICATIONS_ALL_BYTES_MAX = 128 * 1024 * 1024
-"""Maximum size of the queued notifications of all connections. Beyond it the one with the most is closed with code 1008."""
+"""Maximum total size of the notifications queued on all WebSockets. Beyond it, the connection with the largest queue is closed (1008)."""
 SUBSCRIPTIONS_ALL_MAX = 8192
 """Maximum subscriptions over all connections; more get -32005."""
 CLIENT_SUBSCRIPTIONS_MAX = 2048
 """Maximum subscriptions per client; more get -32005."""
 LOG_CHOICES_MAX = 1024
-"""Maximum addresses plus topics in the log subscriptions of one connection; more get -32005."""
+"""Maximum number of addresses and topics, counted together, in one connection's log subscriptions. Exceeding it gives error -32005."""
 SUBSCRIBERS_PER_TURN = 256
-"""Subscribers that are matched or notified before yielding to the event loop."""
+"""Number of subscribers that are checked against an event, or notified of it, before yielding to the event loop."""
 NOTIFIED_BYTES_PER_TURN = 256 * 1024
-"""Bytes of notifications that are queued before yielding to the event loop."""
+"""Number of bytes of notifications that are queued before yielding to the event loop."""
 DRAIN_TIMEOUT_SECONDS = 0.25
-"""Longest total pause in one block's notifications to let subscribers with over half-full queues catch up (metric `behind_seconds_max`)."""
+"""Maximum total time per block that notifying waits for slow subscribers to catch up.
+
+A subscriber is slow while its queue is more than half full. A timeout is counted under the metric label `behind_seconds_max`.
+"""
 HEADS_BEHIND_MAX = 64
-"""Maximum backlog of blocks to notify. With a larger backlog, as during sync, only the newest block is notified."""
+"""Maximum number of new blocks waiting to be announced to subscribers. With more, as during sync, only the newest is announced."""
 POOLED_QUEUED_MAX = 8192
-"""Maximum recent pool transactions kept per shard for subscribers and filters. The oldest are evicted."""
+"""Maximum number of recent pending transactions cached per shard for subscriptions and filters. The oldest are evicted."""
 POOLED_QUEUED_BYTES_MAX = 32 * 1024 * 1024
-"""Maximum total size of the recent pool transactions kept per shard for subscribers and filters."""
+"""Maximum total size of the recent pending transactions cached per shard for subscriptions and filters."""
 POOLED_PAUSE_SECONDS = 0.5
-"""Interval between polls of peers for the pool transactions of a shard that is not hosted here."""
+"""If a shard is not hosted here, peers are polled at this interval for its pending transactions."""
 POOLED_OVERLAP_SECONDS = 2.0
-"""Time by which each poll of a peer's transaction pool overlaps the previous poll, because peers get a transaction at different times."""
+"""Each poll for a peer's pending transactions reaches this far back before the last poll. Peers receive them at different times."""
 POOLED_ANSWER_BYTES_MAX = 4 * 1024 * 1024
-"""Maximum total size of the pool transactions in one response to a peer. The newest are preferred."""
+"""Maximum total size of the pending transactions returned to a peer that polls for them. If there are more, the newest are returned."""
 BLOCK_HASHES_REMEMBERED_MAX = 1024
-"""Recent block hashes cached per shard for block filters. Older ones are read from the shard."""
+"""Number of recent block hashes cached per shard for block filters. Older hashes are read from the shard."""
 LIVE_READ_ATTEMPTS_MAX = 20
-"""Attempts to read a block for subscribers. If all fail, the read is retried when the next block arrives."""
+"""Number of attempts to read a new block in order to notify subscribers. If all fail, the read is retried at the next block."""
 LIVE_READ_PAUSE_SECONDS = 0.25
 REMOTE_FILTER_HASHES_MAX = 256
-"""Maximum hashes per poll of a block filter on a shard that is not hosted here, where each may need a request to a peer."""
+"""Maximum number of block hashes returned per filter poll if the shard is not hosted here. Each hash may cost a request to a peer."""
 RECEIPTS_REMEMBERED_MAX = 4096
-"""Maximum cross-shard receipts per shard whose next step (crosslink or arrival) subscribers still await. The oldest are evicted."""
+"""Maximum number of cross-shard messages tracked per shard to notify subscribers of their crosslink or arrival. The oldest are evicted."""
 POOLED_PER_TURN = 16
-"""Pool transactions that are notified before yielding to the event loop."""
+"""Number of pending transactions that are announced to subscribers before yielding to the event loop."""
 
 FILTERS_MAX = 1024
 """Maximum filters per shard, over all clients; more get -32005."""
 FILTER_CHOICES_MAX = 100_000
-"""Maximum addresses plus topics in all filters of one shard; more get -32005."""
+"""Maximum number of addresses and topics, counted together, in all log filters of one shard. Exceeding it gives error -32005."""
 CLIENT_FILTERS_MAX = 256
-"""Maximum filters per client and shard."""
+"""Maximum number of polled filters that one client may have on one shard."""
 CLIENT_FILTER_CHOICES_MAX = 25_000
-"""Maximum addresses plus topics in one client's filters on one shard."""
+"""Maximum number of addresses and topics, counted together, in one client's log filters on one shard."""
 FILTER_TIMEOUT_SECONDS = 300.0
-"""Time without a poll after which a filter expires (`filter_seconds_max`)."""
+"""A filter expires if it is not polled for this long. The metric label is `filter_seconds_max`."""
 FILTER_HASHES_MAX = 10_000
 """Maximum hashes per eth_getFilterChanges response. The next poll returns the rest."""

@@ -23,29 +23,29 @@ from shard.views import LogFilter, LogView
 
 DERIVATION_STEPS_MAX = 4
 NONCES_TRIED_MAX = 16_384
-"""Number of a creator's nonces that are tried to find the one that gave a contract its address."""
+"""To find the nonce that a contract's address was derived from, at most this many of its creator's nonces are tried."""
 DELEGATION = bytes.fromhex("ef0100")
-"""Code prefix of a key-controlled account that delegates to a contract (EIP-7702)."""
+"""The code prefix of an externally owned account that delegates to a contract (EIP-7702)."""
 
 
 @dataclass(frozen=True, slots=True)
 class Record:
-    """One shard's record of a contract move."""
+    """The state of a contract's move between two shards, as the Mover contract on one of them records it."""
 
     stage: Stage
     shard: int
     """The other shard involved in the contract move: the target if this is the source shard's record, and vice versa."""
     due: int
     sender: bytes
-    """The account that requested the move. The zero address in the target shard's record."""
+    """The account that requested the contract move. Only the source shard records it; the target shard has the zero address."""
     group: tuple[bytes, ...]
     assets: tuple[bytes, ...]
     balances: tuple[tuple[bytes, bytes, int], ...]
-    """The (contract, token, amount) balances that must reach the new shard before the moved contracts can be activated there."""
+    """Token balances of the moved contracts, as (contract, token, amount). They must reach the new shard before the contracts resume."""
 
     @property
     def is_source(self) -> bool:
-        """True if the move was requested on this shard."""
+        """True if this record is from the shard that the contracts are leaving, where the move was requested."""
         return self.sender != bytes(20)
 
 
@@ -85,7 +85,7 @@ async def read_events(context: Context, shard: int, move_id: bytes) -> tuple[Log
 
 
 async def find_derivation(context: Context, shards: Sequence[int], contract: bytes) -> tuple[bytes, bytes] | None:
-    """Trace `contract` back through its creators on `shards` to a key-controlled account. Return it and the encoded CREATEs, or None."""
+    """Follow the creators of `contract` back to an externally owned account. Return that account and the encoded CREATE steps, or None."""
     steps = b""
     for _ in range(DERIVATION_STEPS_MAX):
         found = await _find_creation(context, shards, contract)

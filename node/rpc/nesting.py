@@ -7,7 +7,7 @@ import trio
 from primitives.json_depth import slice_depths
 
 SLICE_VALUES = 4096
-"""MessagePack values that are scanned before yielding to the event loop."""
+"""Number of MessagePack values that are scanned before yielding to the event loop."""
 _LENGTH_BYTES = {first + i: 1 << i for first in (0xC4, 0xC7, 0xD9) for i in range(3)}
 """Size of the length field that follows a MessagePack bin, ext or str marker."""
 _FIXED_BYTES = (
@@ -17,11 +17,11 @@ _FIXED_BYTES = (
     | {0xD4 + i: 1 + (1 << i) for i in range(5)}  # fixext
     | {0xDC: 2, 0xDD: 4, 0xDE: 2, 0xDF: 4}  # count of an array or map
 )
-"""Number of bytes that follow a MessagePack marker, apart from a length field and its payload."""
+"""Maps a MessagePack type byte to the number of fixed bytes after it. A length field and its variable payload are not counted."""
 _CHILDREN = {0x90 + count: count for count in range(16)} | {0x80 + count: 2 * count for count in range(16)}
-"""Number of values in a MessagePack fixarray or fixmap, by marker."""
+"""Maps the type byte of a MessagePack fixarray or fixmap to the number of values that it contains."""
 _CHILDREN_PER_ENTRY = {0xDC: 1, 0xDD: 1, 0xDE: 2, 0xDF: 2}
-"""Number of values per entry of a MessagePack array (1) or map (2) that has a count field, by marker."""
+"""Maps the type byte of a MessagePack array or map with a count field to its values per entry: 1 for an array, 2 for a map."""
 
 
 async def is_deeper(body: bytes, levels_max: int) -> bool:

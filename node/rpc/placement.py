@@ -23,13 +23,13 @@ from shard.placement.warnings import OWNER, has_owner, warnings_of
 from shard.views import CallRequest
 
 PEER_TIMEOUT_SECONDS = 2.0
-"""Time to wait for a peer to report a shard's load. After that the local measurement is used, if there is one."""
+"""Time to wait for a peer to report a shard's load. On timeout, this node's own measurement is used, if it has one."""
 YOUNG_BLOCKS = 256
-"""Minimum blocks that the local measurement of a pruned shard's load must cover. With fewer, the load is fetched from a peer."""
+"""If this node has measured a shard's load over fewer blocks than this, and older blocks are pruned, it asks a peer for the load."""
 BEHIND_BLOCKS = 16
-"""Maximum blocks by which the local measurement of a shard's load may lag its latest crosslink. Beyond that a peer's is fetched."""
+"""If this node's measurement of a shard's load lags the shard's latest crosslink by more blocks than this, it asks a peer for the load."""
 SHARED_MAX = 128
-"""Number of the busiest contracts that are checked for having the same code on all shards."""
+"""Number of contracts, the busiest first, that are checked for being deployed with identical code on every shard."""
 OWNER_TIMEOUT_SECONDS = 0.05
 """Timeout for the call that reads a contract's owner."""
 OWNER_GAS = 100_000
@@ -67,7 +67,7 @@ async def read_loads(context: Context) -> dict[int, ShardLoad]:
 
 
 async def shared_contracts(context: Context, loads: Mapping[int, ShardLoad]) -> set[bytes]:
-    """Return those of the busiest contracts that have the same code on all hosted shards, such as tokens deployed on every shard."""
+    """Return the busy contracts that have identical code on all hosted shards, such as tokens that are deployed on every shard."""
     called: dict[bytes, int] = {}
     for load in loads.values():
         for edge in load.edges:
@@ -92,7 +92,7 @@ async def has_left(context: Context, move: Move) -> bool:
 
 
 async def warnings_for(context: Context, move: Move, loads: Mapping[int, ShardLoad]) -> list[dict[str, object]]:
-    """Return warnings about what a proposed move would break, each with the contract's address."""
+    """Return warnings about what would break if the proposed contracts moved to another shard. Each has the contract's address."""
     found: list[dict[str, object]] = []
     group, parameters = set(move.contracts), context.backend.genesis.parameters
     senders = {

@@ -62,7 +62,7 @@ class Overrun:
     """Describes the rate limit that rejected a request."""
 
     limit: str
-    """The limit's name, used as a metric label."""
+    """The name of the exceeded rate limit, used as a metric label."""
     scope: str
     rate: Rate
     seconds: float
@@ -74,15 +74,15 @@ class ClientUsage:
     """Server resources currently in use by one client, or by all clients together."""
 
     name: str = ""
-    """The client's address. It identifies the owner of resources that outlive a connection, such as filters."""
+    """The client's IP address. It identifies the owner of resources that outlive a connection, such as filters."""
     requests: int = 0
     body_bytes: int = 0
-    """Bytes received of request bodies that are still incomplete."""
+    """Number of bytes received so far of request bodies that have not fully arrived."""
     response_bytes: int = 0
     """Bytes of responses that are being sent."""
     subscriptions: int = 0
     executions: int = 0
-    """Number of running or queued calls that execute, search or trace."""
+    """Number of expensive calls that are running or queued, such as simulated calls, traces and Otterscan searches."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -128,10 +128,10 @@ class ConnectionQuota:
         refusals = TokenBucket(client.rates.connection_refusals, now_seconds)
         self._refusals = (("connection_refusals_rate", refusals), ("client_refusals_rate", client.refusals))
         self.flood_limit: str | None = None
-        """Name of the limit that requires closing this connection for flooding, or None."""
+        """None normally. If the client floods the server, this names the limit that it exceeded, and the connection must be closed."""
 
     def take(self, cost: float, now_seconds: float) -> Overrun | None:
-        """Charge `cost` calls, at most the connection's burst size. If a bucket is empty, charge nothing and return the exceeded limit."""
+        """Charge `cost` calls, capped at the connection's burst size. If a token bucket is empty, charge nothing and return its limit."""
         for limit, scope, bucket in self._calls:
             if bucket.left(now_seconds) < 1:
                 return Overrun(limit, scope, bucket.rate, bucket.seconds_until(1, now_seconds))
@@ -141,7 +141,7 @@ class ConnectionQuota:
         return None
 
     def spend(self, cost: float, now_seconds: float) -> bool:
-        """Charge `cost` calls for data already received. Return False if a token bucket is at its maximum debt: the caller must close."""
+        """Charge `cost` calls for data already received, even into debt. Return False at the maximum debt: the connection must close."""
         is_far = False
         for _, _, bucket in self._calls:
             bucket.spend(cost, now_seconds)
@@ -151,7 +151,7 @@ class ConnectionQuota:
         return not is_far
 
     def count_refusal(self, now_seconds: float, count: float = 1) -> None:
-        """Record `count` rejected requests. Set `flood_limit` if there have been too many."""
+        """Record `count` rejected requests. If there have been too many, set `flood_limit`, which makes the connection close."""
         for limit, bucket in self._refusals:
             if bucket.left(now_seconds) < 1:
                 self.flood_limit = limit
@@ -162,12 +162,11 @@ class Clients:
     """Tracks connected clients, and disconnected ones until their token buckets have refilled."""
 
     def __init__(self, rates: Rates | None = None) -> None:
-        """`rates` defaults to the limits of the JSON-RPC server."""
         self._rates = rates or rpc_rates()
         self._connected: dict[str, Client] = {}
         self._disconnected: dict[str, tuple[float, Client]] = {}
         self._by_fullness: list[tuple[float, str]] = []
-        """Disconnected clients, sorted by when their token buckets will be full again. They spend no tokens, so the order is stable."""
+        """Disconnected clients, sorted by when their token buckets will be full again. Being idle, they never change order."""
 
     def __len__(self) -> int:
         return len(self._connected) + len(self._disconnected)

@@ -24,7 +24,7 @@ POOLED = "peer_pooledTransactions"
 PEER_REQUESTS: dict[str, type[Request[Any]]] = {
     kind.__name__: kind for kind in (Header, Block, BlockLogs, Logs, OutgoingIn, Receipt, Load, LeavingStorage, Creator)
 }
-"""The executor requests that peers may send, by class name. These names are part of the wire format."""
+"""The types of request that a peer may send to a shard's executor, by class name. These names are part of the wire format."""
 UNDECODABLE = (msgspec.MsgspecError, UnicodeDecodeError, RecursionError)
 """Exceptions that decoding malformed data from a peer can raise."""
 RESULT_LEVELS_MAX = 64

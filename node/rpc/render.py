@@ -23,11 +23,12 @@ _RECEIPT_ABI = ("uint256", "uint32", "uint64", "uint8", "address", "address", "u
 _CREDIT_GAS = 21_000
 _RELEASED_TYPE = VERSIONS[1].receipt_type
 _NO_SIGNATURE = (1, 1)
-"""Placeholder r and s for a cross-shard message shown as a legacy transaction. Clients reject 0, and (1, 1) is never a valid signature."""
+"""Placeholder signature (r, s) for a cross-shard message shown as a legacy transaction. Clients reject zeros, and (1, 1) is never valid."""
 DEPOSIT_NONCE_BASE = 2**52
-"""Offset added to a rollup deposit's index to form its `nonce`. It is above any real nonce, yet exact as a JavaScript number.
+"""A rollup deposit is shown as a transaction whose `nonce` is this offset plus the deposit's index.
 
-Without it, a client could mistake a deposit for a replacement of its own transaction with the same `from` and `nonce`.
+Otherwise a wallet could mistake a deposit for a replacement of its own transaction with the same `from` and `nonce`. The offset is above
+any real nonce, but small enough to be exact as a JavaScript number.
 """
 _encode = msgspec.json.Encoder().encode
 
@@ -47,7 +48,7 @@ def shown_type(raw: bytes) -> int:
 
 
 def render_transaction(view: TransactionView, nonce_base: int = 0) -> Json:
-    """Render a transaction that is in a block. `nonce_base` is added to the nonce of a delivered message."""
+    """Render a transaction that is in a block. If it is a delivered cross-shard message, `nonce_base` is added to its nonce."""
     place: Json = {
         "blockHash": data(view.block_hash),
         "blockNumber": hex(view.block_number),
@@ -109,7 +110,7 @@ def _signed(transaction: Transaction, price: int) -> Json:
 
 
 def _delivered(view: TransactionView, base_fee: int, nonce_base: int) -> Json:
-    """Render a delivered message as a transaction. It has no real signature, but every field that clients read."""
+    """Render a delivered cross-shard message as a transaction, with every field that clients expect. Its signature is a placeholder."""
     chain_id, source, nonce, kind, _, to, amount, gas, fee, _, calldata = abi_decode(_RECEIPT_ABI, view.raw[1:])
     is_credit = kind == ReceiptKind.CREDIT
     v, r, s = (0, 0, 0) if view.raw[0] == _RELEASED_TYPE else (REPLAY_PROTECTED_V + 2 * chain_id, *_NO_SIGNATURE)

@@ -18,7 +18,7 @@ from shard.views import LogFilter, LogView
 
 PAID = keccak256(b"Paid(bytes32,address,address,address,uint256)")
 STREAMS_MAX = 256
-"""Maximum revenue streams per response. Those with the most payments are listed."""
+"""Maximum number of revenue streams (named sources of a contract's income) per response. Those with the most payments are listed."""
 _PAID_TOPICS, _PAID_BYTES = 4, 64
 
 
@@ -31,7 +31,7 @@ class Income:
 
 
 Key = tuple[bytes, bytes, bytes]
-"""The key by which income is summed: the contract's address, the revenue stream's id and the token's address."""
+"""Identifies one income total: the contract's address, the id of its revenue stream and the token's address."""
 
 
 def epoch_times(context: Context, epoch: int) -> tuple[int, int | None] | None:

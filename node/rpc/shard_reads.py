@@ -17,7 +17,7 @@ VIEW_GAS = 1_000_000
 
 
 async def read(context: Context, shard: int, request: ClientRead[Result] | ClientCall[Result]) -> Result:
-    """Run a request on a shard's executor; a peer accepts only `PEER_REQUESTS`. Raise `RpcError` if it is rejected or no node responds."""
+    """Run a request on a shard's executor, here or at a peer (`PEER_REQUESTS` only). Raise `RpcError` if it is rejected or unanswered."""
     here = context.backend.shard(shard)
     try:
         if here is not None:

@@ -150,7 +150,7 @@ async def get_committees(context: Context, arguments: list[object]) -> object:
 
 
 def _count(count: object, at: int) -> int:
-    """Parse argument `at`, the number of beacon blocks to scan, and apply its default and limit."""
+    """Parse the number of beacon blocks to scan, applying its default and limit. `at` is the argument's position, for error messages."""
     wanted = BEACON_BLOCKS_DEFAULT if count is None else parse_quantity(count, f"argument {at}", 32)
     if not 1 <= wanted <= BEACON_BLOCKS_MAX:
         raise invalid_params(f"invalid argument {at}: a number of beacon blocks, 1 to {BEACON_BLOCKS_MAX}")
@@ -211,7 +211,7 @@ async def get_crosslinks(context: Context, arguments: list[object]) -> object:
 
 
 def _slashings(context: Context, count: int) -> list[int]:
-    """Return the newest `count` heights at which a validator was slashed. No other block contains evidence."""
+    """Return the newest `count` beacon heights at which a validator was slashed. Only the blocks at such heights contain evidence."""
     heights = {validator.slashed_at for validator in context.backend.beacon.validators()} - {0}
     return sorted(heights)[-count:]
 

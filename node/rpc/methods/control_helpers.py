@@ -8,7 +8,7 @@ from node.rpc.errors import invalid_params
 from node.rpc.params.forms import kind_of, parse_quantity
 
 _DIGITS_MAX = 80
-"""Maximum digits read from a decimal string. A 256-bit number has at most 78, so a truncated value is still out of range."""
+"""A decimal string is truncated to this many digits before parsing. A 256-bit number has at most 78, so a longer one is still rejected."""
 
 
 def controls_of(context: Context) -> ControlsBackend:
@@ -40,5 +40,5 @@ def parse_optional(value: object, where: str, default: int) -> int:
 
 
 def control_method(handler: Handler, required: int = 0, optional: int = 0) -> Method:
-    """Declare a developer control such as dev_revert. Unlike ordinary methods, it skips the gate that pauses calls during a control."""
+    """Declare a developer control such as dev_revert. Ordinary methods are paused while a control runs, but the control itself is not."""
     return Method(handler, required, optional, is_control=True)

@@ -131,7 +131,7 @@ async def send_transaction(context: Context, arguments: list[object]) -> object:
 
 
 _FIELDS = {"gasPrice": 256, "maxFeePerGas": 256, "maxPriorityFeePerGas": 256, "nonce": 64}
-"""Transaction fields that `parse_call` does not return separately, with their maximum bit lengths."""
+"""Maps the fee and nonce fields of eth_sendTransaction to their maximum bit lengths. `parse_call` does not return these fields."""
 
 
 EVERYWHERE = {

@@ -27,9 +27,9 @@ from shard.views import big
 
 Json = dict[str, object]
 EPOCHS_MAX = 1000
-"""Maximum epochs, or unbonding entries, in one response."""
+"""Maximum number of epochs, or of entries for unbonding stake, listed in one response."""
 TICKETS_MAX = 32
-"""Maximum tickets (unsettled requests to delegate or undelegate) read per account and validator, newest first."""
+"""Maximum number of unsettled requests to delegate or undelegate ("tickets") that are read per account and validator, newest first."""
 _TERMS = ("shards", "inFlight", "stakes", "delegated", "queued", "unbonding", "unclaimed", "feePool", "treasury")
 _MASK96, _MASK128 = 2**96 - 1, 2**128 - 1
 
@@ -73,7 +73,7 @@ async def get_history(context: Context, arguments: list[object]) -> object:
 
 
 def _past(context: Context, current: int, start: object, number: object, place: int) -> list[Accounts]:
-    """Return the coin supply records of `number` past epochs from `start`. Error messages call `start` argument number `place`."""
+    """Return the coin supply records of `number` past epochs from `start`. Error messages cite `place` as the position of `start`."""
     count = 10 if number is None else parse_quantity(number, f"argument {place + 1}", 32)
     if not 1 <= count <= EPOCHS_MAX:
         raise invalid_params(f"invalid argument {place + 1}: a number of epochs, 1 to {EPOCHS_MAX}")

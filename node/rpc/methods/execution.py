@@ -15,7 +15,7 @@ TIP_DEFAULT_WEI = 1_000_000_000
 """Suggested tip in wei per gas when recent blocks are empty. The pool itself requires no tip."""
 TIP_SUGGESTED_MAX_WEI = 500_000_000_000
 TIP_BLOCKS = 20
-"""Number of recent blocks from which the suggested tip is computed."""
+"""The suggested priority fee is computed from this many recent blocks."""
 TIP_PERCENTILE = 60.0
 BLOB_BASE_FEE_WEI = 1
 """The minimum blob base fee of EIP-4844. It always applies, because there are no blobs."""
@@ -61,7 +61,7 @@ async def create_access_list(context: Context, arguments: list[object]) -> objec
 
 
 async def _suggested_tip(context: Context) -> int:
-    """Return the suggested tip: the median, over recent non-empty blocks, of each block's `TIP_PERCENTILE` tip."""
+    """Return the suggested priority fee. It takes the tip at `TIP_PERCENTILE` in each recent non-empty block, and returns their median."""
     shard, cache = context.shard(), context.cache
     latest = shard.heads().latest
     if cache.tip is not None and cache.tip[0] == latest.hash:

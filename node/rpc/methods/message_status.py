@@ -24,7 +24,7 @@ from shard.views import OutgoingReceipt, ReceiptView
 
 Json = dict[str, object]
 RETURNS_MAX = 3
-"""Maximum depth to which a message's status follows messages sent back in reply. Without a limit, peers could report an endless chain."""
+"""A cross-shard message's status nests that of its reply, and so on up to this depth. A peer could otherwise report an endless chain."""
 
 
 class _Block(msgspec.Struct):
@@ -44,7 +44,7 @@ class _PeerStatus(msgspec.Struct):
 
 
 class _PeerResponse(msgspec.Struct):
-    """The fields of a peer's shard_getCrossShardTransaction result that locate its messages."""
+    """The part of a peer's shard_getCrossShardTransaction result that is needed to look up the transaction's cross-shard messages."""
 
     transaction: str = msgspec.field(name="transactionHash")
     receipts: list[_PeerStatus]
@@ -57,7 +57,7 @@ async def time_of(shard: ShardBackend, block_hash: bytes) -> str | None:
 
 
 async def message_status(context: Context, receipt: OutgoingReceipt, sent_at: str | None, returns_max: int = RETURNS_MAX) -> Json:
-    """Return a message's status as JSON, with each step so far. `sent_at` is the timestamp of the block that sent it."""
+    """Return a cross-shard message's progress so far as JSON. `sent_at` is the timestamp of the block that sent the message."""
     crossing = await context.backend.receipt_progress(receipt)
     shard_count = context.backend.genesis.parameters.shard_count
     delivered = await _delivered(context, receipt, crossing.crosslink is not None) if receipt.destination < shard_count else None
@@ -103,7 +103,7 @@ async def message_status(context: Context, receipt: OutgoingReceipt, sent_at: st
 
 
 async def complete_status(context: Context, response: msgspec.Raw) -> object:
-    """Add missing deliveries to a peer's message status. The peer may not host the destination shards."""
+    """Add delivery details to a message status that a peer returned. They are missing if that peer does not host the destination shard."""
     try:
         place = msgspec.json.decode(response, type=_PeerResponse)
         lacking = next((one for one in place.receipts if one.state == "crosslinked"), None)
@@ -120,7 +120,7 @@ async def complete_status(context: Context, response: msgspec.Raw) -> object:
 
 
 async def _sent_in(context: Context, shard: int, block_hash: bytes) -> list[OutgoingReceipt]:
-    """Fetch from a peer the messages that a block sent. Return an empty list if no peer responds."""
+    """Fetch from a peer the cross-shard messages that a block sent. Return an empty list if no peer responds."""
     shard_count = context.backend.genesis.parameters.shard_count
     if context.remote is None or not 0 <= shard < shard_count:
         return []
@@ -158,9 +158,9 @@ def _delivery(context: Context, delivered: ReceiptView, shard: int) -> Json:
 
 
 async def _returned(context: Context, receipt: OutgoingReceipt, delivered: ReceiptView, returns_max: int) -> Json | None:
-    """Return the status of the reply that delivering `receipt` sent back to its source shard, or None if there is no reply.
+    """Return the status of the reply to the cross-shard message `receipt`, or None if its delivery sent no reply.
 
-    The protocol sends the reply after any messages of the called contract, so the delivery's logs are searched backwards.
+    The reply is sent after any messages that the called contract sends itself, so the delivery's logs are searched from the end.
     """
     for log in reversed(delivered.logs):
         try:

@@ -25,9 +25,9 @@ from shard.views import big
 
 Json = dict[str, object]
 FEE_FACTOR = 2
-"""The Outbox contract's price per gas of a cross-shard message, as a multiple of the destination shard's last known base fee."""
+"""The Outbox contract prices a cross-shard message's gas at this multiple of the destination shard's last known base fee."""
 FEE_MARGIN_PERCENT = 25
-"""Margin added to a fee quote, because the base fee may rise before the call is included. The unused part is refunded."""
+"""Margin added to a cross-shard message's quoted fee, because the base fee may rise before it is sent. The unused part is refunded."""
 _DATA_BYTE_GAS = FLOOR_TOKEN_GAS * NONZERO_BYTE_TOKENS
 
 
@@ -71,7 +71,7 @@ async def _local_status(context: Context, wanted: bytes) -> dict[str, Any] | Non
 
 
 async def _waiting(context: Context, shards: list[ShardBackend], wanted: bytes) -> dict[str, Any] | None:
-    """Return the status of a pooled transaction that calls Outbox and has sent no message yet, or None if there is none."""
+    """Return the status of a cross-shard transaction that is still in the pool, and so has sent no message yet, or None if not found."""
     for shard in shards:
         pooled = await shard.pooled_transaction(wanted)
         if pooled is not None and read_transaction(pooled.raw).to == OUTBOX:
@@ -131,9 +131,10 @@ async def get_pending_receipts(context: Context, arguments: list[object]) -> obj
 
 
 async def _base_fee(context: Context, source: int, destination: int, *, returns: bool = False) -> int:
-    """Return the destination shard's base fee in wei per gas, from the source's Outbox or, if that is not hosted, the beacon chain.
+    """Return the destination shard's base fee in wei per gas, as the source shard's Outbox contract knows it.
 
-    Raise `RpcError` if a backlog has closed the channel to the destination or, if `returns` is set, the channel back to the source.
+    If the source shard is not hosted here, read the fee from the beacon chain. Otherwise raise `RpcError` if a backlog of messages has
+    closed the channel to the destination. With `returns`, the channel back to the source must be open too.
     """
     shard = context.backend.shard(source)
     if shard is None:
@@ -148,7 +149,7 @@ async def _base_fee(context: Context, source: int, destination: int, *, returns:
 
 
 def _own_base_fee(context: Context, source: int) -> int:
-    """Return the base fee of the source's next block in wei per gas, or that of its latest crosslink if it is not hosted here."""
+    """Return the source shard's next base fee in wei per gas. If that shard is not hosted here, use the fee in its latest crosslink."""
     shard = context.backend.shard(source)
     return context.backend.beacon_head().crosslinks[source].base_fee if shard is None else shard.heads().next_base_fee
 

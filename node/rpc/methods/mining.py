@@ -15,9 +15,9 @@ from shard.operations import GAS_LIMIT_MIN, BlockField, Operation, OperationKind
 
 INTERVAL_SECONDS_MAX = 300
 MILLISECONDS_FROM = 1000
-"""evm_setIntervalMining reads values from this one up as milliseconds, as hardhat does, and smaller ones as seconds, as anvil does.
+"""evm_setIntervalMining treats values of at least this as milliseconds, like hardhat, and smaller values as seconds, like anvil.
 
-The guess is safe for viem, which sends hardhat only multiples of 1000 ms.
+This guess is always right for the viem library, because its hardhat mode sends only multiples of 1000 ms.
 """
 
 

@@ -23,7 +23,7 @@ Json = dict[str, object]
 DEPOSIT_WEI = 10**18
 """Deposit required with a request to move contracts to another shard. It is refunded when the moved contracts become active again."""
 FEE_MULTIPLE = 2
-"""Fee for sending a moved contract's tokens to its new shard, as a multiple of the token's quoted fee. The excess is refunded."""
+"""When a moved contract's tokens are sent to its new shard, this multiple of the quoted message fee is attached. Excess is refunded."""
 STAGES = {
     Stage.REQUESTED: "requested", Stage.LEFT: "left", Stage.ACCEPTED: "arrived", Stage.ARRIVED: "arrived", Stage.RETURNED: "returned",
     Stage.OPENED: "opened", Stage.CANCELLED: "cancelled",
@@ -33,7 +33,7 @@ ERRORS = {
     keccak256(f"{entry['name']}({','.join(one['type'] for one in entry['inputs'])})".encode())[:4]: str(entry["name"])
     for entry in MOVER_CONTRACT.abi if entry["type"] == "error"
 }  # fmt: skip
-"""Error names of the Mover contract, which moves contracts between shards, by four-byte selector."""
+"""Maps four-byte selectors to the error names of the Mover contract, which moves contracts between shards."""
 _BALANCE_OF, _QUOTE_TO = (keccak256(signature)[:4] for signature in (b"balanceOf(address)", b"quoteTo(uint32)"))
 
 
@@ -131,7 +131,7 @@ async def get_move(context: Context, arguments: list[object]) -> object:
 
 
 def _steps(logs: list[tuple[int, LogView]], source: int) -> Iterator[Json]:
-    """Yield a move's steps in causal order. Timestamps cannot order them, because blocks of two shards can share one."""
+    """Yield the steps of a contract move in causal order. Sorting by timestamp would fail, because two shards' blocks can have the same."""
     ordered = sorted(logs, key=lambda one: (one[1].block_number, one[1].log_index))
     here, there = ([one for one in ordered if (one[0] == source) is is_source] for is_source in (True, False))
     gone = next((place + 1 for place, (_, log) in enumerate(here) if EVENTS[log.topics[0]] == "left"), len(here))
@@ -150,7 +150,7 @@ def _reason(logged: bytes) -> str | None:
 
 
 async def _next(context: Context, move_id: bytes, source: int, records: dict[int, Record]) -> list[Json]:
-    """Return the transactions that can advance a contract move between shards now. Its tokens must arrive before the `open` step."""
+    """Return the transactions that can now advance a contract move between shards. Activating the contracts must wait for their tokens."""
     origin = records[source]
     there = records.get(origin.shard)
     if origin.stage == Stage.REQUESTED:

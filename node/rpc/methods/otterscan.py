@@ -19,7 +19,7 @@ from shard.views import BlockSelector, BlockView, ReceiptView, TraceConfig, Tran
 
 API_LEVEL = 8
 SELECTOR_CHARACTERS = 2 + 8
-"""Length to which a transaction's input is cut in lists: `0x` and the four-byte selector."""
+"""In transaction lists, calldata is truncated to this many characters: `0x` and the four-byte selector."""
 _HEIGHT_BITS = 63
 
 

@@ -19,7 +19,7 @@ from primitives.errors import InvalidQuery
 HASH_BYTES = 32
 HEIGHT_BITS = 64
 VALUES_MAX = 6000
-"""Maximum MessagePack values in one request. The largest log filter has 5,000 addresses and topics."""
+"""Maximum number of MessagePack values in a peer's request. It must fit the largest log filter, which has 5,000 addresses and topics."""
 _encode = msgspec.msgpack.Encoder().encode
 
 

@@ -22,9 +22,9 @@ Json = dict[str, object]
 AFFINITY_MAX = 256
 """Maximum contract pairs in a shard_getAffinity response."""
 RECORDS_MAX = 256
-"""Maximum blocks per page of shard_getRecordedLoad."""
+"""Maximum number of blocks whose load measurements are returned in one page of shard_getRecordedLoad."""
 USES_MAX = 16
-"""Maximum contracts in the `uses` argument of shard_chooseShard."""
+"""Maximum number of contracts that a shard_chooseShard call may list as used by the new contract (its `uses` argument)."""
 
 
 def _entry(load: ShardLoad, limits: Limits, seconds: list[float]) -> Json:

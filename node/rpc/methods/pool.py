@@ -40,7 +40,7 @@ async def _by_nonce(waiting: _Waiting, show: Show) -> dict[str, object]:
 
 
 def _check_size(context: Context, *listed: _Waiting) -> None:
-    """Raise `RpcError` if the transactions are too large for one response, before any work goes into rendering them."""
+    """Raise `RpcError` if the pool's transactions are too large for one response. Checking first avoids rendering them in vain."""
     if sum(len(pooled.raw) for waiting in listed for pooled in waiting.values()) > POOL_LISTED_BYTES_MAX:
         context.observe.limit_hit("pool_listed_bytes_max")
         raise RpcError(

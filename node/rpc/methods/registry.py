@@ -97,7 +97,7 @@ SLOW = frozenset({
     "ots_getTransactionError", "ots_searchTransactionsAfter", "ots_searchTransactionsBefore", "ots_traceTransaction",
     "shard_getRevenue",
 })  # fmt: skip
-"""Methods that may take a peer a long time. If one times out there, it is not retried at another peer."""
+"""Methods that can run for a long time. If such a call is forwarded to a peer and times out, it is not retried at another peer."""
 HEAVY = SLOW | {
     "beacon_getBlock", "beacon_getCrosslinks", "beacon_getEvidence", "beacon_getFinality", "eth_getFilterLogs", "shard_getAccountsPage",
     "txpool_content", "txpool_inspect",

@@ -35,7 +35,7 @@ SCHEMAS: dict[str, Json] = {
     "assets": {"type": "array", "items": _ADDRESS},
     "topic": {"type": "string"}, "keys": {"type": "array", "items": _DATA}, "percentiles": {"type": "array", "items": {"type": "number"}},
 }  # fmt: skip
-"""JSON schemas by argument name. A name has the same schema in every method."""
+"""Maps each argument name to its JSON schema. Arguments with the same name have the same schema in every method."""
 SIGNATURES: dict[str, str] = {
     "rpc.discover": "-> object",
     "rpc_modules": "-> object",

@@ -22,7 +22,7 @@ STATE_BYTES_MAX = 32 * 1024 * 1024
 STATE_NESTING_MAX = 64
 """Maximum JSON depth of a state dump. The decoder recurses in C, so deep nesting would crash the process."""
 OPERATIONS_MAX = 10_000
-"""Maximum balances, nonces, codes and storage words that one dev_loadState call sets."""
+"""Maximum number of values that one dev_loadState call may set, counting each balance, nonce, code and storage slot."""
 _GZIP = 16 + zlib.MAX_WBITS
 
 

@@ -42,9 +42,9 @@ def parse_numbers(value: dict[str, object], where: str) -> dict[str, int]:
 def parse_call(
     value: object, where: str, chain_id: int, base_fee: int, overrides: object = None, block: BlockOverride | None = None
 ) -> CallRequest:
-    """Parse a call object, with the raw state `overrides` and the parsed `block` overrides that accompany it.
+    """Parse a transaction call object, as in eth_call. `overrides` are its state overrides as raw JSON, and `block` its block overrides.
 
-    Its `chainId`, if given, must equal `chain_id`. `base_fee`, in wei per gas, determines the effective price from EIP-1559 fields.
+    The object's `chainId`, if given, must equal `chain_id`. `base_fee`, in wei per gas, turns EIP-1559 fee fields into a gas price.
     """
     if not isinstance(value, dict):
         raise invalid_params(f"invalid {where}: want a call object, this is {kind_of(value)}")
@@ -126,7 +126,7 @@ def is_built_in(address: bytes) -> bool:
 
 
 def parse_overrides(value: object, where: str, budget: OverrideBudget | None = None) -> tuple[AccountOverride, ...]:
-    """Parse geth-style state overrides. Only eth_simulateV1 passes `budget`, its shared size limit, and only it may replace precompiles."""
+    """Parse geth-style state overrides. `budget` is eth_simulateV1's size limit for all blocks; only with it may precompiles change."""
     if not isinstance(value, dict):
         raise invalid_params(f"invalid {where}: state overrides are an object of accounts by address, this is {kind_of(value)}")
     is_simulation, budget = budget is not None, budget or OverrideBudget(where)

@@ -24,14 +24,14 @@ from shard.simulations import BlockToSimulate, CallToSimulate
 from shard.views import BlockOverride, big
 
 SECONDS_BETWEEN = 1
-"""Default time between simulated blocks. An idle chain produces blocks no faster than this."""
+"""Default time between the timestamps of simulated blocks. It is also the shortest block interval of an idle chain."""
 NUMBER_MAX = 2**64 - 1
 """The largest timestamp that a simulated block may have."""
 
 
 @dataclass(frozen=True, slots=True)
 class SimulationRequest:
-    """An eth_simulateV1 request whose blocks are still raw JSON, because parsing them needs the chain block that they build on."""
+    """A partly parsed eth_simulateV1 request. Its blocks are still raw JSON, because parsing them requires their parent block."""
 
     blocks: tuple[dict[str, object], ...]
     validation: bool

@@ -24,7 +24,7 @@ from shard.views import BlockView, OutgoingReceipt, big
 _encode = msgspec.json.Encoder().encode
 Json = dict[str, object]
 _ITEM_COUNT = SUBSCRIBERS_PER_TURN // ITEMS_PER_TURN
-"""Decoding or matching one receipt counts as notifying this many subscribers when deciding whether to yield to the event loop."""
+"""The work of decoding or matching one cross-shard receipt, measured in subscribers notified. It sets how often the event loop runs."""
 
 
 class ReceiptFilter(NamedTuple):
@@ -37,7 +37,7 @@ class ReceiptFilter(NamedTuple):
 
 
 class ReceiptTopic(Topic[ReceiptFilter]):
-    """Receipt subscriptions, indexed by filter so that matching a receipt does not scan them all."""
+    """The subscriptions to cross-shard receipts. They are indexed by filter, so that matching a receipt does not scan them all."""
 
     def __init__(self) -> None:
         super().__init__()
@@ -66,13 +66,13 @@ class CrossShardEvents:
     def __init__(self, backend: NetworkBackend, observe: RpcObserver) -> None:
         self._backend, self._observe = backend, observe
         self.finalized: Topic[int | None] = Topic()
-        """Subscriptions to finalized blocks. Each names one shard, or None for all."""
+        """Subscriptions to finalized shard blocks. Each is for one shard, or for all shards if its shard is None."""
         self.receipts = ReceiptTopic()
         shards = range(backend.genesis.parameters.shard_count)
         self._beacon = backend.genesis.parameters.beacon
         self._sent: dict[int, deque[OutgoingReceipt]] = {shard: deque() for shard in shards}
         self._awaited: dict[int, deque[OutgoingReceipt]] = {shard: deque() for shard in shards}
-        """Receipts that are crosslinked but not yet reported as received, by destination shard."""
+        """Crosslinked cross-shard receipts, by destination shard. Subscribers have yet to be told that they arrived there."""
         self._notified = [crosslink.block.number for crosslink in backend.beacon_head().crosslinks]
 
     def on_revert(self) -> None:

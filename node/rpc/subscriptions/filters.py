@@ -34,11 +34,11 @@ class Filter:
     criteria: LogFilter | None
     is_pool: bool
     next: int
-    """The first block height, or position among the pool transactions, that has not been returned yet."""
+    """Where the next poll starts: a block height, or a sequence number if the filter is for pending transactions."""
     polled_at: float = field(default_factory=trio.current_time)
     """Time at which the filter was last polled, on trio's clock."""
     lock: trio.Lock = field(default_factory=trio.Lock)
-    """Serializes polls: each continues where the previous one ended, or repeats its range if it failed."""
+    """Allows one poll at a time. Each poll continues where the previous one ended, or starts at the same place if that one failed."""
 
 
 class Filters:
@@ -109,7 +109,7 @@ class Filters:
             return hashes
 
     async def logs(self, filter_: Filter) -> tuple[LogView, ...]:
-        """Return the logs since the last poll. If there are too many, return only those of the earliest blocks, at least one block."""
+        """Return the logs since the last poll. If there are too many, return the logs of the earliest blocks only, but of at least one."""
         async with filter_.lock:
             return await self._logs(filter_)
 

@@ -47,7 +47,7 @@ class NotificationPacer:
             await self.notify_one(subscription, result)
 
     async def notify_one(self, subscription: Subscription[Any], result: bytes) -> None:
-        """Send an encoded result to one subscription, and remember its session if its queue is filling."""
+        """Send an encoded result to one subscription. If its connection's queue is filling up, remember to wait for that connection."""
         subscription.notify(result)
         if (session := subscription.behind) is not None:
             self._behind.add(session)

@@ -33,7 +33,7 @@ class PooledTransactions:
         self._hashes: set[bytes] = set()
         self._bytes = 0
         self.end = 0
-        """Position that the next transaction will get."""
+        """The sequence number that the next transaction to enter the pool will get."""
 
     def __contains__(self, hash: bytes) -> bool:
         return hash in self._hashes
@@ -83,7 +83,7 @@ class RemotePool:
     async def refresh(self) -> None:
         """Fetch the transactions that entered a peer's pool since the last poll, and pass each to the `notify` callback.
 
-        If the last poll is older than a filter's lifetime, fetch only the last few seconds. Raise `RpcError` on failure.
+        If the last poll was so long ago that all filters have expired, fetch only the last few seconds. Raise `RpcError` on failure.
         """
         if self._source.is_here:
             return

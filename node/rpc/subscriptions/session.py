@@ -38,9 +38,9 @@ def new_id() -> str:
 
 
 Notification = tuple[bytes, bytes]
-"""A queued notification: its subscription's JSON prefix and the encoded result. Both are shared with other notifications.
+"""A queued notification: the JSON prefix that names its subscription, and the encoded result. Other notifications share these bytes.
 
-It is a plain tuple of bytes because the garbage collector skips those. Scanning many queued objects would stall the event loop.
+It is a plain tuple of bytes, which the garbage collector does not track. Collecting over many queued objects would stall the event loop.
 """
 
 
@@ -51,7 +51,7 @@ class Message:
     head: bytes
     payload: bytes = b""
     written: trio.Event | None = None
-    """Set when the message has been written or dropped."""
+    """Event that is set once the message has been written to the socket or dropped."""
 
 
 Outgoing = Notification | Message
@@ -73,7 +73,7 @@ def _size_of(outgoing: Outgoing) -> int:
 
 
 class Subscription(Generic[Criteria]):
-    """A client's subscription. Its notifications are buffered at first, so that none precedes the response that tells the client its id."""
+    """A client's subscription. Notifications are held back until the response with its id is queued, so the client gets the id first."""
 
     def __init__(self, session: Session, topic: Topic[Criteria], method: str, criteria: Criteria, choices: int) -> None:
         self.id = new_id()
@@ -98,7 +98,7 @@ class Subscription(Generic[Criteria]):
 
     @property
     def behind(self) -> Session | None:
-        """The subscription's session if its queue is more than half full, otherwise None."""
+        """The subscription's connection (`Session`) if its send queue is more than half full, otherwise None."""
         return self._session if self._buffered is None and self._session.is_behind else None
 
     def release(self) -> None:
@@ -141,7 +141,7 @@ class Totals:
 
     subscriptions: int = 0
     notification_bytes: int = 0
-    """Total size of the notifications that are queued, or buffered until their subscription's id is sent."""
+    """Total size of the unsent notifications of all connections, including those held back for a subscription that is still new."""
     sessions: set[Session] = field(default_factory=set)
     """The sessions of all connections that are not closing."""
 
@@ -164,7 +164,7 @@ class Session:
         totals.sessions.add(self)
 
     def add(self, topic: Topic[Criteria], method: str, criteria: Criteria, choices: int) -> Subscription[Criteria]:
-        """Create a subscription whose filter has `choices` addresses and topics. Raise `RpcError` if a subscription limit is reached."""
+        """Create a subscription. `choices` is the number of addresses and topics in its filter. Raise `RpcError` if a limit is reached."""
         if len(self._subscriptions) >= SUBSCRIPTIONS_MAX:
             raise self._refused("subscriptions_max", f"a connection has at most {SUBSCRIPTIONS_MAX} subscriptions, end one of them first")
         if choices + sum(s.choices for s in self._subscriptions.values()) > LOG_CHOICES_MAX:
@@ -231,7 +231,7 @@ class Session:
             await self._sent.wait()
 
     def report_drain_timeout(self) -> None:
-        """Report to the limit-hit metric that waiting for this subscriber timed out, if its queue is still more than half full."""
+        """Count a timeout in the limit-hit metric if this slow subscriber's queue is still more than half full after the wait for it."""
         if self.is_behind:
             self._observe.limit_hit("behind_seconds_max")
 
@@ -306,7 +306,7 @@ class Session:
 
 
 class Notifier:
-    """Collects the subscriptions that one WebSocket message creates, so that their notifications follow its response."""
+    """Collects the subscriptions created by one WebSocket request, so that their notifications are sent only after its response."""
 
     def __init__(self, session: Session) -> None:
         self.session = session

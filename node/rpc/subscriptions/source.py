@@ -1,6 +1,6 @@
 """Reads a shard for subscriptions and filters: locally if this node serves it, otherwise from the peer that its calls are forwarded to.
 
-Notifications and calls thus have one source: a client can fetch any block it is notified of, whether or not the shard is hosted here.
+Notifications come from the same node as responses to calls. So a client can always fetch a block that it was notified of.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ class ShardSource:
     def __init__(self, backend: NetworkBackend, number: int, peers: RemoteShards | None) -> None:
         self._backend, self.number, self._peers = backend, number, peers
         self.is_permanent = backend.always_hosts(number)
-        """True if the node hosts this shard regardless of committee seats. It still cannot serve it while syncing from a snapshot."""
+        """True if the node always hosts this shard, not just while on its committee. During snapshot sync it still cannot serve it."""
 
     @property
     def _local(self) -> ShardBackend | None:
@@ -45,7 +45,7 @@ class ShardSource:
         return self._backend.beacon_head().crosslinks[self.number].block.number if local is None else local.heads().latest.number
 
     async def latest(self) -> int:
-        """Return the height of `latest` as clients' calls see it. Raise `RpcError` if no node can serve the shard."""
+        """Return the block height that the tag `latest` has in clients' calls. Raise `RpcError` if no node can serve the shard."""
         local = self._local
         if local is not None:
             return local.heads().latest.number

@@ -57,7 +57,7 @@ _SHARD_PATH = re.compile(r"/shard/[0-9]+/?", re.ASCII)
 _STATUS_PATHS = ("/health", "/ready")
 NO_CONTENT = 204
 BRACKETS_BYTES = 2
-"""Size of the brackets around a batch response."""
+"""Size of the two square brackets that enclose the response to a JSON-RPC batch."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -75,12 +75,12 @@ class Connection(Protocol):
 
     @property
     def default_path(self) -> str:
-        """The endpoint path that `/` stands for on this connection's port."""
+        """The endpoint, such as `/shard/0`, that serves requests for the path `/` on this connection's port."""
         ...
 
     @property
     def quota(self) -> ConnectionQuota | None:
-        """The connection's rate limits. None for a local client, which has none."""
+        """The connection's rate limits. None for a client on a loopback address, which is not rate-limited."""
         ...
 
     async def receive_body(self) -> bytes:

@@ -60,7 +60,7 @@ class ClientConnection:
         """True if the connection closes after the current request."""
         self._scope = trio.CancelScope(shield=True)  # shielded, because a stopping server finishes in-flight requests
         self._limit = ""
-        """Name of the current timeout. It is reported to `RpcObserver.limit_hit` if the connection's deadline expires."""
+        """Name of the timeout that currently applies. If the connection times out, it is the label in the limit-hit metric."""
 
     @property
     def socket(self) -> trio.socket.SocketType:
@@ -87,7 +87,7 @@ class ClientConnection:
         self._scope.cancel()
 
     def _end_at(self, deadline: float, limit: str = "") -> None:
-        """Replace the connection's deadline. If it expires, `limit` is reported to `RpcObserver.limit_hit` as the timeout's name."""
+        """Replace the connection's deadline. `limit` is the label under which the limit-hit metric counts a missed deadline."""
         self._scope.deadline, self._limit = deadline, limit
 
     async def _serve(self, websockets: WebSockets) -> None:

@@ -17,14 +17,14 @@ _IPV6_SITE_BITS = 64
 
 
 class ConnectionCounter:
-    """Counts open connections per client. Local clients are not counted, because all local programs share one address."""
+    """Counts open connections per client address. Loopback clients are not counted, because all local programs share that address."""
 
     def __init__(self) -> None:
         self._held: Counter[str] = Counter()
 
     @contextmanager
     def hold(self, client: str | None, most: int) -> Iterator[bool]:
-        """Count a connection and yield True. Yield False if the client already has `most`; the caller must then close it."""
+        """Count a connection and yield True. If the client already has `most` connections, yield False; the caller must close it."""
         if client is None:
             yield True
         elif self._held[client] >= most:
@@ -46,12 +46,12 @@ class ConnectionLimits:
     total: int
     per_client: int
     reserved: int
-    """Number of connections, out of `total`, that only local clients may open."""
+    """Number of connections, out of the server's total, that only clients on a loopback address may open."""
     rates: Rates
     labels: tuple[str, str, str]
     """Metric labels for the three reasons to reject a connection: the server is full, the client has too many, or it exceeds its rate."""
     charges_when_full: bool
-    """True if a connection that finds the server full still counts against its client's rate."""
+    """True if a connection attempt counts against the client's rate limit even when it is rejected because the server is full."""
 
 
 class ConnectionLimiter:

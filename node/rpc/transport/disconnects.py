@@ -1,4 +1,4 @@
-"""Cancels the requests of disconnected clients. A busy connection is not being read, so its socket is polled for the hang-up instead."""
+"""Cancels the requests of disconnected clients. Nothing reads a socket while its request runs, so sockets are polled for hang-ups."""
 
 from __future__ import annotations
 
@@ -54,7 +54,7 @@ def _disconnected(connections: Collection[Watched]) -> set[Watched]:
 
 
 def _is_at_end(descriptor: int) -> bool:
-    """Return whether the client has hung up, by peeking for EOF. This fallback for Linux's POLLRDHUP sees no EOF behind unread bytes."""
+    """Return whether the client has hung up, by peeking for EOF. Used where POLLRDHUP is missing, it misses a hang-up if data is unread."""
     borrowed = socket.socket(socket.AF_INET, socket.SOCK_STREAM, 0, descriptor)
     try:
         return not borrowed.recv(1, socket.MSG_PEEK | socket.MSG_DONTWAIT)

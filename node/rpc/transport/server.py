@@ -27,7 +27,7 @@ from primitives.log_events import LogEvent
 _LOG = logging.getLogger("node.rpc.server")  # JSON logs show this name, so it stays as released
 
 Listener = tuple[str, int, str]
-"""A listener's host, its port (0 for any free port), and the endpoint path that `/` stands for on it."""
+"""An address to listen on: the host, the port (0 for any free port), and the endpoint that serves requests for the path `/`."""
 
 
 class _Server:
@@ -80,7 +80,7 @@ class _Server:
 
 
 def require_free(host: str, port: int, option: str) -> None:
-    """Raise `StartupRefused` unless the port can be opened; the error suggests `option`. Call this before any irreversible step."""
+    """Raise `StartupRefused` if the port cannot be opened, suggesting the CLI flag `option`. Call this before any irreversible step."""
     _bind(host, port, option).close()
 
 

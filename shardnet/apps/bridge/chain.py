@@ -19,9 +19,9 @@ from shardnet.client.tracker import NotCompleted, TransactionRequest, Transactio
 TRANSACTION_TIMEOUT_SECONDS = 120.0
 """Time to wait for a transaction to be included in a block."""
 SHORT_TIMEOUT_SECONDS = 30.0
-"""Time to wait for a transaction's inclusion before making the call from another shard instead.
+"""Time to wait for a bridge transaction to be included. After that, the same call is sent as a cross-shard message instead.
 
-A transaction that executes too slowly for a block may stay pending without an error, because only block producers notice that.
+Block producers skip a transaction that executes too slowly, without reporting an error. A cross-shard message has no such time limit.
 """
 GAS_PERCENT = 120
 """Gas limit as a percentage of the estimate, because the state may change before the transaction is included."""
@@ -31,7 +31,7 @@ TIMEOUT_CODE = -32002
 TOO_SLOW = "execution too slow"
 """Error text with which a shard's node rejects a transaction that ran for too long."""
 PERMISSIONLESS = frozenset({"update", "change", "prove", "receive", "retry"})
-"""Bridge functions that anybody may call. Only these can be called from another shard, which replaces the caller's address by an alias."""
+"""Bridge functions that anybody may call. Only these work as cross-shard calls, because such a call has an alias as its sender."""
 
 
 class Reverted(UserError):
@@ -147,7 +147,7 @@ class Chain:
         return 1 if self.parameters is None else int(self.parameters["shardCount"], 16)
 
     def _resend(self, name: str, raw: str) -> dict[str, Any] | None:
-        """Resend a transaction if the pool dropped it. Return {} if the node then rejects it as too slow to execute, else None."""
+        """Resend a transaction if the pool dropped it. Return {} if the node rejects it as too slow to execute, and None otherwise."""
         if self.rpc.call("eth_getTransactionByHash", name) is None:
             try:
                 self._sender.send(raw)
@@ -156,7 +156,7 @@ class Chain:
         return None
 
     def _send_from_another_shard(self, key: str, to: str, data: bytes, gas: int, action: str) -> dict[str, Any]:
-        """Make a call as a cross-shard message, which unlike a transaction has no time limit. `gas` is the estimate, or 0 if unknown."""
+        """Make a call as a cross-shard message, which has no execution time limit. `gas` is the call's gas estimate, or 0 if unknown."""
         gas_max = 0 if self.parameters is None else int(self.parameters["receiptGasMax"], 16)
         if self._shards == 1 or gas > gas_max or action not in PERMISSIONLESS:
             raise NotCompleted(f"{action} takes too long for a transaction on {self.name}, and no other shard can call it")

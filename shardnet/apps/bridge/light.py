@@ -14,7 +14,7 @@ from primitives.votes import VOTE_DOMAIN
 MEMBERS_MAX = 128
 """Largest committee whose signatures the light client contract can verify."""
 MEMBERS_ON_SHARDS_MAX = 60
-"""Largest beacon committee that a light client contract on a shard can verify within a transaction's 125 ms of execution time."""
+"""Maximum beacon committee size if the light client contract runs on a shard. There, verification must fit in 125 ms per transaction."""
 
 
 def _padded(coordinates: bytes) -> list[bytes]:
@@ -36,7 +36,7 @@ def _signature(signature: bytes) -> bytes:
 
 
 class Finality:
-    """A final beacon block with its proofs."""
+    """A final beacon block with the signatures and Merkle proofs that a light client needs to verify it."""
 
     def __init__(self, result: dict[str, Any]) -> None:
         """Parse the result of `beacon_getFinality`."""

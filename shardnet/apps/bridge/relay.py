@@ -35,7 +35,7 @@ class Route:
     """Relays the messages of one direction of a bridge."""
 
     def __init__(self, source: Side, destination: Side, *, is_back: bool = False) -> None:
-        """Create a route, with `is_back` set if it leads to our network. Raise UserError if `destination` has no witness contract yet."""
+        """Create one direction of a bridge; `is_back` means towards our network. Raise UserError if `destination` has no witness yet."""
         self.source, self.destination, self._is_back = source, destination, is_back
         self.witness: Witness = load_witness(source, destination.chain, self._witness_address())
         self._count_max = BATCH_MAX

@@ -24,7 +24,7 @@ class Settings(msgspec.Struct, frozen=True):
     """The JSON-RPC URL of the other chain."""
     shard: int
     owner: str
-    """The account that connected the bridge."""
+    """The account that set up the bridge between the two chains."""
     name: str = ""
 
 
@@ -42,7 +42,7 @@ class Message(msgspec.Struct, frozen=True):
 
 
 def accumulator_slot(number: int) -> bytes:
-    """Return the gateway's storage slot that holds the running hash of all messages up to `number`."""
+    """Return the gateway contract's storage slot for the running hash of all bridge messages up to message `number`."""
     return keccak256(bytes(32) + number.to_bytes(32, "big"))
 
 

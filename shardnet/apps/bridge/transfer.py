@@ -25,12 +25,12 @@ class Transfer:
     """Coins or tokens to send over a bridge."""
 
     token: str
-    """The token's address on its home chain, or `COINS` for that chain's native coins."""
+    """The token's address on the chain where it was issued, or `COINS` for that chain's native coins."""
     to: str
     amount: int
-    """The amount in units of 1e-18, whatever the token's decimals."""
+    """The amount as a fixed-point number with 18 decimals, regardless of how many decimals the token has."""
     is_back: bool
-    """True if the transfer returns funds to their home chain."""
+    """True if the transfer returns bridged funds to the chain that they originally came from."""
 
 
 def send_transfer(source: Side, destination: Side, key: str, transfer: Transfer, timeout: float) -> Iterator[Step]:

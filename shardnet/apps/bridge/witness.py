@@ -18,14 +18,14 @@ from shardnet.client.tracker import wait_for_value
 
 LIGHT, HOLDERS = "kit/beacon_light", "kit/holders"
 FINALITY_TIMEOUT_SECONDS = 20.0
-"""Time to wait for a beacon block signed by a committee that the light client knows."""
+"""Time to wait for a final beacon block that the bridge's light client can verify, meaning one signed by a committee that it knows."""
 
 
 class Witness(Protocol):
     """A contract on the destination chain that vouches for the source chain's messages."""
 
     def check(self) -> None:
-        """Raise UserError if the witness has stopped permanently."""
+        """Raise UserError if the witness contract can never confirm bridge messages again."""
         ...
 
     def refresh(self, key: str) -> Iterator[str]:
@@ -33,7 +33,10 @@ class Witness(Protocol):
         ...
 
     def vouch(self, key: str, first: int, count_max: int) -> int:
-        """Have the witness confirm up to `count_max` messages from number `first`. Return the last confirmed number, or `first - 1`."""
+        """Have the witness contract confirm up to `count_max` messages, starting at number `first`. Return the last confirmed number.
+
+        If none was confirmed, return `first - 1`.
+        """
         ...
 
     def trust(self) -> str:
@@ -98,7 +101,7 @@ class LightClientWitness:
         economy = self._parameters.get("economy")
         self._unbonding = None if economy is None else int(economy["unbonding"], 16)
         self._refresh_epochs = max(1, (self._unbonding or 0) // 2)
-        """Number of epochs after which the relayer updates the light client even without messages."""
+        """The relayer updates the light client after this many epochs, even if there are no messages to relay."""
 
     def _read(self, method: str, *arguments: object) -> Any:
         return self._there.read(LIGHT, self._address, method, *arguments)
@@ -132,7 +135,7 @@ class LightClientWitness:
             raise UserError(f"{why}: make another bridge with {own_command('bridge up --name NAME')}")
 
     def refresh(self, key: str) -> Iterator[str]:
-        """Update the light client every few epochs. Its committee can only be trusted until the members can withdraw their stake."""
+        """Update the light client every few epochs. A committee that it knows is no longer trustworthy once the members can unstake."""
         if self._unbonding is not None and self._age() >= self._refresh_epochs:
             height = self._follow(key).height
             yield f"the light client on {self._there.name} knows beacon block {height} and the committee of epoch {self._read('epoch')}"
@@ -151,7 +154,7 @@ class LightClientWitness:
                 raise UserError(f"the node of {self._source.chain.name} proves neither its shard nor a new committee: ask another node")
 
     def vouch(self, key: str, first: int, count_max: int) -> int:
-        """Prove the gateway's storage at the newest crosslinked block. Return the number of the last message that this covers."""
+        """Prove the source gateway contract's storage at the newest crosslinked block. Return the number of the last message proven."""
         last = min(self._source.read("sent"), first + count_max - 1)
         known = _last_vouched(self._source, self._there, LIGHT, self._address, first, last)
         if known is not None:
@@ -194,7 +197,7 @@ class LightClientWitness:
 
 
 class AttesterWitness:
-    """A witness made of named accounts, enough of which must attest to what they read on the source chain."""
+    """A bridge witness that relies on a fixed list of accounts. A message is confirmed once enough of them attest to it."""
 
     def __init__(self, source: Side, there: Chain, address: str) -> None:
         self._source, self._there, self._address = source, there, address

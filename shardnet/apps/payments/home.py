@@ -1,4 +1,4 @@
-"""Client of the payment channel contract on a channel's home shard."""
+"""Client of the payment channel contract on a channel's home shard, which is the shard that holds the deposits."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ DEPOSIT_GAS = 200_000
 LOG_BLOCKS_MAX = 100_000
 """Largest block range that a node searches for logs in one request."""
 PERIOD_BLOCKS = 20
-"""Minimum length of a dispute period in blocks, as in the contract."""
+"""A payment channel's dispute period lasts at least this many blocks. The contract has the same constant."""
 
 
 class State(msgspec.Struct, frozen=True):
@@ -32,7 +32,7 @@ class State(msgspec.Struct, frozen=True):
 
     deposits: tuple[int, int]
     versions: tuple[int, int]
-    """The version of the newest claimed voucher, for each payer."""
+    """For each of the two parties, the version of its newest payment voucher that was claimed on chain."""
     until: int
     until_block: int
     is_over: bool
@@ -84,7 +84,7 @@ class Home:
         yield from self._call(key, "close", terms.as_arguments(), party, split(sign(signer, close_digest(terms))))
 
     def claim(self, key: str, terms: Terms, signed: Signed, taken: bytes) -> Iterator[Step]:
-        """Submit a payment voucher to the contract on behalf of its payee. The argument `taken` is the payee's signature of it."""
+        """Submit a payment voucher to the contract on behalf of its payee. `taken` is the payee's countersignature of the voucher."""
         voucher = signed.voucher
         locks = [(lock.amount, lock.hash, lock.expiry) for lock in voucher.locks]
         numbers = (voucher.payer, voucher.version, voucher.total, locks)
@@ -109,7 +109,7 @@ class Home:
         yield from self._call(key, "settle", terms.as_arguments(), *locks)
 
     def owed(self, account: bytes, shard: int) -> int:
-        """Return the wei that the contract owes an account from failed payouts."""
+        """Return the wei that the contract still owes an account because earlier payouts to it failed."""
         return self._number("owed", account, shard)
 
     def withdraw(self, key: str, account: bytes, shard: int) -> Iterator[Step]:

@@ -17,11 +17,11 @@ from shardnet.apps.payments.wire import VOUCHERS_MAX, Ack, Agreed, Bill, Finish,
 from shardnet.client.format import show_coins
 
 LAST_LOCK_SECONDS = FIRST_LOCK_SECONDS - 60
-"""Longest lifetime of the hash lock that an intermediary (hub) offers to the final payee when it forwards a payment."""
+"""When an intermediary (hub) forwards a payment, the hash lock that it offers to the final payee lasts at most this long."""
 HUB_SECONDS = 60
-"""Minimum time by which the hash lock paying an intermediary (hub) outlasts the one it pays onward, so that it has time to collect."""
+"""When a hub forwards a payment, its outgoing hash lock expires at least this long before the incoming one, leaving it time to collect."""
 RECHECK_SECONDS = 5
-"""Maximum age of the channel's on-chain state when a voucher is accepted. It is far below any dispute period, to notice a close in time."""
+"""Before accepting a voucher, a payee re-reads the channel's contract if its last read is this old. So it notices a close in time."""
 
 
 class Party(Payer):
@@ -31,16 +31,16 @@ class Party(Payer):
         self, key: coincurve.PrivateKey, shard: int, store: Store, homes: Callable[[int], Home], *, forwards: bool = False, tower: str = "",
         rechecks: bool = True,
     ) -> None:  # fmt: skip
-        """Create a party that is paid out on `shard`, with an optional watchtower at the URL `tower`.
+        """Create a party whose payouts go to its account on `shard`. `tower` is the URL of an optional watchtower.
 
-        With `rechecks`, it re-reads the contract before it accepts vouchers. Turn that off when there is no chain.
+        If `rechecks` is set, the party re-reads the contract before it accepts vouchers. Turn that off when running without a chain.
         """
         super().__init__(key, shard, store, homes)
         self._forwards = forwards
         self._tower = Peer(tower) if tower else None
         self._rechecks = rechecks
         self._checked: dict[bytes, int] = {}
-        """The time at which `_accept` last read the contract, by channel id."""
+        """When each channel's contract state was last read before accepting a voucher, by channel id."""
 
     @property
     def handlers(self) -> Handlers:
@@ -83,7 +83,7 @@ class Party(Payer):
         return Ack(channel.newest(1 - channel.me).version)
 
     def promise(self, bill: Bill) -> Promise:
-        """Create a secret for a payment that will arrive through a hub, and return its hash."""
+        """Create a hash lock secret for a payment that will arrive through an intermediary (hub), and return the secret's hash."""
         if not 0 < bill.amount < 2**256:
             raise Refused("a bill needs an amount above 0")
         return Promise(self.store.add_secret(secrets.token_bytes(32), bill.amount))
@@ -136,7 +136,7 @@ class Party(Payer):
     def claim_of(self, channel: Channel) -> Claim | None:
         """Return the newest received voucher, countersigned for claiming on chain, or None if it pays nothing.
 
-        Claiming publishes secrets, so a hash lock's secret is included only if the lock pays the amount that was agreed for it.
+        Claiming publishes the secrets of hash locks. So a secret is left out if its lock does not pay the amount agreed for that secret.
         """
         if channel.taken is None or not channel.taken.voucher.total + channel.taken.voucher.locked:
             return None
@@ -145,7 +145,7 @@ class Party(Payer):
         return Claim(channel.terms, channel.taken, signature, tuple(each[0] for lock, each in known if each and each[1] == lock.amount))
 
     def _accept(self, id: bytes, vouchers: list[Signed]) -> Channel:
-        """Validate and store the other party's vouchers. If there is a watchtower, it receives the claim first."""
+        """Validate and store the other party's vouchers. If this party uses a watchtower, send the newest voucher there first."""
         channel, newest = self.store.channel(id), vouchers[-1].voucher
         payer = 1 - channel.me
         is_short = newest.total + newest.locked > channel.deposits[payer] + channel.newest(channel.me).total

@@ -40,15 +40,15 @@ from shardnet.apps.payments.wire import Ack, Agreed, Bill, Finish, Hello, Locked
 from shardnet.client.format import show_coins
 
 FIRST_LOCK_SECONDS = 90
-"""Lifetime of the hash lock that a payer offers to the intermediary (hub) that forwards its payment."""
+"""When a payment goes through an intermediary (hub), the hash lock that the payer offers to the hub lasts this long."""
 BATCH = 50
-"""Number of payments sent in one request."""
+"""Number of payment vouchers sent to the other party in one HTTP request."""
 SILENT_CLOSE_HINT = "pay close --silent ends it without the other party"
 
 
 @contextmanager
 def _with_progress(done: int, count: int) -> Iterator[None]:
-    """Extend a Refused error with the number of payments in the series that were already made."""
+    """Add to a Refused error how many of the `count` requested payments were already made."""
     try:
         yield
     except Refused as error:
@@ -73,9 +73,9 @@ class Payer:
         self.store.close()
 
     def open(self, url: str, home: int, period: int | None) -> Channel:
-        """Return a payment channel with the party at `url` that has the dispute period `period` (None for any), creating one if needed.
+        """Return a payment channel with the party at `url`, creating one if needed. `period` is its dispute period, or None for any.
 
-        Raise Refused if a funded channel with that party has a different period, or the party declines. Unfunded ones are just skipped.
+        Raise Refused if the party declines, or a funded channel with it has a different period. Unfunded channels like that are ignored.
         """
         other = self._peer(url).request("hello", Hello(), Hello)
         place = self.homes(home)
@@ -129,9 +129,9 @@ class Payer:
                 self.pay_locked(id, amount, promise.hash, self._now() + FIRST_LOCK_SECONDS, address)
 
     def pay_locked(self, id: bytes, amount: int, hash: bytes, expiry: int, onward: bytes | None = None) -> bytes:
-        """Offer a payment locked to `hash`, and return the preimage received for it from the other party or, through it, from `onward`.
+        """Offer a payment locked to `hash`, and return the secret received in exchange. A hub forwards it to the payee `onward`, if given.
 
-        Coins are locked only once per hash. Raise Refused if no preimage arrives; the amount then stays locked until the lock expires.
+        Coins are locked only once per hash. Raise Refused if no secret arrives; the amount then stays locked until the lock expires.
         """
         if len(hash) != 32:
             raise Refused("the payee sent an invalid hash: check that it uses the same version of shardnet")
@@ -202,7 +202,7 @@ class Payer:
         return channel
 
     def _unlock(self, id: bytes, hash: bytes, amount: int, onward: bytes | None) -> bytes:
-        """Request the secret of a hash lock already signed, then replace the lock with an unconditional payment. Return the secret."""
+        """Ask the payee for the secret of a hash lock that we offered, then replace the lock with a plain payment. Return the secret."""
         channel = self.store.channel(id)
         lock = next((lock for lock in channel.newest(channel.me).locks if lock.hash == hash and lock.amount == amount), None)
         if lock is None or channel.given is None:
@@ -241,7 +241,7 @@ class Payer:
         return amounts
 
     def _resume(self, id: bytes) -> None:
-        """Finish an earlier command's work on a channel: resend an unacknowledged voucher, and request the secrets of open locks."""
+        """Complete what an interrupted command left on a channel: resend an unacknowledged voucher, and request pending locks' secrets."""
         self._resend(id)
         channel = self.store.channel(id)
         with suppress(Refused):

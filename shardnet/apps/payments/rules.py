@@ -13,13 +13,13 @@ from shardnet.client.format import show_coins
 PERIOD_SECONDS = 600
 """Default dispute period of new payment channels."""
 PERIOD_SECONDS_MIN, PERIOD_SECONDS_MAX = 20, 30 * 24 * 3600
-"""Range of accepted dispute periods. A shorter one leaves no time to claim, and a longer one ties up coins for over a month."""
+"""Range of accepted dispute periods. Below it, a payee has no time to claim. Above it, coins would be tied up for over a month."""
 LOCK_SECONDS_MIN = 20
-"""Minimum time until a hash lock expires for the payee to disclose its secret, so that the payee can still claim the amount on chain."""
+"""A payee discloses a hash lock's secret only if the lock lasts at least this much longer. That leaves time to claim it on chain."""
 CLAIM_SECONDS = 15
 """If a hash-locked payment is still unpaid this long before it expires, the payee reveals the secret on chain to collect it."""
 CLOCK_SECONDS = 10
-"""Time for which a payer keeps an expired hash lock in its vouchers, because the payee's clock may be behind."""
+"""A payer keeps a hash lock in its vouchers for this long after it expires, because the payee's clock may be behind."""
 
 
 class Refused(UserError):
@@ -31,15 +31,15 @@ class Channel(msgspec.Struct, frozen=True):
 
     terms: Terms
     me: int
-    """This party's index in `terms.parties`."""
+    """This party's index, 0 or 1, among the channel's two parties (`terms.parties`)."""
     url: str = ""
     """The URL of the other party's server, or empty if none is known."""
     deposits: tuple[int, int] = (0, 0)
     """Each party's deposit in wei, as of the last finalized block."""
     given: Signed | None = None
-    """The newest voucher that this party signed."""
+    """The newest payment voucher that this party has signed as the payer."""
     acknowledged: int = 0
-    """The version of this party's newest voucher that the other party has acknowledged."""
+    """The highest version among this party's payment vouchers that the other party has confirmed receiving."""
     taken: Signed | None = None
     """The newest voucher received from the other party."""
     is_closing: bool = False
@@ -115,7 +115,7 @@ def next_voucher(channel: Channel, amount: int, now: int, *, lock: Lock | None =
 def accept_voucher(channel: Channel, signed: Signed, known: Mapping[bytes, int], now: int) -> Channel:
     """Return the channel updated with the other party's voucher. Raise Refused if this party could lose money by accepting it.
 
-    A repeat of the newest voucher is harmless. `known` maps each known secret's hash to the amount agreed for it. `now` is Unix time.
+    Receiving the newest voucher again is harmless. `known` maps the hash of each secret we know to its agreed amount. `now` is Unix time.
     """
     if signed == channel.taken:
         return channel
@@ -145,7 +145,7 @@ def accept_voucher(channel: Channel, signed: Signed, known: Mapping[bytes, int],
 
 
 def require_promised(lock: Lock, amount: int | None) -> None:
-    """Raise Refused unless a hash lock pays the `amount` agreed for its secret, if any. Claiming less would still publish the secret."""
+    """Raise Refused if a hash lock pays other than `amount`, the agreed price of its secret. Collecting any amount reveals the secret."""
     if amount is not None and amount != lock.amount:
         raise Refused(f"the secret was promised for {show_coins(amount)} coins: pay exactly that")
 

@@ -19,13 +19,13 @@ from shardnet.apps.payments.terms import Signed, Terms
 BUSY_TIMEOUT_SECONDS = 10.0
 """Time to wait for the database while another process of the same party uses it, such as `pay send` beside `pay serve`."""
 SECRETS_MAX = 100_000
-"""Number of hash lock secrets to retain. The oldest are evicted first, unless a pending payment still needs them."""
+"""Maximum number of hash lock secrets stored. The oldest are evicted first, unless a pending payment still needs them."""
 CHANNELS_MAX = 1000
-"""Maximum number of active payment channels in the store. The same number of settled ones is retained."""
+"""Maximum number of active payment channels in the store. Up to as many settled channels are kept in addition."""
 OFFERS_MAX = 100
-"""Maximum number of unfunded channels offered by other parties. The oldest is evicted first."""
+"""Maximum number of stored payment channels that other parties have proposed but not funded yet. The oldest is evicted first."""
 CLAIMS_MAX = 1000
-"""Maximum number of payment channels for which a watchtower stores claims."""
+"""Maximum number of payment channels that a watchtower watches on behalf of payees."""
 _TABLES = """
 create table if not exists channels (id blob primary key, body blob not null);
 create table if not exists secrets (hash blob primary key, secret blob, amount text not null);
@@ -40,7 +40,7 @@ class Claim(msgspec.Struct, frozen=True):
     terms: Terms
     signed: Signed
     taken: bytes
-    """The payee's signature of the voucher."""
+    """The payee's countersignature of the payment voucher, which the contract requires for a claim."""
     secrets: tuple[bytes, ...] = ()
 
 
@@ -132,7 +132,7 @@ class Store:
         return channel
 
     def add_secret(self, secret: bytes, amount: int = 0) -> bytes:
-        """Store a secret with the amount in wei that it was promised for. Return its hash."""
+        """Store a hash lock's secret with the amount in wei that must be paid for its disclosure. Return the secret's hash."""
         hash = hashlib.sha256(secret).digest()
         with self.transaction():
             self._rows("insert or ignore into secrets values (?, ?, ?)", hash, secret, str(amount))
@@ -150,7 +150,7 @@ class Store:
             self._rows("insert or ignore into secrets values (?, ?, ?)", *row)
 
     def secret(self, hash: bytes) -> tuple[bytes, int] | None:
-        """Return the secret with this hash and the amount promised for it, or None if it is unknown."""
+        """Return the hash lock secret with this hash and the wei that must be paid for its disclosure, or None if it is unknown."""
         rows = self._rows("select secret, amount from secrets where hash = ?", hash)
         return (rows[0][0], int(rows[0][1])) if rows else None
 

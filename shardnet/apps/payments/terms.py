@@ -26,14 +26,14 @@ class Terms(msgspec.Struct, frozen=True, array_like=True):
     parties: tuple[bytes, bytes]
     """The addresses of the two parties."""
     shards: tuple[int, int]
-    """The shard on which each party is paid out."""
+    """For each of the two parties, the shard on which it receives its payout when the channel is settled."""
     period: int
-    """The dispute period in seconds, during which both parties may submit claims."""
+    """Length of the dispute period in seconds. After one party closes the channel, both have this long to claim their vouchers."""
     salt: int
     home: int
     """The shard whose contract holds the deposits."""
     chain_id: int
-    """The chain id of the home shard."""
+    """The chain id of the shard whose contract holds the channel's deposits."""
     contract: bytes
 
     def as_arguments(self) -> tuple[object, ...]:
@@ -61,7 +61,7 @@ class Lock(msgspec.Struct, frozen=True, array_like=True):
 
 
 class Voucher(msgspec.Struct, frozen=True, array_like=True):
-    """The cumulative amount that one party has paid the other, plus its open locks. Only the payer signs it."""
+    """A payment voucher: the total that one party has paid the other so far, plus pending hash-locked payments. Only the payer signs it."""
 
     payer: int
     version: int
@@ -100,7 +100,7 @@ def hash_locks(locks: Sequence[Lock]) -> bytes:
 
 
 def voucher_digest(terms: Terms, id: bytes, voucher: Voucher) -> bytes:
-    """Return the digest of a voucher, which the payer signs to pay and the payee to claim. `id` is `terms.id`."""
+    """Return a voucher's digest. The payer signs it to pay, and the payee signs it to claim on chain. `id` is the channel's id."""
     numbers = b"".join(number.to_bytes(32, "big") for number in (voucher.payer, voucher.version, voucher.total))
     return _digest(terms, _VOUCHER + id + numbers + hash_locks(voucher.locks))
 
@@ -111,7 +111,7 @@ def close_digest(terms: Terms) -> bytes:
 
 
 def finish_digest(terms: Terms, first: int, second: int) -> bytes:
-    """Return the digest that both parties sign to be paid `first` and `second` wei without a dispute period."""
+    """Return the digest that both parties sign to close a channel by agreement. `first` and `second` are their payouts in wei."""
     return _digest(terms, _FINISH + terms.id + first.to_bytes(32, "big") + second.to_bytes(32, "big"))
 
 

@@ -20,11 +20,11 @@ POLL_SECONDS = 1.0
 TOWER_SECONDS = 10
 """A watchtower reveals a hash lock's secret on chain this long before the lock expires, if the payee has not done so."""
 LATE_SECONDS = 2
-"""No secret is revealed this close to its hash lock's expiry: the transaction could land too late, publishing the secret for no payment."""
+"""A secret is not revealed if its hash lock expires within this time. A late transaction would publish the secret but collect nothing."""
 CLAIM_GAS = 300_000
-"""Estimated gas for revealing a secret, claiming and settling."""
+"""Estimated total gas that a watchtower spends on one payment channel: revealing a secret, claiming a voucher and settling."""
 REPORTED_MAX = 10_000
-"""Number of errors remembered, so that each is reported only once."""
+"""Maximum number of reported errors that the watchtower remembers in order not to report them again."""
 
 
 class Watchtower:
@@ -35,7 +35,7 @@ class Watchtower:
         self._key, self._homes, self._store, self._party = key, homes, store, party
         self._reported: dict[str, str] = {}
         self._closing: dict[tuple[bytes, int], int] = {}
-        """The voucher version being claimed on chain, by channel id and payer. Later versions are rejected: each would cost more gas."""
+        """For closing channels, the voucher version being claimed, by channel id and payer. Newer ones would cost gas and are rejected."""
 
     @property
     def handlers(self) -> Handlers:
@@ -63,7 +63,10 @@ class Watchtower:
         return Agreed()
 
     def run(self, shard: int, report: Callable[[str], None], stopped: Callable[[float], bool]) -> None:
-        """Poll one shard until `stopped(seconds)`, which waits up to that long, returns True. A stalled shard delays no other."""
+        """Watch the payment channels on one shard until told to stop. Each shard has its own loop, so a stalled shard delays no other.
+
+        Between polls, `stopped(seconds)` is called. It waits up to that long, and returns True to stop the loop.
+        """
         while not stopped(POLL_SECONDS):
             for text in self.poll(int(time.time()), shard):
                 report(text)
@@ -87,7 +90,7 @@ class Watchtower:
                 yield from self._report_errors(_name(claim.terms.id), self._check_claim(claim, now))
 
     def _check_if_known(self, id: bytes, now: int) -> Iterator[str]:
-        """Run `check_channel`, ignoring a channel that was meanwhile evicted from the store to make room for newly offered channels."""
+        """Run `check_channel`, unless the channel is no longer stored. An unfunded channel may be evicted at any time by newer offers."""
         try:
             yield from self.check_channel(id, now)
         except Refused:
@@ -95,7 +98,7 @@ class Watchtower:
                 raise
 
     def _report_errors(self, name: str, steps: Iterator[str]) -> Iterator[str]:
-        """Run `steps`, turning an exception into a line that is reported once, so that one channel's failure cannot block the others."""
+        """Run `steps`. An exception is reported once as a line of text, not raised, so that one failing channel cannot block the rest."""
         try:
             yield from steps
             self._reported.pop(name, None)
@@ -167,13 +170,16 @@ class Watchtower:
             yield from self._defend(claim, state, now)
 
     def _is_due(self, home: Home, claim: Claim, now: int, seconds: int) -> bool:
-        """Return whether the claim has a hash lock with a known secret that expires within `seconds` and is worth the gas to collect."""
+        """Return whether one of the claim's hash locks should be collected now: it expires within `seconds`, and is worth the gas.
+
+        Only locks whose secret is known are considered.
+        """
         known = {_hash(secret) for secret in claim.secrets}
         due = [lock for lock in claim.signed.voucher.locks if lock.hash in known and now + LATE_SECONDS < lock.expiry <= now + seconds]
         return bool(due) and max(lock.amount for lock in due) >= home.fee(CLAIM_GAS)
 
     def _is_worth_it(self, home: Home, claim: Claim, state: State) -> bool:
-        """Return whether a claim is worth at least its gas. Without this check, strangers could drain the watchtower's account."""
+        """Return whether a claim pays at least its gas cost. Otherwise strangers could drain the watchtower's funds with tiny claims."""
         voucher = claim.signed.voucher
         return min(voucher.total + voucher.locked, sum(state.deposits)) >= home.fee(CLAIM_GAS)
 

@@ -31,9 +31,9 @@ REQUEST_TIMEOUT_SECONDS = 60.0
 RESPONSE_TIMEOUT_SECONDS = 30.0
 """Time to wait for a complete response from another party."""
 WAITING_MAX = 8
-"""Maximum number of concurrent requests to one party. They share one connection."""
+"""Maximum number of requests to one other party that may be pending at once. They take turns on a single connection."""
 REASON_CHARACTERS_MAX = 300
-"""Length to which another party's error text is truncated."""
+"""An error message received from another party is truncated to this many characters."""
 VOUCHERS_MAX = 256
 """Maximum number of vouchers in one `Pay` request."""
 
@@ -65,13 +65,13 @@ class Ack(msgspec.Struct, frozen=True):
 
 
 class Bill(msgspec.Struct, frozen=True):
-    """A request for the hash of a new secret, for a payment of `amount` wei through a hub."""
+    """A request that asks the final payee to create a hash lock secret and return its hash, so that `amount` wei can be sent via a hub."""
 
     amount: int
 
 
 class Promise(msgspec.Struct, frozen=True):
-    """The response to `Bill`: the hash of a secret that the payee will disclose in exchange for the amount."""
+    """The payee's response to a `Bill` request: the hash of a secret that it will disclose once it is offered the billed amount."""
 
     hash: bytes
 
@@ -84,7 +84,7 @@ class Locked(msgspec.Struct, frozen=True):
     hash: bytes
     """The hash of the lock whose secret is requested."""
     onward: bytes | None = None
-    """The final payee, who knows the hash lock's secret. None unless the recipient of this request has to forward the payment."""
+    """The final payee's address, if the recipient of this request is a hub that must forward the payment. Otherwise None."""
 
 
 class Secret(msgspec.Struct, frozen=True):
@@ -99,11 +99,11 @@ class Finish(msgspec.Struct, frozen=True):
     channel: bytes
     amounts: tuple[int, int]
     signature: bytes
-    """The requester's signature of `close_digest`. It proves that the request comes from a party to the channel, not a stranger."""
+    """The requester's signature of the digest for closing the channel. It proves that the requester is a party to the channel."""
 
 
 class Agreed(msgspec.Struct, frozen=True):
-    """A positive response. It carries a signature if the request asked for one."""
+    """A response that accepts another party's request. It carries a signature if the request asked for one."""
 
     signature: bytes = b""
 
@@ -199,7 +199,7 @@ class Server(ThreadingHTTPServer):
         self.handlers = handlers
         self._slots = threading.BoundedSemaphore(CONNECTIONS_MAX)
         self.deadlines: dict[socket.socket, float] = {}
-        """The deadline for the next complete request, by connection."""
+        """For each connection, the time by which its next request must have fully arrived."""
         try:
             super().__init__((host, port), _Connection)
         except OSError as error:

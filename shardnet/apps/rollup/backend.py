@@ -91,7 +91,7 @@ class RollupBackend:
         return self._reads if shard == ROLLUP else None
 
     def beacon_head(self) -> BeaconHead:
-        """Return a stand-in for the beacon head: the newest rollup block whose challenge window has passed."""
+        """Return the newest rollup block whose challenge window has passed. It stands in for the beacon head, which a rollup lacks."""
         heads = self._reads.heads()
         crosslinks = (CrosslinkView(BlockRef(0, ZERO_ROOT), 0), CrosslinkView(heads.finalized, heads.base_fee))
         return BeaconHead(heads.finalized, 0, 0, 0, 0, ZERO_ROOT, ZERO_ROOT, crosslinks)
@@ -128,7 +128,7 @@ class RollupBackend:
         return 0
 
     def supply(self) -> SupplyTerms:
-        """Raise InvalidQuery: the rollup's contract holds the coins, and `shardnet rollup status` reports them."""
+        """Raise InvalidQuery, because a rollup does not track a coin supply. `shardnet rollup status` shows the coins in its contract."""
         raise InvalidQuery(QueryReason.NOT_TRACEABLE, _NO_BEACON)
 
     def final_at(self, chain: int, height: int) -> None:

@@ -25,13 +25,13 @@ from shard.views import small
 from shardnet.apps.rollup.ledger import Entry, Ledger
 
 UNPOSTED_MAX = 256
-"""Number of unposted blocks at which the sequencer stops accepting transactions and stops including those in its pool."""
+"""When this many rollup blocks are waiting to be posted to the shard, the sequencer stops accepting and including transactions."""
 CANDIDATES_MAX = 64
-"""Maximum number of pool transactions tried for one rollup block. A block has room for only 19 plain transfers."""
+"""Maximum number of pending transactions tried for one rollup block. Few are needed, because a block fits only 19 plain transfers."""
 DEPOSITS_MAX = 8
 """Maximum number of deposits included in one block."""
 CROWDED_BLOCK_BYTES_MAX = 6_000
-"""Reduced size limit of a rollup block, which applies when the block cannot include all waiting deposits."""
+"""Size limit of a rollup block while more deposits are waiting than it can include. Smaller blocks let a batch hold more deposits."""
 BUILD_MS = 1000.0
 HEAD_READS_MAX = 16
 
@@ -52,14 +52,14 @@ class Chain:
         self._latest: BlockResult
         self.safe = self.finalized = BlockRef(0, b"")
         self.deposits: Sequence[CrossShardReceipt] = ()
-        """Deposits into the rollup, in order. It has every known deposit that is in no block yet, and may start with some that are."""
+        """Known deposits into the rollup, oldest first. All pending ones are listed; the first few may already be in a block."""
         self.posted = 0
-        """The number of the newest posted block."""
+        """The number of the newest rollup block that has been posted to the shard."""
         self.is_due = False
-        """True if the next block must be built even when it is empty."""
+        """True if the next rollup block must be built even if it would be empty, so that the sequencer has something to post."""
 
     async def open(self, latest: BlockResult) -> None:
-        """Bring the executor, whose newest block is `latest`, to the ledger's head."""
+        """Roll the executor back or forward until its head is the ledger's. `latest` is the executor's newest block."""
         while latest.number > self._ledger.head or latest.header != self._ledger.entry(latest.number).header:
             parent = await self._executor.request(ResultOf(latest.parent))
             assert parent is not None, "both begin with the same genesis"
@@ -82,7 +82,7 @@ class Chain:
 
     @property
     def heads(self) -> Heads:
-        """The rollup's block tags: `latest` is the newest block built, `safe` is posted to the shard, `finalized` is past challenge."""
+        """The rollup's block tags. `latest` is the newest block, `safe` is posted to the shard, `finalized` can no longer be challenged."""
         latest = self._latest
         return Heads(BlockRef(latest.number, latest.hash), self.safe, self.finalized, small(latest.base_fee), small(latest.next_base_fee))
 
@@ -161,7 +161,7 @@ class Chain:
     async def _build(
         self, taken: ChannelTotals, deposits: tuple[CrossShardReceipt, ...], candidates: Sequence[tuple[bytes, bytes]]
     ) -> bytes | None:
-        """Build a block and return it in its posted encoding, or None if there is nothing to include."""
+        """Build a rollup block and return it encoded for posting to the shard, or None if there is nothing to include."""
         queue = taken.add(deposits, self._ledger.genesis.parameters.receipt_form)
         reference = reference_of(self._latest.hash, queue)
         context = BuildContext.of(reference, self._coinbase, 0, 0, 0, int(time.time()), {CONTRACT: deposits})
@@ -176,7 +176,7 @@ class Chain:
         return PostedBlock(built.result.timestamp, self._coinbase, block.inbound, block.transactions).encode()
 
     async def _adopt(self, entry: Entry) -> None:
-        """Execute a ledger block in the executor and make it the chain's head."""
+        """Execute a block from the rollup's ledger in the executor, and make it the chain's head."""
         posted, parent = PostedBlock.decode(entry.data), self._latest.hash
         block = ShardBlock(entry.header, posted.receipts, posted.transactions).encode()
         result = await self._executor.request(Execute(block, reference_of(parent).encode(), posted.coinbase, None, None))

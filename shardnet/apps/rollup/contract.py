@@ -25,7 +25,7 @@ SALT = bytes(32)
 TRANSACTION_TIMEOUT_SECONDS = 120.0
 """Time to wait for a transaction to be included in a block."""
 RETRY_SECONDS, RETRY_POLL_SECONDS = 6.0, 0.25
-"""Time after which a pending urgent transaction, such as a challenge, is resent with twice the tip, and its receipt's polling interval."""
+"""A pending challenge or other urgent transaction is resent with twice the tip after the first interval, and polled at the second."""
 LOG_BLOCKS = 5_000
 """Largest range of shard blocks covered by one `eth_getLogs` request."""
 
@@ -36,7 +36,7 @@ class Terms(NamedTuple):
     chain_id: int
     sequencer: bytes
     genesis: bytes
-    """The hash of the rollup's genesis output: the summary of block 0 on which the first batch builds."""
+    """The hash of the execution result of the rollup's block 0. The first batch builds on that result."""
     window_seconds: int
     window_blocks: int
     bond: int
@@ -63,7 +63,7 @@ class Settlement:
         self._deposits_from = self._batches_from = 0
         self._posted: dict[int, str] = {}
         self._count = 0
-        """The number of batches in the contract, according to the newest `Posted` event that was read."""
+        """The number of batches posted to the rollup's contract, according to the newest `Posted` event read so far."""
         self._read_last: tuple[str, Batch] | None = None
 
     @classmethod
@@ -98,7 +98,7 @@ class Settlement:
         return gas_limit_on(self.client, self.shard)
 
     def require(self, genesis: bytes) -> None:
-        """Raise UserError unless the contract has our rollup code and the given genesis hash. Its address is derived from both."""
+        """Raise UserError unless the contract runs our rollup code with this genesis hash. Its address is derived from those two."""
         if address_of(self.terms._replace(genesis=genesis)) != self.address.lower():
             raise UserError(f"{self.address} is not a rollup of this version of shardnet: copy the address from rollup start")
 
@@ -130,7 +130,7 @@ class Settlement:
             first, size = end + 1, min(2 * size, LOG_BLOCKS)
 
     def deposits(self, first: int = 0) -> Sequence[CrossShardReceipt]:
-        """Return the deposits and calls sent from the shard to the rollup, in order from nonce `first`. Evict earlier cached ones."""
+        """Return the deposits and calls sent from the shard to the rollup, from nonce `first` on. Drop older ones from the cache."""
         last = int(self.rpc.call("eth_blockNumber"), 16)
         for log in self._logs("Deposited", self._deposits_from, last):
             nonce = int(log["topics"][1], 16)
@@ -154,7 +154,7 @@ class Settlement:
         return self._now() - int(self.read("postedAt"), 16)
 
     def _now(self) -> float:
-        """Return the later of local time and block time: an idle shard's block is old, and a development chain may be ahead."""
+        """Return the later of local time and the latest block's time. Block time lags on an idle shard, and may run ahead on a devnet."""
         return max(time.time(), int(self.rpc.call("eth_getBlockByNumber", "latest", False)["timestamp"], 16))
 
     def posted(self) -> tuple[dict[int, str], State]:
@@ -221,9 +221,10 @@ class Settlement:
         yield from self.send(key, self.address, value, artefact(NAME).call(method, arguments), gas, timeout)
 
     def call_urgently(self, key: str, method: str, *arguments: object, gas: int, cost_max: int, is_due: Callable[[], bool]) -> bool:
-        """Call the contract, raising the tip up to `cost_max` wei in total while `is_due()` holds. Return whether the call succeeded.
+        """Call the contract, resending with higher tips while `is_due()` is true. Return whether the call succeeded.
 
-        Each shard block can replay only one rollup block. A dishonest poster could keep taking that slot, so a challenge must outbid it.
+        The cost is capped at `cost_max` wei. A shard block has room for only one replay of a rollup block. A dishonest poster could fill
+        that room in every block to keep a challenge out, so the challenger must outbid it.
         """
         receipt = TransactionSender(self.rpc).send_with_rising_tip(
             load_account(key), bytes.fromhex(self.address[2:]), artefact(NAME).call(method, arguments), gas,

@@ -12,32 +12,32 @@ from shardnet.client.format import counted, show_coins
 from shardnet.client.tracker import NotCompleted, run_steps
 
 CHALLENGE_GAS = 9_000_000
-"""Gas limit of a challenge transaction. It covers calldata, memory and replaying a rollup block with the largest state witness."""
+"""Gas limit of a challenge transaction. It is enough to replay a rollup block with the largest state witness, calldata included."""
 COST_PART = 4
-"""A challenger spends at most the batch's bond divided by this number on tips. That stays below its reward, which is half of the bond."""
+"""Divisor that caps a challenger's spending on tips at a fraction of the batch's bond. The reward, half the bond, exceeds that cap."""
 PAYMENTS_MAX = 32
 """Maximum number of withdrawals paid in one transaction, as in rollup.vy."""
 SETTLE_TIMEOUT_SECONDS = 20.0
-"""Time to wait for one settlement transaction. It is short because no batches are verified in the meantime."""
+"""Time to wait for a transaction that pays out withdrawals. It is short, because the follower verifies no batches while it waits."""
 BATCHES_MAX = 64
-"""Maximum number of batches executed in one poll."""
+"""Maximum number of rollup batches that a follower re-executes each time it polls the shard."""
 
 
 class BlockReplaced(Exception):
-    """The block posted at `number` differs from the one in the local ledger."""
+    """The rollup block that was posted to the shard at height `number` differs from the locally stored block at that height."""
 
     def __init__(self, number: int) -> None:
         self.number = number
 
 
 class Checked(NamedTuple):
-    """The record of a batch that was verified as correct."""
+    """A posted rollup batch that the follower has re-executed and found correct."""
 
     transaction: str
     last: int
     """The number of the batch's last block."""
     argument: tuple[Any, ...]
-    """The batch in the contract's argument format."""
+    """The rollup batch in the form that the rollup contract's functions take as an argument."""
 
 
 class Follower:
@@ -47,17 +47,17 @@ class Follower:
         """Create a follower. The account of `key` pays for transactions and receives the rewards of challenges."""
         self._settlement, self._ledger, self._key = settlement, ledger, key
         self._next: int | None = None
-        """The index of the first batch that is not yet both verified and settled."""
+        """Index of the oldest rollup batch that still has to be verified, or to have its withdrawals paid."""
         self._checked: dict[int, Checked] = {}
-        """Batches that are verified as correct but not yet settled, by index."""
+        """Rollup batches that were verified as correct but whose withdrawals are not fully paid yet, by batch index."""
         self._false = ""
-        """Hash of the transaction that posted the most recently reported fraudulent batch, so that the batch is reported only once."""
+        """Identifies the last fraudulent batch found, by the hash of its posting transaction. It prevents reporting the batch twice."""
         self.safe = self.finalized = 0
-        """Rollup block numbers: `safe` is the newest posted and verified, `finalized` the newest past its challenge window."""
+        """`safe` is the number of the newest posted and verified rollup block. `finalized` is the newest that cannot be challenged."""
         self.is_behind = True
-        """True if the last poll left posted batches unverified."""
+        """True if some posted rollup batches were still unverified at the end of the last poll."""
         self.is_paying = False
-        """True if the last poll paid withdrawals, so that more may be due."""
+        """True if the last poll paid out withdrawals, in which case more of them may be waiting."""
 
     def poll(self, *, challenges: bool = True) -> Iterator[str]:
         """Verify up to `BATCHES_MAX` batches and pay some due withdrawals. Yield a line of text for each action.
@@ -89,7 +89,7 @@ class Follower:
         yield from self._settle(state)
 
     def _first_unknown(self, settled: int) -> int:
-        """Return the index of the first settled batch that is missing from the local ledger. Verification resumes there after a restart."""
+        """Return the index of the first settled rollup batch that the local ledger lacks. After a restart, verification resumes there."""
         low, high = 0, settled if self._ledger.head else 0
         while low < high:
             middle = (low + high) // 2
@@ -169,7 +169,7 @@ class Follower:
 
 
 def follow(follower: Follower, ledger: Ledger, report: Callable[[str], None], *, challenges: bool = True) -> None:
-    """Poll the rollup once, discarding local blocks that another poster has replaced."""
+    """Poll the rollup once. If another account has posted different blocks at the same heights, discard the local ones."""
     while True:
         try:
             for text in follower.poll(challenges=challenges):

@@ -31,14 +31,14 @@ class Entry(msgspec.Struct, frozen=True, array_like=True):
 
     header: bytes
     data: bytes
-    """The block in its posted encoding."""
+    """The rollup block, encoded as it is posted to the shard."""
     output: Output
     sent: int
-    """The number of withdrawals from genesis through this block."""
+    """The total number of withdrawals from the rollup in all blocks up to and including this one."""
 
     @property
     def id(self) -> bytes:
-        """The hash of the block's locally computed execution result (`Output`), which an honest sequencer posts."""
+        """The hash of the block's execution result, as computed locally. An honest sequencer posts this same hash."""
         return self.output.id
 
 
@@ -46,7 +46,7 @@ class Ledger:
     """Stores a rollup's blocks and the state after each of them."""
 
     def __init__(self, database: Database, chain_id: int, gas_limit: int) -> None:
-        """Open or create a ledger. It may share `database` with the rollup's executor: both store the same state under the same keys."""
+        """Open or create a ledger. The rollup's executor may use the same `database`, because both write identical state entries."""
         self._database, self._reader = database, StateReader(database)
         self._chain_id, self._gas_limit = chain_id, gas_limit
         self.genesis: Genesis = genesis_of(parameters_of(chain_id, gas_limit), PREDEPLOYED)
@@ -75,7 +75,7 @@ class Ledger:
         return msgspec.msgpack.decode(found, type=Entry)
 
     def judge(self, number: int, data: bytes, note: Callable[[WitnessRecorder], None] = lambda _: None) -> ReplayedBlock | None:
-        """Execute `data` as block `number` without storing it. Return None if it is invalid. `note` is called with the state it read."""
+        """Execute `data` as block `number` without storing it. Return None if it is invalid. The callback `note` gets the state read."""
         parent = self.entry(number - 1)
         reader = WitnessRecorder(self._reader, len(data))
         try:

@@ -12,14 +12,14 @@ from shard.rollup.rules import Output
 WORD = 32
 SELECTOR_BYTES = 4
 HASHES = (2, 4, 5)
-"""Indices of the fields of `Output` that are hashes and not numbers."""
+"""Positions of the hash fields in a rollup block's execution result (`Output`). Its other fields are numbers."""
 
 
 class Batch(NamedTuple):
     """Rollup blocks that were posted in one transaction."""
 
     place: int
-    """The batch's index in the contract."""
+    """The batch's index among all batches posted to the rollup's contract."""
     poster: str
     previous: Output
     blocks: tuple[bytes, ...]

@@ -24,7 +24,7 @@ from shardnet.apps.rollup.follower import BlockReplaced, Follower, follow
 from shardnet.apps.rollup.ledger import Ledger
 
 BLOCK_SECONDS = 0.5
-"""Time to wait before trying again when there was nothing to build a block from."""
+"""When there are no transactions or deposits, the sequencer waits this long before it tries to build a block again."""
 POST_SECONDS = 2.0
 """Interval at which the sequencer polls the shard and posts its new blocks."""
 BLOCKS_MAX = 16
@@ -32,13 +32,13 @@ BLOCKS_MAX = 16
 BATCH_BYTES_MAX = 100_000
 POST_GAS = 8_000_000
 PAYMENTS_MAX = 4
-"""Maximum number of withdrawal payout transactions that the sequencer sends before it posts its next batch."""
+"""Before posting each batch, the sequencer sends at most this many transactions that pay out withdrawals."""
 DEPOSITS_MIN = 16
-"""Minimum number of overdue deposits that a batch must include, or all of them if there are fewer. rollup.vy enforces this."""
+"""A rollup batch must include at least this many overdue deposits, or all of them if there are fewer. rollup.vy enforces this."""
 DEPOSIT_SECONDS = 600
-"""Age at which a deposit becomes overdue, as in rollup.vy."""
+"""A deposit that has waited this long is overdue, so that rollup batches must include it. rollup.vy has the same constant."""
 HEARTBEAT_SECONDS = 3000.0
-"""Time without a batch after which the sequencer posts an empty block. After an hour without one, the contract lets anybody post."""
+"""If the sequencer has posted nothing for this long, it posts an empty block. After an hour of silence, anybody else could post."""
 
 
 class PostingAborted(UserError):
@@ -46,7 +46,7 @@ class PostingAborted(UserError):
 
 
 class UnverifiedBatch(UserError):
-    """Another account posted the newest batch, and the result it claims for the last block does not match the local ledger."""
+    """Another account posted the newest rollup batch, and its claimed execution result differs from the one computed locally."""
 
 
 class Poster:
@@ -58,7 +58,7 @@ class Poster:
         self.follower = Follower(settlement, ledger, key)
         self.posted = 0
         self.is_silent = False
-        """True if the last batch is so old that a block must be posted, even an empty one."""
+        """True if nothing was posted to the shard for so long that the sequencer must post a block, even an empty one."""
 
     def catch_up(self) -> list[bytes]:
         """Import the batches posted while the sequencer was down. Return the transactions of unposted blocks that must be rebuilt."""
@@ -83,7 +83,8 @@ class Poster:
     def _previous(self) -> Output:
         """Return the execution result (`Output`) of the newest posted block, on which our next batch builds.
 
-        Raise UnverifiedBatch if another account posted a result that differs from ours. It could challenge our batch and win half our bond.
+        Raise UnverifiedBatch if another account posted a result that we cannot confirm. If we built on a false result, that account could
+        challenge our batch and win half of our bond.
         """
         _, state = self._settlement.posted()
         if not state.batches:
@@ -96,9 +97,9 @@ class Poster:
         return batch.last
 
     def _leaves_out(self, previous: Output, last: Output, seconds: float) -> bool:
-        """Return whether a batch would break the rule on including deposits, by omitting one that has waited at least `seconds`.
+        """Return whether a batch has too few deposits, given that it omits one that has waited at least `seconds`.
 
-        `previous` is the result of the block before the batch, and `last` that of the batch's last block.
+        `previous` is the execution result of the block before the batch, and `last` is that of the batch's last block.
         """
         waits = self._settlement.waits_since(last.taken)
         return waits is not None and waits >= seconds and last.taken < previous.taken + DEPOSITS_MIN

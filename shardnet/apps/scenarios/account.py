@@ -8,12 +8,12 @@ from dataclasses import dataclass
 
 @dataclass(slots=True)
 class Account:
-    """One party's totals in one currency, in that currency's smallest unit."""
+    """The earnings, spending and balance change of one scenario participant in one currency, in that currency's smallest unit."""
 
     earned: int = 0
     spent: int = 0
     moved: int = 0
-    """Net inflow from deposits, trades and gifts, which are neither income nor spending."""
+    """Net amount received through deposits, trades and gifts. These change a balance but do not count as income or spending."""
     costs: int = 0
     """Fees paid for gas and cross-shard messages."""
     change: int = 0
@@ -21,7 +21,7 @@ class Account:
 
     @property
     def error(self) -> int:
-        """The change in balance that no event explains. It is 0 unless money was lost or came from nowhere."""
+        """The part of the balance change that recorded payments and fees do not explain. It is 0 if the books are correct."""
         return self.change - (self.earned - self.spent + self.moved - self.costs)
 
     def __add__(self, other: Account) -> Account:

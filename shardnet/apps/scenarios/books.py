@@ -90,7 +90,7 @@ class Books:
 
 
 def with_network(actors: Accounts, others: Accounts) -> Accounts:
-    """Merge the actors' accounts with the rest of the network's. The actors' gas fees become spending, to match the others' income."""
+    """Merge the actors' accounts with those of the rest of the network. Gas fees count as spending here, because the others earn them."""
     paid = {name: replace(account, spent=account.spent + account.costs, costs=0) for name, account in actors.items()}
     return paid | dict(others)
 

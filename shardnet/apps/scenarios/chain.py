@@ -17,7 +17,7 @@ from shardnet.client.sender import POLL_SECONDS, Fees, RetryingClient, Transacti
 GAS = 3_500_000
 """Default gas limit of a contract call. It is enough to deploy the largest bundled contract in shard/contracts/kit."""
 TRANSFER_GAS = 100_000
-"""Gas limit of a coin transfer, whose recipient may be a contract."""
+"""Gas limit of a coin transfer. It allows for a recipient that is a contract and runs code."""
 BASE_FEE_MULTIPLE = 4
 """A scenario transaction's fee cap, as a multiple of the latest base fee."""
 
@@ -66,7 +66,7 @@ class Receipt:
 
     @property
     def paid(self) -> int:
-        """The sum of all income payments in the transaction, regardless of currency."""
+        """The sum of the transaction's payments that count as income (`Paid` events), over all currencies."""
         return sum(payment.amount for payment in self.payments if payment.is_income)
 
     def paid_to(self, payee: HasAddress) -> int:
@@ -74,7 +74,7 @@ class Receipt:
         return sum(payment.amount for payment in self.payments if payment.is_income and payment.payee == payee.address)
 
     def moved_to(self, payee: HasAddress, money: str) -> int:
-        """Return the amount of currency `money` that `payee` received in this transaction other than as income."""
+        """Return how much of currency `money` the transaction gave `payee` as deposits, refunds or trades, which are not income."""
         mine = (payment for payment in self.payments if payment.payee == payee.address and payment.token == money)
         return sum(payment.amount for payment in mine if not payment.is_income)
 

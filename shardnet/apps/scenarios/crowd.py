@@ -10,14 +10,14 @@ from shardnet.apps.scenarios.chain import Transaction, WrongNetwork
 from shardnet.apps.scenarios.stage import Actor, Stage
 
 NOTE = b"\x01" * 1_024
-"""Calldata that makes a payment so large that 32 of them fill a block of 2,000,000 gas."""
+"""Calldata that pads each generated payment, so that 32 payments fill a block of 2,000,000 gas."""
 NOTE_GAS = 70_000
 FEE_MAX, TIP = 500 * 10**9, 2 * 10**9
-"""Each payer's fee cap and tip, in wei per gas. Payments stay pending while the base fee is too high."""
+"""Fee cap and tip of the generated payments, in wei per gas. They stay pending while the base fee is above the cap."""
 FEE_START = 100 * 10**9
 """The base fee at which a scenario starts, in wei per gas."""
 PER_BLOCK = 0.8
-"""Payments that each payer sends per block, on average. More than 16 in a block exceed the gas target and raise the base fee."""
+"""Average number of payments that each payer sends per block. The base fee rises once all payers together send over 16."""
 WAITING_MAX = 6
 """Maximum number of pending payments per payer. At this limit the payer sends no more."""
 GAS_LIMIT_MAX, EPOCH_SECONDS_MAX = 4_000_000, 30
@@ -29,7 +29,7 @@ START = (
 
 @dataclass(frozen=True, slots=True)
 class Sent:
-    """The scenario phase and the block height at which a payment was sent."""
+    """Records when a generated payment was sent: in which phase of the scenario, and at which block height."""
 
     phase: str
     height: int
@@ -45,7 +45,7 @@ def require_small_blocks(stage: Stage) -> None:
 
 
 def raise_fees(stage: Stage) -> None:
-    """Set the base fee to `FEE_START`, because it falls to almost zero on an idle network and would take a minute to rise.
+    """Set the base fee to `FEE_START`. On an idle network it falls to almost zero, and load would take a minute to raise it again.
 
     Only a single-node devnet lets the base fee be set. On other networks this does nothing, and the scenario starts with low fees.
     """
@@ -85,17 +85,17 @@ class Crowd:
 
 
 class _Lane:
-    """The payers of a crowd that pay on one shard."""
+    """The group of load-generating accounts that send their payments on one shard."""
 
     def __init__(self, stage: Stage, shard: int, payers: list[Actor]) -> None:
         self._chain, self._payers = stage.chain(shard), payers
         self._start = self.height = int(self._chain.ask("eth_blockNumber"), 16)
         self._begun = [actor.nonces.get(self._chain.shard, 0) for actor in payers]
         self.waiting = 0
-        """The number of payments that are not yet in a block."""
+        """The number of payments sent on this shard that are not yet in a block."""
 
     def step(self, is_open: bool) -> list[str]:
-        """Send each payer's payments for the blocks since the last call, and return their hashes. If `is_open` is False, send none."""
+        """Send the payments that became due since the last call, and return their hashes. If `is_open` is False, send no new ones."""
         counts = [("eth_getTransactionCount", (actor.address, "latest")) for actor in self._payers]
         self.height, *taken = (int(answer, 16) for answer in self._chain.ask_many([("eth_blockNumber", ()), *counts]))
         due, self.waiting, payments = int((self.height - self._start + 1) * PER_BLOCK) if is_open else 0, 0, []

@@ -15,7 +15,7 @@ GAS = 400_000
 
 
 class Delegators:
-    """A group of actors, each of which delegates to one validator from its home shard."""
+    """A group of scenario actors that delegate stake. Each sends its stake from its own shard to one validator."""
 
     def __init__(self, stage: Stage, choices: dict[Actor, int]) -> None:
         self._stage, self._choices = stage, choices

@@ -21,9 +21,12 @@ BLOCKS_AT_ONCE = 16
 """Number of shard blocks fetched per request. It is small because full blocks make large responses."""
 STAKERS = ("stakes", "delegated", "queued", "unbonding", "unclaimed")
 OWNERS = {"treasury": "treasury"} | dict.fromkeys(STAKERS, "stakers")
-"""Maps parts of the coin supply, such as the treasury, to their owner in the report. Unlisted parts are on shards, or have no owner yet."""
+"""Maps parts of the coin supply, such as the treasury, to their owner's name in a scenario's report.
+
+Parts that are not listed are either balances on shards or coins that have no owner yet.
+"""
 SHARE, NEW, LOST = "fees", "issued", "slashed"
-"""Name prefixes of the network's coin flows (fees, issuance, slashing) that count as the recipient's income and the payer's spending."""
+"""Name prefixes of the coin flows for fees, issuance and slashing. Reports count these flows as income, not as mere transfers."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -33,7 +36,7 @@ class Fee:
     hash: str
     payer: str
     shard: int
-    """The network's number for the shard. Scenarios number their shards differently."""
+    """The shard's real number in the network. A scenario's script uses its own, different shard numbers."""
     block: int
     gas: int
     price: int
@@ -41,7 +44,7 @@ class Fee:
     base: int
     """The block's base fee, in wei per gas."""
     proposer: str
-    """The address that received the tip."""
+    """The address of the block's proposer, which received the transaction's tip."""
 
     @property
     def cost(self) -> int:
@@ -59,13 +62,13 @@ class Period:
     """The fees, coin flows and final balances of the network over a range of completed epochs."""
 
     epochs: list[dict[str, Any]]
-    """The epochs' entries from `beacon_getEconomyHistory`."""
+    """The coin supply record of each epoch in the period, as returned by `beacon_getEconomyHistory`."""
     closing: Mapping[str, int]
     """The wei in each part of the coin supply, such as stakes or treasury, at the end of the last epoch covered."""
     fees: list[Fee]
     """The fee of every transaction in the shard blocks that were crosslinked during the covered epochs."""
     staked: int
-    """Net wei that shard accounts moved to the beacon chain through the Staking contract."""
+    """The wei that accounts on shards delegated to validators during the period, minus the wei paid back to them."""
 
     def flow(self, *names: str, epochs: slice = slice(None)) -> int:
         """Return the total wei of the named coin flows, over all epochs or a slice of them."""
@@ -108,7 +111,7 @@ def _book(accounts: dict[str, Account], flow: dict[str, Any]) -> None:
 
 
 def _staked(chain: Chain, first: int, last: int) -> int:
-    """Return the wei delegated, less the wei paid back, in a shard's blocks after `first` up to `last`."""
+    """Return the wei delegated minus the wei paid back to delegators, in a shard's blocks `first` + 1 through `last`."""
     sums = []
     for event in ("Delegated", "Settled"):
         query = {"address": STAKING_ADDRESS, "topics": ["0x" + STAKING_CONTRACT.topics[event].hex()]}
@@ -126,7 +129,7 @@ class Epochs:
         rules = self._beacon.ask("beacon_getParameters")
         self._length = int(rules["epochLength"], 16)
         self._free = "0x" + alias_of(int(rules["shardCount"], 16), bytes(20)).hex()
-        """The address that appears as sender of the beacon chain's messages to delegators. They pay no fee, so fee totals skip them."""
+        """The sender address of the beacon chain's messages to delegators. These messages pay no fee, so fee totals skip them."""
         self.first = self._settled()
         """The first epoch whose fees count for the scenario."""
         self._opening = {chain.shard: self._place(chain, self.first) for chain in stage.network}

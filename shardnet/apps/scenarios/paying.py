@@ -8,7 +8,7 @@ from shardnet.apps.scenarios.contracts import COINS
 from shardnet.apps.scenarios.stage import Actor, Contract, Order, Party, Stage
 
 HOME = 0
-"""The shard, in the scenario's own numbering, on which revenue-splitting contracts pay out."""
+"""The shard on which contracts that split revenue pay their payees. It is a scenario's shard number, not the network's."""
 
 
 def pay_out(stage: Stage, hand: Actor) -> None:

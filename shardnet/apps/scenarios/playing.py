@@ -21,9 +21,9 @@ from shardnet.apps.scenarios.stage import Actor, Stage, fund, no_key
 from shardnet.client.rpc import BatchClient
 
 ACTOR_COINS = 100 * COIN
-"""The wei that each actor is given on each shard."""
+"""The wei that each scenario actor receives as initial funding on each shard."""
 START = "shardnet up --data-dir .shardnet-usual"
-"""The command to suggest if the network's blocks are too small to deploy contracts. It starts a default network in a separate folder."""
+"""Command that starts a default network in a separate folder. It is suggested if the current network's blocks cannot fit a deployment."""
 LOAD_MAX = 16
 """Maximum number of copies of a scenario that `--load` may start in parallel on each shard."""
 THREADS_MAX = 32
@@ -39,13 +39,13 @@ class PlayOptions:
     """The secret key of the account that funds the actors."""
     seed: int = 1
     load: int = 0
-    """The number of copies of the scenario to start in parallel on each shard, or 0 for a single one on the first shard."""
+    """Number of parallel copies of the scenario per shard, for load tests. With 0, a single copy runs, on the first shard."""
     seconds_max: float = 120.0
     """The timeout for one transaction or message, in seconds."""
     validator_key: Callable[[int], bytes] = no_key
-    """Returns the secret key of a validator by index, for scenarios about the network itself."""
+    """Callback that returns a validator's secret key, given its index. Scenarios need it to vote or act as a validator."""
     agrees: Callable[[str], bool] = lambda question: False
-    """Asks the user to confirm an irreversible action."""
+    """Callback that asks the user to confirm an irreversible action, such as slashing a validator."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -56,7 +56,7 @@ class Outcome:
     story: Story
     """The scenario's report. If several copies ran in parallel, it is that of the first copy."""
     accounts: dict[str, Accounts]
-    """The accounts summed over all runs, by currency."""
+    """Every party's income and spending, by currency, summed over all parallel copies of the scenario."""
     plays: int
     transactions: int
     """The number of transactions that the actors sent."""

@@ -45,7 +45,7 @@ class Story:
     lesson: str
     notes: Sequence[str] = field(default_factory=tuple)
     others: Accounts = field(default_factory=dict)
-    """The coin accounts of parties other than the actors, for scenarios about the network itself."""
+    """Income and spending, in coins, of parties that are not actors, such as the treasury. Only network-wide scenarios set it."""
 
 
 def show(cell: Cell) -> str:

@@ -19,7 +19,7 @@ from shardnet.apps.scenarios.chain import GAS, TRANSFER_GAS, Chain, NotPlayed, R
 from shardnet.client.rpc import BatchClient
 
 QUOTE_PERCENT = 150
-"""The fee sent with a cross-shard message, as a percentage of the quoted fee, because the base fee may rise. The excess is refunded."""
+"""A cross-shard message is sent with this percentage of its quoted fee, in case the base fee rises. The excess is refunded."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -47,7 +47,7 @@ class Actor:
     home: int
     stage: Stage
     nonces: dict[int, int] = field(default_factory=dict)
-    """The actor's next nonce, by the network's shard number."""
+    """The actor's next nonce on each shard, keyed by the shard's real number in the network."""
     costs: int = 0
     """The wei that the actor has paid for gas and cross-shard messages."""
     income: int = 0
@@ -74,7 +74,7 @@ class Actor:
 
 
 Party = Actor | Contract
-"""Anything that can hold money in a scenario."""
+"""Anything that can hold money in a scenario: an actor or a contract."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -88,7 +88,7 @@ class Order:
     data: bytes
     words: str
     gas: int = 0
-    """The gas limit, or 0 for a default that is enough for any bundled contract in shard/contracts/kit."""
+    """The transaction's gas limit. 0 selects a default that is enough for any bundled contract in shard/contracts/kit."""
 
 
 def plain(value: Any) -> Any:
@@ -99,7 +99,7 @@ def plain(value: Any) -> Any:
 
 
 def no_key(validator: int) -> bytes:
-    """Raise InvalidConfig. This is the default lookup of validator keys, used when no data folder is known."""
+    """Raise InvalidConfig. This is the default callback for looking up validator keys, used when no data folder is known."""
     raise InvalidConfig("--data-dir", f"the key of validator {validator} is unknown: name the network's folder")
 
 
@@ -124,7 +124,7 @@ class Stage:
         """Reports one sentence of narration to the user."""
         self.validator_key: Callable[[int], bytes] = no_key
         self.agrees: Callable[[str], bool] = lambda question: False
-        """Asks the user to confirm an irreversible action."""
+        """Callback that asks the user to confirm an irreversible action, such as slashing a validator."""
 
     def number(self, shard: int) -> int:
         """Convert a scenario's shard number to the network's shard number."""
@@ -205,7 +205,7 @@ class Stage:
         return Transaction(order.actor.account, nonce, order.to, order.value, order.data, order.words, gas)
 
     def cross(self, moves: Sequence[tuple[Actor, Contract, int]], source: int, target: int) -> None:
-        """Move tokens or NFTs to their owners' accounts on another shard, and wait until the source shard has the confirmations.
+        """Transfer tokens or NFTs to their owners' accounts on another shard, and wait until the source shard learns that they arrived.
 
         `moves` holds (owner, contract, amount or NFT id). Nothing happens if `source` and `target` are the same network shard.
         """

@@ -7,9 +7,9 @@ from collections.abc import Sequence
 from primitives.hashing import keccak256
 
 MIX_ITEM, NUMBER_ITEM = 13, 8
-"""Indices of the randomness and of the block number in an RLP-encoded block header."""
+"""Positions of the random value (`mixHash`) and of the block number among the fields of an RLP-encoded block header."""
 NOTHING = bytes(32)
-"""The hash that stands in for a missing sibling."""
+"""The placeholder hash for a Merkle tree node that has no sibling."""
 
 
 def drawn_leaf(header: bytes, leaves: int) -> int:

@@ -16,7 +16,7 @@ OF_NETWORK = {
     "inflation": "New coins against burned ones, before and after a vote",
     "staking": "Delegators, commissions, and a validator that is slashed",
 }
-"""Scenarios about the network itself. They need small blocks and short epochs."""
+"""Scenarios about the network's own economy, such as fees and staking. They need a network with small blocks and short epochs."""
 OF_CONTRACTS = {
     "token": "A token that is sold, used, burned and unlocked",
     "holders": "Fees of trades for those who stake a token",
@@ -38,7 +38,7 @@ class Pack(Protocol):
     """The interface of a scenario's module."""
 
     SHARDS: int
-    """The number of shards that the scenario uses, if the network has that many."""
+    """The number of shards that the scenario is written for. On a smaller network it uses all the shards there are."""
 
     def cast(self, stage: Stage) -> dict[str, Actor]:
         """Create the scenario's actors and return them by short name."""

@@ -9,7 +9,7 @@ from shardnet.apps.scenarios.stage import Actor, Party, Stage
 SHARDS = 2
 HOME, AWAY = 0, 1
 SHARES = (70, 30)
-"""The percentage shares of the artists Ida and Jon."""
+"""How the two artists, Ida and Jon, split their income, in percent."""
 ROYALTY_BP, MARKET_FEE_BP = 500, 250
 """The artists' royalty and the market's fee, in basis points."""
 FIRST_PRICE, SECOND_PRICE = 10 * COIN, 40 * COIN

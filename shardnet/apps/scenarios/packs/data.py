@@ -16,7 +16,7 @@ PRICE = COIN // 10
 ANSWERS = 20
 """The number of query results that each buyer pays for per month."""
 PERSON_SHARE, POOL_SHARE = 4, 1
-"""Relative shares of the revenue: the people together get 80 %, and the pool 20 %."""
+"""Weights for splitting the revenue from data sales. The contributors together get 80 %, and the data pool gets 20 %."""
 
 
 def cast(stage: Stage) -> dict[str, Actor]:
@@ -52,7 +52,7 @@ def play(stage: Stage, cast: dict[str, Actor]) -> Story:
 
 
 def _buy(buyer: Actor, pool: Actor, meter: Contract, till: Contract) -> int:
-    """Pay for a month's queries with one voucher, and return the wei that the revenue-splitting contract `till` received."""
+    """Pay for a month of data queries with one voucher. Return the wei received by `till`, the contract that splits the revenue."""
     price = ANSWERS * PRICE
     buyer.calls(meter, "deposit", buyer, till, COINS, price, value=price)
     settled = pool.calls(meter, "redeem", buyer, till, COINS, price, sign(buyer, meter, till, price))

@@ -13,7 +13,7 @@ LIQUIDITY_BP, HOLDERS_BP = 25, 5
 SUPPLY, FILLED, STAKED = 100_000 * COIN, 8_000 * COIN, 1_000 * COIN
 COINS_FILLED = 80 * COIN
 SPREAD_SECONDS = 2
-"""Time over which the vault distributes its income, so that staking for only a moment does not pay."""
+"""The staking vault pays out its income gradually over this time. So staking just before a payout and leaving earns almost nothing."""
 ROUNDS = 3
 TRADE_MAX = 8
 """Maximum size of one trade, in coins."""

@@ -16,9 +16,9 @@ from shardnet.apps.scenarios.validators import instruct, key_of, stakes
 SHARDS = 1
 PAYERS = 30
 EPOCHS = 20
-"""The number of epochs compared under each policy."""
+"""Number of epochs measured before the fee burn rate changes, and again after it."""
 MORE, LESS = 9000, 5000
-"""The two shares of fees to burn, in basis points. The treasury takes another 10 %, so burning 90 % leaves no fees for stakers."""
+"""The two fee burn rates that are compared, in basis points. The treasury takes 10 % of fees, so burning 90 % leaves stakers none."""
 YEARS = 10
 COINS, FEES, STAKED = 100_000_000, 5_000, 30.0
 """Inputs of the multi-year simulation: the coin supply, the fees per epoch in coins, and the percentage that is staked."""
@@ -67,7 +67,7 @@ def _proposal(stage: Stage) -> dict[str, Any] | None:
 
 
 def _epochs_without_proposal(stage: Stage) -> Epochs:
-    """Wait until validator 0 has no pending governance proposal, then start tracking epochs. An interrupted run may have left one."""
+    """Wait until validator 0 has no pending governance proposal, which an interrupted run may have left. Then start tracking epochs."""
     epochs = Epochs(stage)
     earlier = _proposal(stage)
     if earlier is None:

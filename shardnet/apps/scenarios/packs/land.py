@@ -16,7 +16,7 @@ PLOT_PRICE, TICKET_PRICE, PURCHASE, VIEW_PRICE = 10 * COIN, COIN, 2 * COIN, COIN
 RENT, MONTHS, VIEWS = COIN, 3, 200
 MONTH_SECONDS = 30 * 86_400
 WORLD_BP = 500
-"""The world's fee on sales, in basis points."""
+"""The commission that the virtual world's owner takes on sales, in basis points."""
 
 
 @dataclass

@@ -14,7 +14,7 @@ SUPPLY, LENT, HELD = 100_000 * COIN, 5_000 * COIN, 10_000 * COIN
 COINS_FILLED, TOKENS_FILLED = 50 * COIN, 5_000 * COIN
 PLEDGED, BORROWED = 20 * COIN, 900 * COIN
 SOLD = 21 * COIN
-"""The coins that a seller dumps into the pool, which halves their price."""
+"""The amount of coins that a seller dumps into the liquidity pool in order to halve the coin's price."""
 
 
 def cast(stage: Stage) -> dict[str, Actor]:

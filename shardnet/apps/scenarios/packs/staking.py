@@ -28,7 +28,7 @@ DELEGATED = 80 * COIN
 LOW, HIGH = 200, 700
 """Validator Bo's commission in basis points, before and after the raise."""
 QUIET_EPOCHS, LAST_EPOCHS = 8, 3
-"""Two waits, in epochs: before validator Bo announces a higher commission, and between the raise and Bo's slashable double vote."""
+"""Epochs to wait before validator Bo announces a higher commission, and epochs from that raise until Bo is made to vote twice."""
 VALIDATORS_MIN = 4
 
 
@@ -114,7 +114,7 @@ def _providers(stage: Stage, period: Period) -> Table:
 
 
 def _passed_on(accounts: Accounts, gains: Sequence[int]) -> Accounts:
-    """Return `accounts` with the collective "stakers" account adjusted: it pays the delegators' gains and receives their losses."""
+    """Return `accounts` with delegators' gains booked as spending of the collective "stakers" account, and their losses as its income."""
     stakers, won, lost = accounts["stakers"], sum(gain for gain in gains if gain > 0), -sum(gain for gain in gains if gain < 0)
     moved = stakers.moved + won - lost
     return {**accounts, "stakers": replace(stakers, earned=stakers.earned + lost, spent=stakers.spent + won, moved=moved)}

@@ -14,9 +14,9 @@ PRICE, COLLATERAL = COIN, 10 * COIN
 """The price of one storage period and each provider's collateral, in wei."""
 PERIODS = 5
 PERIOD_STEPS = 14
-"""Length of a storage deal's proof period, as the number of transactions that can be sent and confirmed one after another in it."""
+"""Length of a storage deal's proof period, in transaction round trips. A round trip lasts from sending a transaction to its receipt."""
 LOST_IN = 2
-"""The proof period of the storage deal from which the provider that loses the data stops submitting proofs."""
+"""One storage provider in the scenario loses the data. This is the index of the first period in which it submits no proof."""
 
 
 def cast(stage: Stage) -> dict[str, Actor]:

@@ -12,7 +12,7 @@ HOME, AWAY = 0, 1
 PLAYERS = 6
 SUPPLY, LOCKED, FILLED = 10_000 * COIN, 2_000 * COIN, 6_000 * COIN
 COINS_FILLED, SPENT = 30 * COIN, 5 * COIN
-"""The wei that the token's creator adds to the liquidity pool, and the wei that each player spends on tokens."""
+"""Two amounts in wei: the token creator's deposit in the liquidity pool, and each player's spending on tokens."""
 BURNED = "0x000000000000000000000000000000000000dead"
 """The address that burned tokens are sent to. Nobody has its key."""
 BURN_PERCENT = 10

@@ -27,7 +27,7 @@ class Customer:
     actor: Actor
     is_subscribed: bool
     paid: int = 0
-    """The total of the customer's newest voucher, in wei."""
+    """The cumulative wei that the customer has paid, according to its newest voucher."""
     calls: int = 0
     refused: int = 0
     settled: int = 0
