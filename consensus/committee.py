@@ -21,12 +21,12 @@ class Member:
     public_key: bytes
     """BLS public key, 48 bytes. Its proof of possession was checked when the validator registered."""
     stake: int
-    """Voting weight in this committee: wei, or 1 per seat in a sampled shard committee. It may be 0."""
+    """The member's voting weight, which may be 0. It is in wei, except in sampled shard committees, where every member has weight 1."""
 
 
 @dataclass(frozen=True)
 class Committee:
-    """An ordered set of weighted validators. Bit i of a certificate stands for `members[i]`. Committees compare by their members."""
+    """An ordered list of validators with voting weights. In a certificate's signer bitfield, bit i stands for `members[i]`."""
 
     members: tuple[Member, ...]
 

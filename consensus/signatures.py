@@ -14,9 +14,8 @@ from primitives.types import ZERO_ROOT, Root
 from primitives.votes import Certificate, VoteKind, vote_signing_root
 
 VERIFIED_CERTIFICATES_MAX = 4096
-"""Default capacity of the cache of verified certificates."""
 OWN_SIGNATURES_MAX = 64
-"""Number of this node's recent signatures that are cached, so that it need not verify them when it validates its own blocks."""
+"""Number of recent signatures by this node that are cached. The node skips verifying them when it validates its own blocks."""
 
 
 class SignatureScheme(Protocol):
@@ -63,7 +62,7 @@ class VerifiedCache:
 
 
 class BlsScheme:
-    """BLS12-381 signing with the local validators' keys, by registry index. It skips verifying signatures that it made itself."""
+    """Signs with the local validators' BLS12-381 keys, and verifies signatures. Its own recent signatures are accepted unchecked."""
 
     def __init__(self, secret_keys: Mapping[int, bls.SecretKey]) -> None:
         self._keys = dict(secret_keys)

@@ -49,7 +49,7 @@ def build_crosslink(state: BeaconState, header: bytes, summary: Summary, finaliz
 def crosslink_is_work(state: BeaconState, crosslink: Crosslink) -> bool:
     """Return whether a crosslink justifies an early beacon block: it reports new receipts, fees or burns, or ends a committee's term.
 
-    An empty shard block does not, or idle chains would keep waking each other (docs/reference/protocol/consensus.md#pacing).
+    An empty shard block does not count. If it did, an idle network would never slow down (docs/reference/protocol/consensus.md#pacing).
     """
     record = state.shards[crosslink.shard]
     if crosslink.outgoing or crosslink.incoming:

@@ -8,7 +8,7 @@ from consensus.beacon.state import BeaconState
 
 
 def update_channels(state: BeaconState, backlog_max: int) -> BeaconState:
-    """Close channels between shards that have more than `backlog_max` undelivered receipts, and reopen those below half of that."""
+    """Close each cross-shard channel with over `backlog_max` undelivered receipts. Reopen it once it has fewer than half that many."""
     shards = []
     for source, record in enumerate(state.shards):
         closed = list(record.closed)

@@ -38,7 +38,7 @@ def committee(state: BeaconState, chain: int, epoch: int) -> Committee:
 
 
 def instance_of(state: BeaconState, chain: int) -> Instance:
-    """Return the consensus instance that builds the chain's next block. On a shard, it runs past its epoch until the handover ends."""
+    """Return the consensus instance that builds the chain's next block. An outgoing shard committee builds until its handover ends."""
     if chain == state.beacon:
         return Instance(chain, current_set(state).runs[chain])
     return Instance(chain, state.shards[chain].instance_epoch)
@@ -50,7 +50,7 @@ def committee_of(state: BeaconState, chain: int) -> Committee:
 
 
 def seated_shards(state: BeaconState, validators: Container[int]) -> frozenset[int]:
-    """Return the shards whose committee includes any of `validators`: the serving committee, this epoch's or the next epoch's."""
+    """Return the shards where any of `validators` is on the committee now serving, or is assigned for this epoch or the next."""
     near = {held.epoch for held in state.epoch_sets[-2:]}
 
     def serves(shard: int, epoch: int) -> bool:
@@ -72,7 +72,7 @@ def leader_seed(state: BeaconState, chain: int) -> Root:
 
 
 def is_boundary(state: BeaconState, instance: Instance) -> bool:
-    """Return whether the block that `state` belongs to is the last block of the consensus instance `instance`.
+    """Return whether a block is the last one of the consensus instance `instance`, judging by the beacon `state`.
 
     For a beacon block, pass its post-state. For a shard block, pass the post-state of the beacon block that it references.
     """

@@ -17,7 +17,7 @@ from primitives.receipts import EMPTY_CHANNEL, ChannelTotals, Summary
 from primitives.votes import VoteKind
 
 BASE_FEE_LIMIT = 1 << 128
-"""Exclusive bound on a base fee, in wei per gas, so that base fee times gas limit cannot overflow in the Outbox contract."""
+"""A shard's base fee (wei per gas) must be below this. Otherwise base fee times gas limit could overflow in the Outbox contract."""
 GAS_AND_TIME_LIMIT = 1 << 63
 
 
@@ -53,7 +53,7 @@ def apply_crosslink(state: BeaconState, crosslink: Crosslink, parameters: Parame
 
 
 def verify_finalization(state: BeaconState, crosslink: Crosslink, verifier: Verifier) -> None:
-    """Raise `InvalidBlock` (BAD_CROSSLINK) unless the shard's committee in the parent state signed the crosslink's finalization."""
+    """Raise `InvalidBlock` (BAD_CROSSLINK) unless the shard's committee, as given by `state`, signed the crosslink's finalization."""
     try:
         verifier.certificate(crosslink.finalization, committee_of(state, crosslink.shard))
     except InvalidConsensusMessage as error:
@@ -73,8 +73,8 @@ def check_crosslink(state: BeaconState, crosslink: Crosslink, parameters: Parame
 def is_from_future(shard_timestamp: int, block_timestamp: int, parameters: Parameters) -> bool:
     """Return whether a crosslinked shard block's timestamp is too far ahead of the timestamp of the beacon block that includes it.
 
-    Timestamps never decrease, so all later shard blocks would be in the future too. The limit does not apply under version 1 of the rules,
-    or with developer controls, which set shard time freely.
+    Timestamps never decrease, so accepting one such block would leave the shard's clock in the future. The limit does not apply under
+    version 1 of the rules, or with developer controls, which set shard time freely.
     """
     if not parameters.rules.bounds_crosslink_time or parameters.developer_controls:
         return False

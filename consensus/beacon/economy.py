@@ -27,7 +27,7 @@ _REGISTRY = ("validators", "votes_due", "votes_seen")
 _LISTS = ("points", "ordered", "requests", "lots", "proposals")
 _NUMBERS = ("proposed", "exit_epoch", "exit_left")
 _TERMS = ("delegated", "queued", "unbonding", "unclaimed", "fee_pool", "treasury")
-"""Beacon state fields that store the balance of the `Term` with the same name."""
+"""Names of the beacon state's fields that each store one coin balance. Each matches the `Term` of the same name."""
 
 
 def open_ledger(state: StakedState, parameters: Parameters) -> Ledger:
@@ -87,7 +87,7 @@ def _settlement_data(taken: int, settlement: Settlement) -> bytes:
 
 
 def begin_block(state: BeaconState) -> BeaconState:
-    """Clear the previous block's outgoing receipts and call results from the state."""
+    """Clear the per-block fields of the state: the receipts that the previous block sent, and the results of its staking calls."""
     if not isinstance(state, StakedState) or not (state.economy.sent or state.economy.answers):
         return state
     return replace(state, economy=replace(state.economy, sent=(), answers=()))
@@ -147,7 +147,7 @@ def settle_epoch(state: StakedState, parameters: Parameters) -> tuple[StakedStat
 
 
 def term_mismatches(state: BeaconState) -> dict[str, int]:
-    """Return, by name, how many wei each balance in the state differs from the epoch's bookkeeping. Empty for a valid state."""
+    """Compare each coin balance in the state with the epoch's bookkeeping. Return the nonzero differences in wei, by balance name."""
     if not isinstance(state, StakedState):
         return {}
     accounts, terms = state.economy.accounts, supply_terms(state)

@@ -16,7 +16,7 @@ from primitives.parameters import Committees, Parameters
 from primitives.types import Root
 
 TROUBLE_EPOCHS_MAX = 16
-"""Number of epochs during which a stalled shard (no new crosslinks) makes all committees be redrawn. After that it is ignored."""
+"""While a shard is stalled (no new crosslinks), all committees are redrawn every epoch. This stops after this many epochs."""
 
 
 def freeze_members(state: BeaconState) -> tuple[FrozenMember, ...]:
@@ -91,7 +91,7 @@ def schedule_handovers(state: BeaconState, parent_root: Root, epoch_length: int)
 
 
 def _record_replaced(state: SeatedState, is_due: Sequence[bool]) -> SeatedState:
-    """Record the current epoch for each shard that has just been assigned a new committee, to time the wait for its handover."""
+    """Record the epoch in which a shard was assigned a new committee. The timeout for that committee to sync counts from there."""
     successions = tuple(
         replace(known, replaced_in=state.epoch) if due and not known.replaced_in else known
         for known, due in zip(state.successions, is_due, strict=True)
@@ -100,7 +100,7 @@ def _record_replaced(state: SeatedState, is_due: Sequence[bool]) -> SeatedState:
 
 
 def is_boundary_reference(state: BeaconState, record: ShardRecord, reference: bytes) -> bool:
-    """Return whether referencing the beacon block `reference` makes a shard block the last one of the outgoing committee."""
+    """Return whether a shard block is its committee's last: true if the beacon block `reference` is from the pending handover."""
     if record.closes_from == 0:
         return False
     known = itertools.islice(state.handover_roots, max(record.closes_from - state.handover_start, 0), None)
@@ -120,7 +120,10 @@ def open_next_instance(state: BeaconState, shard: int) -> BeaconState:
 
 
 def force_handovers(state: BeaconState, handover_blocks: int) -> BeaconState:
-    """Replace each outgoing shard committee whose last block was not crosslinked within `handover_blocks`. Prune `handover_roots`."""
+    """Replace each outgoing shard committee whose last block was not crosslinked within `handover_blocks` beacon blocks.
+
+    Also drop the entries of `BeaconState.handover_roots` that no pending handover needs.
+    """
     for shard, record in enumerate(state.shards):
         if 0 < record.closes_from <= state.height - handover_blocks:
             state = open_next_instance(state, shard)

@@ -29,7 +29,6 @@ class ShardGenesis:
     """A shard's block 0 as the beacon chain records it."""
 
     header: bytes
-    """The RLP-encoded header of the shard's block 0."""
     supply: int
     """Total wei of the shard's genesis accounts."""
 
@@ -37,7 +36,7 @@ class ShardGenesis:
 def build_genesis_state(genesis: Genesis, shard_genesis: Sequence[ShardGenesis]) -> tuple[BeaconBlock, BeaconState]:
     """Return the beacon chain's block 0 and its state. `shard_genesis` is indexed by shard and comes from the same genesis file.
 
-    Receipt channels to the beacon chain are marked closed, so only the Staking contract can send there, and the Outbox contract cannot.
+    Channels to the beacon chain are marked closed. That blocks users' messages via the Outbox contract, but not the Staking contract's.
     """
     parameters = genesis.parameters
     chains = parameters.shard_count + 1

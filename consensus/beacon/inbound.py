@@ -48,7 +48,7 @@ def apply_inbound(state: StakedState, pages: Sequence[Inbound], parameters: Para
 
 
 def choose_pages(state: BeaconState, available: Mapping[int, Sequence[CrossShardReceipt]], parameters: Parameters) -> tuple[Inbound, ...]:
-    """Select staking receipts for the next beacon block, one batch per shard, until the block is full. The first shard rotates.
+    """Select staking receipts for the next beacon block, one batch per shard, until the block is full. Shards take turns going first.
 
     `available` maps each shard to its undelivered receipts for the beacon chain. A shard is skipped if some of them are missing.
     """
@@ -72,7 +72,7 @@ def choose_pages(state: BeaconState, available: Mapping[int, Sequence[CrossShard
 
 
 def size_of(receipts: Sequence[CrossShardReceipt]) -> int:
-    """Return the bytes that these receipts count against a beacon block's limit."""
+    """Return the size of these receipts in bytes, as counted towards a beacon block's limit on receipt data."""
     return sum(RECEIPT_FIXED_BYTES + len(receipt.data) for receipt in receipts)
 
 

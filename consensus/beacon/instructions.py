@@ -17,7 +17,7 @@ from primitives.parameters import Parameters
 
 
 def apply_instructions(state: StakedState, instructions: Sequence[Instruction], parameters: Parameters) -> StakedState:
-    """Return the state after a block's validator instructions. One that fails has no effect but to use up its sequence number.
+    """Return the state after a block's validator instructions. A failed instruction only uses up its sequence number.
 
     Raises:
         InvalidBlock: BAD_OPERATION: an instruction does not have its validator's next sequence number.

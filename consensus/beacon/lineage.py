@@ -23,7 +23,10 @@ from primitives.types import ValidatorIndex
 from primitives.votes import Certificate, Instance, VoteKind
 
 _SET_BRANCH_LENGTH = (EPOCH_SETS_MAX - 1).bit_length() + 1 + 5
-"""Number of hashes in a validator set's Merkle proof: the depth of `epoch_sets`, 1 for its SSZ length, 5 for the state's fields."""
+"""Number of hashes in the Merkle proof of a validator set in the beacon state.
+
+It is the sum of three tree depths: the `epoch_sets` list, that list's SSZ length (1), and the state's fields (5).
+"""
 _FOLDED = ("parent_certificate", "randao_reveal", "crosslinks", "evidence", "operations")
 
 
@@ -62,7 +65,7 @@ class Handover(Container):
 
     header: BeaconHeader
     finalization: Certificate
-    """The certificate with which the outgoing committee finalized its last block."""
+    """The certificate that finalized the outgoing committee's last block."""
     successor: SetProof
 
 
@@ -160,7 +163,7 @@ def check_final(header: BeaconHeader, finalization: Certificate, instance: Insta
 def check_certificate(
     certificate: Certificate, root: bytes, instance: Instance, committee: Committee, verifier: Verifier, what: str
 ) -> None:
-    """Raise `InvalidProof` (BAD_CERTIFICATE) unless the certificate finalizes `root` in `instance`. `what` names the block in errors."""
+    """Raise `InvalidProof` (BAD_CERTIFICATE) unless `committee` finalized the block `root`. `what` names that block in error messages."""
     if certificate.kind != VoteKind.FINALIZE or certificate.root != root or certificate.instance != instance:
         raise InvalidProof(ProofReason.BAD_CERTIFICATE, f"{what}: the certificate is not its finalization in {instance}")
     try:

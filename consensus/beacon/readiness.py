@@ -13,13 +13,16 @@ from consensus.beacon.state import BeaconState, SeatedState, Succession, changed
 from primitives.operations import Ready
 
 WAIT_EPOCHS_MAX = 8
-"""Number of epochs after which an outgoing shard committee hands over even if the new one has not synced the shard."""
+"""Maximum number of epochs to wait for a new committee to sync its shard. After that, the handover starts anyway."""
 CLOSING_BLOCKS = 3
-"""Usual length of a committee handover, in beacon blocks. If it would end in the next epoch, that epoch's committee must be ready too."""
+"""Number of beacon blocks that a committee handover usually takes.
+
+A handover that starts this close to the end of an epoch finishes in the next one. So the next epoch's committee must be synced too.
+"""
 
 
 def ready_error(state: BeaconState, ready: Ready) -> str:
-    """Return why a block on `state` may not include this `Ready`, or an empty string if it may. The signature is not checked."""
+    """Return why the next beacon block may not include this `Ready` message, or "" if it may. The signature is not checked."""
     if not isinstance(state, SeatedState):
         return "this network's rules do not use readiness messages"
     if ready.shard >= state.beacon:
@@ -35,7 +38,7 @@ def ready_error(state: BeaconState, ready: Ready) -> str:
 
 
 def record_ready(state: SeatedState, ready: Ready) -> SeatedState:
-    """Return the state with the validator recorded as ready for the shard."""
+    """Return the state after recording a validator's announcement that it has synced a shard."""
     known = state.successions[ready.shard]
     updated = replace(known, ready=tuple(sorted((*known.ready, ready.validator))))
     return replace(state, successions=changed(state.successions, ready.shard, updated))
@@ -64,7 +67,7 @@ def enables_close(state: BeaconState, readies: Iterable[Ready], epoch_length: in
 
 
 def prune_ready(state: SeatedState) -> SeatedState:
-    """Drop a shard's `Ready` records for validators that are not on its next two committees, since they may delete its state."""
+    """Forget that a validator has synced a shard if it has no seat there in the next two epochs. It may delete the shard's data."""
 
     def seated(shard: int, known: Succession) -> Succession:
         return replace(known, ready=tuple(index for index in known.ready if any(index in seats[shard] for seats in state.seats[-2:])))

@@ -27,28 +27,28 @@ from primitives.types import Root
 from primitives.votes import Certificate, Instance
 
 PROOF_BYTES_MAX = 3 * 1024 * 1024
-"""Maximum size of an encoded receipt proof, chosen so that its hex encoding still fits in one peer response."""
+"""Maximum size of an encoded receipt proof, in bytes. Even in hex, a proof of this size fits in one response to a peer."""
 PROOF_IDS_MAX = 32_768
-"""Maximum number of ids, in a proof, of receipts sent after the proven one. That is 65 full blocks with the default parameters."""
+"""Maximum number of receipt ids that a proof lists after the proven receipt. With default parameters, that many fill 65 blocks."""
 PROOF_HEADERS_MAX = 256
-"""Maximum beacon headers in a proof. They lead from the block with the crosslink to the first block with a finalization certificate."""
+"""Maximum number of beacon headers in a proof. They link the crosslink's block to a descendant that has a finalization certificate."""
 PROOF_HANDOVERS_MAX = 128
-"""Maximum number of committee changes in a proof. From version 2 of the rules on, most changes that only adjust weights are left out."""
+"""Maximum number of committee changes in a receipt proof. From version 2 of the rules on, proofs skip most weight-only changes."""
 _CROSSLINK_BRANCH_LENGTH = (SHARDS_MAX - 1).bit_length() + 1
-"""Number of hashes in a crosslink's Merkle proof: the depth of the block's crosslink list, plus 1 for its SSZ length."""
+"""Number of hashes in a crosslink's Merkle proof: the tree depth of a beacon block's crosslink list, plus 1 for the list's length."""
 
 
 @dataclass(frozen=True, slots=True)
 class ReceiptProof(Container):
-    """Proof that a cross-shard receipt was sent and is final. Its only encoding is SSZ, told apart from text by the first byte."""
+    """Proof that a cross-shard receipt was sent and is final. It is encoded as SSZ, and its first byte distinguishes it from text."""
 
     encoded_bytes_max: ClassVar[int] = PROOF_BYTES_MAX
 
     receipt: CrossShardReceipt
     accumulator_before: Bytes32
-    """The channel's running hash before this receipt. It needs no proof: a false value would not lead to the crosslink's hash."""
+    """Running hash of the ids of the channel's earlier receipts. A false value is caught: the proof would miss the crosslink's hash."""
     following: Annotated[tuple[Bytes32, ...], Repeated(PROOF_IDS_MAX)]
-    """Ids of the channel's later receipts, in order, up to the last one that the crosslink records."""
+    """Ids of the receipts sent after the proven one on the same channel, in order. The list ends where the crosslink ends."""
     crosslink: Crosslink
     """The first crosslink that records the receipt."""
     position: Uint8
@@ -56,7 +56,7 @@ class ReceiptProof(Container):
     branch: Annotated[tuple[Bytes32, ...], Repeated(_CROSSLINK_BRANCH_LENGTH)]
     """Merkle branch from the crosslink to the beacon block's `crosslinks` root."""
     headers: Annotated[tuple[BeaconHeader, ...], Repeated(PROOF_HEADERS_MAX)]
-    """The header of the beacon block with the crosslink, then its descendants up to the block that `finalization` signs."""
+    """Consecutive beacon headers. The first block includes the crosslink, and `finalization` signs the last."""
     finalization: Certificate
     handovers: Annotated[tuple[Handover, ...], Repeated(PROOF_HANDOVERS_MAX)]
     """Committee changes that lead from genesis to the committee that signed `finalization`."""
@@ -71,13 +71,11 @@ class SentReceipt:
     shard_block: ShardHeader
     """The source shard's crosslinked block. It or one of its ancestors sent the receipt."""
     beacon_block: BeaconHeader
-    """The beacon block that includes the crosslink."""
     beacon_root: Root
-    """Root of the beacon block that includes the crosslink."""
     final_block: BeaconHeader
-    """The finalized beacon block: `beacon_block` or a descendant."""
+    """The beacon block whose finalization is in the proof. It is the block with the crosslink, or a descendant of it."""
     committees: int
-    """Number of beacon committees, from genesis on, that the proof relies on. Each signed with over two thirds of its weight."""
+    """Number of beacon committees that the proof relies on, including the genesis committee. Each signed with a two-thirds quorum."""
 
 
 def build_receipt_proof(
@@ -141,7 +139,7 @@ def verify_receipt_proof(encoded: bytes, genesis: Genesis, scheme: SignatureSche
 
 
 def _check_channel(proof: ReceiptProof, genesis: Genesis) -> Root:
-    """Check that hashing the receipt's id and the later ids yields the crosslink's running hash. Return the receipt's id."""
+    """Check that the channel's hash chain leads from the proven receipt to the hash in the crosslink. Return the receipt's id."""
     receipt, crosslink = proof.receipt, proof.crosslink
     identity = receipt.identity(genesis.parameters.receipt_form)
     totals = next((change.totals for change in crosslink.outgoing if change.chain == receipt.destination), None)

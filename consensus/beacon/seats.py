@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from consensus.shuffling import compute_shuffled_index
 
 SEATS_MIN = 4
-"""Minimum number of seats per shard, unless the network has fewer validators."""
+"""Minimum size of a shard's committee. If the network has fewer validators than this, they all serve on every shard."""
 SHARE_REPLACED = 3
 """Limits committee turnover: at most 1/SHARE_REPLACED of a shard committee's seats are redrawn per epoch."""
 
@@ -16,7 +16,7 @@ Seats = tuple[tuple[int, ...], ...]
 
 
 def sizes(validators: int, shards: int) -> list[int]:
-    """Return each shard's committee size. With at least `SEATS_MIN` validators per shard, each validator gets exactly one seat."""
+    """Return each shard's committee size. Validators are split evenly, but serve on several shards if there are too few of them."""
     if validators < SEATS_MIN * shards:
         return [min(SEATS_MIN, validators)] * shards
     share, rest = divmod(validators, shards)

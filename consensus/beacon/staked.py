@@ -14,7 +14,10 @@ from primitives.receipts import CrossShardReceipt
 from primitives.ssz import Bytes32, Container, Repeated, Uint8, Uint32, Uint64, Uint256
 
 REQUESTS_MAX = 8192
-"""Maximum queued stake changes per epoch. It allows one in and one out per validator (64) from each shard (32) and from its owner."""
+"""Maximum number of stake changes queued in one epoch.
+
+It leaves room for one increase and one decrease of each of 64 validators' stakes, from its owner and from each of 32 shards.
+"""
 LOTS_MAX = 1 << 20
 SENT_MAX = 4096
 """Maximum number of receipts that one beacon block sends."""
@@ -37,13 +40,13 @@ class Earnings(Container):
 
 @dataclass(frozen=True)
 class Accounts(Container):
-    """The bookkeeping of one epoch: opening balances, wei moved and rewards. See `consensus.economy.flows.closing_balances`."""
+    """The coin bookkeeping of one epoch: the balances at its start, the wei moved between them, and the validators' rewards."""
 
     caches_root: ClassVar[bool] = True
 
     epoch: Uint64
     opening: Terms
-    """Balances in wei at the start of the epoch, indexed by `Term`."""
+    """Parts of the coin supply (stakes, treasury and so on) at the start of the epoch, in wei, indexed by `Term`."""
     flows: Flows
     """Wei moved so far in the epoch by each kind of transfer (fees, issuance and so on), indexed by `FLOW_INDEX`."""
     earned: Annotated[tuple[Earnings, ...], Repeated(VALIDATORS_MAX)]
@@ -55,7 +58,6 @@ class CallResult(Container):
     """The result of a staking receipt or validator instruction that the beacon chain processed."""
 
     receipt: Bytes32
-    """Id of the processed receipt or instruction."""
     outcome: Uint8
     """The result code, a `consensus.economy.messages.Outcome`."""
     validator: Uint32
@@ -66,7 +68,7 @@ class OutgoingReceipt(Container):
     """A receipt that the beacon chain sends."""
 
     accumulator_before: Bytes32
-    """The running hash of the ids of all earlier receipts to the same shard."""
+    """Running hash over the ids of all receipts that the beacon chain sent to the same shard before this one."""
     receipt: CrossShardReceipt
 
 
@@ -90,16 +92,16 @@ class Economy(Container):
     accounts: Accounts
     last_accounts: Accounts
     sent: Annotated[tuple[OutgoingReceipt, ...], Repeated(SENT_MAX)]
-    """Receipts that this block sends to shards."""
+    """Cross-shard receipts that the newest beacon block sent to the shards. The next block clears the list."""
     answers: Annotated[tuple[CallResult, ...], Repeated(SENT_MAX)]
-    """Result codes of the staking receipts and validator instructions that this block processed."""
+    """Results of the staking receipts and validator instructions in the newest beacon block. The next block clears the list."""
 
 
 @dataclass(frozen=True)
 class StakedState(SeatedState):
     """The beacon state with staking and governance.
 
-    All new data sits in the single field `economy`, so that the state's Merkle tree, and with it every committee proof, gets no deeper.
+    Their data is nested in one field, `economy`. More top-level fields would deepen the state's Merkle tree and lengthen committee proofs.
     """
 
     validators: Annotated[tuple[Validator, ...], Repeated(VALIDATORS_MAX)] = field()

@@ -17,7 +17,7 @@ Value = TypeVar("Value")
 EPOCH_SETS_MAX = 128
 """Maximum number of validator sets in the state: this epoch's, the next one's, and older ones whose committees are still serving."""
 HANDOVER_ROOTS_MAX = 1024
-"""Maximum beacon block roots stored during committee handovers. It exceeds the longest allowed handover (`handover_blocks`)."""
+"""Maximum number of beacon block roots kept while shard committees hand over. No handover may last this many blocks."""
 
 
 @dataclass(frozen=True)
@@ -56,15 +56,15 @@ class EpochSet(Container):
 
     epoch: Uint64
     seed: Bytes32
-    """The RANDAO mix when the set was frozen. Leaders and committees are drawn from it."""
+    """Random seed for drawing leaders and committees. It is the RANDAO mix at the time that this validator set was chosen."""
     members: Annotated[tuple[FrozenMember, ...], Repeated(VALIDATORS_MAX)]
     """The epoch's validators, sorted by registry index."""
     runs: Annotated[tuple[Uint64, ...], Repeated(CHANNELS_MAX)]
-    """For each chain, the epoch in which its committee last changed. That epoch also identifies the chain's consensus instance."""
+    """For each chain, the epoch when its committee last changed. That epoch serves as the ID of the committee's consensus instance."""
 
     @cached_property
     def everyone(self) -> Committee:
-        """All members as one committee, in order of their indices."""
+        """All validators of this set as one committee, sorted by registry index."""
         return Committee(tuple(Member(ValidatorIndex(m.index), m.public_key, m.stake) for m in self.members))
 
 
@@ -76,9 +76,9 @@ class ShardRecord(Container):
 
     height: Uint64
     hash: Bytes32
-    """Hash of the newest crosslinked block. It becomes the shard's `finalized` block once this beacon block is final."""
+    """Hash of the shard's newest crosslinked block. In a final beacon state, this is the block that the `finalized` tag refers to."""
     base_fee: Uint256
-    """Base fee of the newest crosslinked block, in wei per gas. Other shards price calls to this shard with it."""
+    """Base fee of the shard's newest crosslinked block, in wei per gas. Other shards use it to price calls to this shard."""
     timestamp: Uint64
     """Timestamp of the newest crosslinked block, in Unix seconds."""
     instance_epoch: Uint64
@@ -87,13 +87,13 @@ class ShardRecord(Container):
     base_hash: Bytes32
     """Hash of the crosslinked block on which the shard's current committee started building."""
     closes_from: Uint64
-    """Beacon height at which the handover to the next committee began, or 0 if none is pending."""
+    """Beacon height where the shard's handover to its next committee began. 0 if no handover is in progress."""
     summary: Summary
-    """The shard's channel, fee and burn totals, as committed to by its newest crosslinked header."""
+    """The shard's running totals of receipts sent and received, fees and burned wei, as of its newest crosslinked block."""
     supply: Uint256
     """Wei held by the shard's accounts."""
     closed: Annotated[tuple[Uint8, ...], Repeated(CHANNELS_MAX)]
-    """One flag per destination chain: 1 if the shard's Outbox refuses to send there."""
+    """One flag per destination chain. 1 means that the channel is closed: the shard's Outbox contract rejects messages to that chain."""
 
 
 @dataclass(frozen=True)
@@ -105,22 +105,24 @@ class BeaconState(Container):
 
     height: Uint64
     epoch: Uint64
-    """The epoch that contains `height`."""
     timestamp: Uint64
     mix: Bytes32
     """The RANDAO mix after this block: SHA-256 of the previous mix and the block's reveal."""
     validators: Annotated[tuple[ValidatorRecord, ...], Repeated(VALIDATORS_MAX)]
     votes_due: Annotated[tuple[Uint32, ...], Repeated(VALIDATORS_MAX)]
-    """Number of certificates in this epoch's blocks and crosslinks that each validator could have signed."""
+    """For each validator, the number of votes expected from it this epoch: one per certificate of its committees in a beacon block."""
     votes_seen: Annotated[tuple[Uint32, ...], Repeated(VALIDATORS_MAX)]
-    """Number of certificates in this epoch's blocks and crosslinks that each validator signed."""
+    """For each validator, the number of its votes that beacon blocks have included this epoch, counting those in crosslinks."""
     epoch_sets: Annotated[tuple[EpochSet, ...], Repeated(EPOCH_SETS_MAX)]
-    """Validator sets in epoch order. The last two belong to the next block's epoch and the one after it."""
+    """Validator sets, oldest first. The second to last is for the next block's epoch, and the last is for the epoch after that."""
     shards: Annotated[tuple[ShardRecord, ...], Repeated(SHARDS_MAX)]
     handover_start: Uint64
     """Beacon height of the first entry in `handover_roots`."""
     handover_roots: Annotated[tuple[Bytes32, ...], Repeated(HANDOVER_ROOTS_MAX)]
-    """Beacon block roots since the oldest pending handover began. Used to recognize an outgoing committee's last shard block."""
+    """Roots of the beacon blocks since the oldest pending committee handover began.
+
+    A shard block that references a beacon block from its shard's handover is the outgoing committee's last block.
+    """
     own: Summary
     """Totals of the cross-shard receipts that the beacon chain itself has sent and received."""
     in_flight: Annotated[tuple[Annotated[tuple[Uint256, ...], Repeated(CHANNELS_MAX)], ...], Repeated(CHANNELS_MAX)]
@@ -158,9 +160,9 @@ class Succession(Container):
     """The progress of a shard's handover from its current committee to the next."""
 
     replaced_in: Uint64
-    """Epoch in which the shard was first assigned a new committee that has not taken over yet, or 0 if there is none."""
+    """Epoch when the shard began to wait for a newly assigned committee to take over. 0 if it is not waiting."""
     ready: Annotated[tuple[Uint32, ...], Repeated(VALIDATORS_MAX)]
-    """Sorted indices of the validators that announced having synced the shard (`Ready`) and are still assigned to it."""
+    """Sorted indices of the incoming committee members that have announced, with a `Ready` message, that they synced the shard."""
 
 
 @dataclass(frozen=True)
@@ -171,13 +173,12 @@ class SeatedState(BeaconState):
         tuple[Annotated[tuple[Annotated[tuple[Uint32, ...], Repeated(VALIDATORS_MAX)], ...], Repeated(SHARDS_MAX)], ...],
         Repeated(EPOCH_SETS_MAX),
     ]
-    """Sorted registry indices of each committee, indexed by position in `epoch_sets` and then by shard."""
+    """Members of the shard committees. `seats[i][shard]` has the sorted validator indices for the epoch of `epoch_sets[i]`."""
     crosslinked_at: Annotated[tuple[Uint64, ...], Repeated(SHARDS_MAX)]
     """Beacon height of each shard's newest crosslink."""
     forced_at: Annotated[tuple[Uint64, ...], Repeated(SHARDS_MAX)]
-    """Beacon height of each shard's last forced handover, or 0."""
+    """For each shard, the beacon height where its committee was last replaced by force because a handover timed out. 0 if never."""
     successions: Annotated[tuple[Succession, ...], Repeated(SHARDS_MAX)]
-    """Progress of each shard's handover to the next committee."""
 
     def seated(self, place: int, shard: int) -> EpochSet:
         """Return `epoch_sets[place]` reduced to the validators with a seat on `shard`, each with weight 1."""

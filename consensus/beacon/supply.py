@@ -8,7 +8,7 @@ from consensus.beacon.state import BeaconState
 
 
 class SupplyTerms(NamedTuple):
-    """The terms of the supply invariant in wei: where all coins are, and where they came from."""
+    """A breakdown of the coin supply in wei: where all coins are held, and how many were created and burned."""
 
     shards: int
     """Wei in the accounts of all shards."""

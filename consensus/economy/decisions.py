@@ -33,9 +33,9 @@ def propose(ledger: Ledger, validator: int, subject: int, value: int, shard: int
 
 
 def _make_room(ledger: Ledger, validator: int) -> None:
-    """Make room in a full proposal list by evicting the open proposal with the least support, if `validator` alone has more weight.
+    """If the list of governance proposals is full, evict the open one with the least support, provided that `validator` outweighs it.
 
-    Otherwise validators with little stake could fill the list and block all other proposals.
+    Without eviction, validators with little stake could fill the list and block all other proposals.
     """
     if len(ledger.proposals) < PROPOSALS_MAX:
         return

@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 
 class Term(IntEnum):
-    """A balance in the supply invariant, such as stakes or the treasury. All of them add up to genesis + issued - burned."""
+    """One part of the coin supply, such as stakes or the treasury. Together, the parts equal genesis + issued - burned."""
 
     SHARDS = 0
     """Wei in the accounts of all shards."""
@@ -17,7 +17,7 @@ class Term(IntEnum):
     """Wei staked by the validators' owners."""
     DELEGATED = 3
     QUEUED = 4
-    """Wei that reached the beacon chain and become stake at the end of the epoch."""
+    """Wei that was deposited or delegated during this epoch. It becomes stake when the epoch ends."""
     UNBONDING = 5
     UNCLAIMED = 6
     """Released or refunded stake, in wei, that waits to be sent back to a shard at the end of an epoch."""
@@ -61,9 +61,9 @@ FLOWS = (
     Flow("slashedUnbonding", Term.UNBONDING, None),
 )
 PARTS = ("commission", "proposers", "evidenceRewards")
-"""Names of subtotals that are tracked only for reporting. Their wei is already included in the transfers of `FLOWS`."""
+"""Names of reward subtotals, such as commission, that exist only for reports. The transfers in `FLOWS` already count this wei."""
 FLOW_INDEX = {name: place for place, name in enumerate((*(flow.name for flow in FLOWS), *PARTS))}
-"""Maps the name of each transfer kind (`FLOWS`) and subtotal (`PARTS`) to its index in an epoch's list of amounts."""
+"""Position of each named amount in an epoch's list of wei moved. The names are those of `FLOWS`, followed by `PARTS`."""
 
 
 def closing_balances(opening: tuple[int, ...], flows: tuple[int, ...]) -> list[int]:

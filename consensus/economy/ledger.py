@@ -48,42 +48,41 @@ class Ledger:
     issued: int
     burned: int
     terms: list[int]
-    """Balances in wei, indexed by `Term`."""
+    """Parts of the coin supply (stakes, treasury and so on) in wei, indexed by `Term`."""
     validators: list[Validator]
     weights: Mapping[int, int]
     """Beacon voting weights by validator index, from the newest validator set in the state."""
     votes_due: list[int]
     votes_seen: list[int]
     points: list[int]
-    """Proposer reward points by validator: one for each vote in the certificates that its blocks included this epoch."""
+    """Each validator's points towards this epoch's proposer reward. It earns one point for each vote included in its blocks."""
     ordered: list[int]
-    """One flag per shard: 1 if its batch of delegation requests has arrived in this epoch. Only one batch is allowed."""
+    """One flag per shard, set to 1 once the shard's batch of delegation requests has arrived. A shard may send one batch per epoch."""
     requests: list[Request] = field(default_factory=list)
     lots: list[Lot] = field(default_factory=list)
     results: list[list[Result]] = field(default_factory=list)
-    """Outcomes of delegation requests, by shard, that wait to be sent to that shard at the end of an epoch."""
+    """Outcomes of delegation requests that have not been reported yet, by requesting shard. They are sent when an epoch ends."""
     proposals: list[Proposal] = field(default_factory=list)
     proposed: int = 0
     """Number of proposals ever opened."""
     exit_epoch: int = 0
-    """Last epoch in the queue of unbonding stake. `exit_left` is the wei of that epoch's release limit that is still unused."""
+    """Epoch when the last stake in the exit queue is released. `exit_left` says how many more wei may be released in that epoch."""
     exit_left: int = 0
     flows: list[int] = field(default_factory=lambda: [0] * len(FLOW_INDEX))
     """Wei moved in this epoch by each kind of transfer (fees, issuance and so on), indexed by `FLOW_INDEX`."""
     banked: int = 0
     """Wei reserved at genesis so that developer controls can set account balances. It does not count as supply."""
     rewards: dict[int, Reward] = field(default_factory=dict)
-    """Rewards of the epoch that is ending, by validator."""
     sent: list[Payment | Settlement] = field(default_factory=list)
-    """Payments and end-of-epoch staking results that wait to be sent to the shards as receipts."""
+    """Outgoing messages for the shards: payments and end-of-epoch staking results. They are sent as cross-shard receipts."""
 
     @property
     def coins(self) -> int:
-        """Total supply in wei, excluding the reserve from which developer controls set account balances."""
+        """Total coin supply in wei. It excludes the reserve that developer controls use to set account balances."""
         return self.genesis_wei - self.banked + self.issued - self.burned
 
     def move(self, name: str, wei: int) -> None:
-        """Move wei between the two balances that the transfer kind `name` connects, and add it to the epoch's total for that kind."""
+        """Make a transfer of the kind `name`: debit its source balance, credit its target, and add `wei` to the epoch's total."""
         flow = FLOWS[FLOW_INDEX[name]]
         self.flows[FLOW_INDEX[name]] += wei
         if flow.source is None:
@@ -103,15 +102,16 @@ class Ledger:
         self.validators[validator] = replace(self.validators[validator], **values)
 
     def bond(self) -> int:
-        """Return the minimum own stake of a new validator, in wei.
+        """Return the minimum stake, in wei, that the owner of a new validator must deposit.
 
-        It is at least half the median own stake of the validators eligible for shard committees, so that a seat never becomes cheap.
+        It is at least half of the median owner's stake among the validators eligible for shard committees. So a committee seat is never
+        cheap.
         """
         stakes = sorted(v.stake for v in self.validators if v.works and v.seated)
         return max(self.rules.bond_min, stakes[(len(stakes) - 1) // 2] // 2) if stakes else self.rules.bond_min
 
     def surplus(self) -> list[int]:
-        """Return the wei by which each staking balance exceeds the sum of the records behind it. All values should be 0."""
+        """Return each staking total minus the sum of its individual records, in wei. All values are 0 if the books are right."""
         found = {
             Term.STAKES: sum(v.stake for v in self.validators),
             Term.DELEGATED: sum(v.pool for v in self.validators),

@@ -23,12 +23,12 @@ from primitives.types import ZERO_ADDRESS, Address
 _ENTRY = Struct(">I12s16s")
 """Binary layout of one entry in a shard's batch of delegation requests: validator, wei to delegate, and shares to undelegate."""
 ORDERS_MAX = 2**32 - 1
-"""Highest sequence number of a shard's batch of delegation requests (an "order"). Numbers start at 1."""
+"""Each batch of delegation requests from a shard (an "order") has a sequence number, from 1 up to this maximum."""
 DEPOSIT_BYTES = 48 + 96 + 4 + 20
-"""Size of a deposit's data: public key, signature, commission and fee address."""
+"""Size in bytes of the data of a validator deposit: public key, signature, commission and fee address."""
 
 Proves = Callable[[bytes, bytes, int, bytes], bool]
-"""A callback (key, signature, shard, owner) that verifies a deposit's BLS proof of possession, which is bound to the owner."""
+"""Callback that verifies a deposit's BLS proof of possession. It takes the public key, the proof, and the owner's shard and address."""
 
 
 class Message(IntEnum):
@@ -38,7 +38,7 @@ class Message(IntEnum):
     DEPOSIT = 2
     TOP_UP = 3
     LEAVE = 4
-    """An owner's request to withdraw a slashed or idle validator. It works without the validator's key, which may have been lost."""
+    """An owner's request to make its slashed or idle validator exit. It needs no signature by the validator key, which may be lost."""
 
 
 class Outcome(IntEnum):
@@ -170,7 +170,7 @@ def _deposit(ledger: Ledger, owner: tuple[int, bytes], body: bytes, wei: int, pr
 def new_validator(
     key: bytes, fee_address: bytes, owner: tuple[int, bytes], stake: int, shards: int, commission: int, *, entered: int, trust: int = 0
 ) -> Validator:
-    """Return the record of a new validator without delegations. If `trust` is above 0, it may join shard committees at once."""
+    """Return the record of a new validator. `trust` is how many idle epochs it is allowed. If above 0, it may join committees at once."""
     return Validator(
         public_key=key, stake=stake, fee_address=fee_address, slashed_at=0, home=owner[0], owner=owner[1], pool=0, shares=0,
         held=(0,) * shards, commission=commission, next_commission=0, commission_from=0, entered=entered, leaving=0, trust=trust,

@@ -15,9 +15,11 @@ from primitives.ssz import Bytes20, Container, Repeated, Uint8, Uint32, Uint64, 
 RESULTS_MAX = 124
 """Maximum number of delegation results sent to a shard at the end of an epoch. The rest wait for the next epoch."""
 ORDER_ENTRIES_MAX = RESULTS_MAX // 2
-"""Maximum validators in a shard's batch of delegation requests. Each can yield two results, which must fit in `RESULTS_MAX`."""
+"""Maximum number of validators named in one shard's batch of delegation requests.
+
+Each can produce two results, one for delegating and one for undelegating. So this is half of `RESULTS_MAX`.
+"""
 PROPOSALS_MAX = 8
-"""Maximum number of governance proposals at a time."""
 
 
 @dataclass(frozen=True)
@@ -25,33 +27,32 @@ class Validator(ValidatorRecord):
     """A validator's record with its owner and delegations. `stake` counts only the owner's wei."""
 
     home: Uint32
-    """Shard of the owner's account."""
+    """The shard where the account of the validator's owner lives."""
     owner: Bytes20
     pool: Uint256
     """Total wei delegated to this validator."""
     shares: Uint256
     """Total shares issued to this validator's delegators."""
     held: Annotated[tuple[Uint256, ...], Repeated(SHARDS_MAX)]
-    """This validator's delegation shares, split by the shard on which their holders' accounts are."""
+    """For each shard, the number of this validator's delegation shares that accounts on that shard own."""
     commission: Uint32
     """The owner's commission on all rewards, in basis points."""
     next_commission: Uint32
     commission_from: Uint64
-    """Epoch from which `next_commission` applies, or 0 if no change is announced."""
+    """Epoch when an announced commission increase (`next_commission`) takes effect. 0 if none is announced."""
     entered: Uint64
-    """The epoch after the one in which the validator's deposit arrived, or 0 for a genesis validator."""
+    """The validator's first full epoch, which is the one after its deposit arrived. 0 for a genesis validator."""
     leaving: Uint8
     """1 once the owner has requested the withdrawal of its whole stake."""
     trust: Uint8
-    """Countdown of idle epochs, reset when the validator votes enough. At 0, its stake no longer counts as voting weight."""
+    """Number of further epochs that the validator may be idle before it loses its voting weight. Voting regularly resets it."""
     seated: Uint8
     """1 while the validator is eligible for seats on shard committees."""
     operations: Uint64
-    """Number of this validator's instructions included in blocks, which is also the next sequence number."""
+    """Number of this validator's signed instructions that blocks have included. Its next instruction must carry this number."""
 
     @property
     def total(self) -> int:
-        """The validator's own plus delegated stake, in wei."""
         return self.stake + self.pool
 
     @property
@@ -72,12 +73,12 @@ class RequestKind(IntEnum):
 
 
 WEI_REQUESTS = (RequestKind.DELEGATE, RequestKind.ADD)
-"""The kinds of request that arrive with wei attached."""
+"""The kinds of stake change that bring wei with them: delegations and owners' top-ups."""
 
 
 @dataclass(frozen=True)
 class Request(Container):
-    """A queued stake change: a shard's delegation or undelegation, or an owner's total top-up or withdrawal in this epoch."""
+    """A stake change queued until the epoch ends. It is a shard's delegation or undelegation, or an owner's top-up or withdrawal."""
 
     caches_root: ClassVar[bool] = True
 
@@ -85,7 +86,7 @@ class Request(Container):
     validator: Uint32
     shard: Uint32
     order: Uint64
-    """Number of the shard's batch of delegation requests that contained this one, or 0 for an owner's request."""
+    """Shards send delegation requests in numbered batches. This is the number of this request's batch, or 0 if an owner sent it."""
     amount: Uint256
 
 
@@ -96,11 +97,11 @@ class Lot(Container):
     caches_root: ClassVar[bool] = True
 
     release: Uint64
-    """Epoch at whose end the wei is released."""
+    """The unbonding stake is released when this epoch ends."""
     validator: Uint32
     shard: Uint32
     order: Uint64
-    """Number of the shard's batch of requests that undelegated this stake, or 0 for the owner's own stake."""
+    """Sequence number of the shard's request batch that undelegated this stake. 0 if the stake is the owner's own."""
     wei: Uint256
 
 
@@ -108,7 +109,7 @@ class ResultKind(IntEnum):
     """The outcome of a shard's delegation or undelegation request."""
 
     MINTED = 1
-    """The delegation was accepted. The result's amount is in shares, not wei."""
+    """The delegation was accepted, and delegation shares were issued for it. The result's amount is the number of shares."""
     RETURNED = 2
     RELEASED = 3
 
@@ -149,4 +150,3 @@ class Proposal(Container):
     to: Bytes20
     """Recipient of a treasury payment, an account on `shard`."""
     in_favour: Annotated[tuple[Uint32, ...], Repeated(VALIDATORS_MAX)]
-    """Sorted indices of the validators that voted in favour."""

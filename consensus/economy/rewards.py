@@ -7,7 +7,10 @@ from consensus.economy.ledger import Ledger, Reward
 from primitives.economy import BP, COINS_LIMIT
 
 FULL_VOTES = 2, 3
-"""Fraction of certificates that a validator must sign for full rewards. Below 1, because a certificate may omit timely votes."""
+"""Fraction of its expected votes that a validator needs on chain to earn full rewards, as (numerator, denominator).
+
+It is below 1 because a certificate needs only a quorum, so it can leave out a vote that was cast in time.
+"""
 
 
 def issuance(ledger: Ledger, staked: int) -> int:
@@ -22,7 +25,7 @@ def issuance(ledger: Ledger, staked: int) -> int:
 
 
 def pay_rewards(ledger: Ledger) -> None:
-    """Distribute the fee pool and new issuance. Missed rewards are burned or never issued, so nobody gains from another's absence."""
+    """Distribute the fee pool and new issuance. Rewards that an absent validator misses go to nobody, so rivals gain nothing from it."""
     policy, fees = ledger.policy, ledger.terms[Term.FEE_POOL]
     burned, kept = fees * policy.burn_bp // BP, fees * policy.treasury_bp // BP
     ledger.move("feesToTreasury", kept)

@@ -12,7 +12,7 @@ from primitives.economy import BP
 from primitives.types import Address
 
 SHARES_PER_WEI = 10**9
-"""Shares that one wei buys in an empty delegation pool. The high ratio keeps rounding errors far below one wei."""
+"""Number of shares that one wei buys from a validator without delegators. It is high to keep rounding errors far below one wei."""
 
 
 def queue_owner_request(ledger: Ledger, kind: RequestKind, validator: int, amount: int) -> None:
@@ -26,7 +26,7 @@ def queue_owner_request(ledger: Ledger, kind: RequestKind, validator: int, amoun
 
 
 def apply_requests(ledger: Ledger) -> None:
-    """Apply the epoch's queued stake changes. Delegation shares are priced after the epoch's rewards have been paid."""
+    """Apply the epoch's queued stake changes. This runs after rewards are paid, so the price of delegation shares includes them."""
     requests, ledger.requests = ledger.requests, []
     for request in requests:
         match request.kind:

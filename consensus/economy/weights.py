@@ -7,13 +7,19 @@ from consensus.shuffling import compute_shuffled_index
 from primitives.economy import BP
 
 DRIFT = 10
-"""Voting weights are updated only if one would change by more than 1/DRIFT of its value, as each update forces a committee change."""
+"""Voting weights are updated only once some validator's weight is off by more than 1/DRIFT of its value.
+
+Smaller differences are ignored, because every update forces a committee change.
+"""
 UNTRUSTED = 1
-"""Nominal voting weight (1 wei) of a validator that is idle, or is new and has not yet cast half of its votes in any epoch."""
+"""Token voting weight (1 wei) of an idle validator. A new validator also has it, until it casts half of its votes in one epoch."""
 
 
 def update_trust(ledger: Ledger) -> None:
-    """Update each validator's idle countdown (`trust`): reset it if it cast half of its votes, and decrement it below a quarter."""
+    """Update how many more idle epochs each validator is allowed (`trust`).
+
+    A validator that cast at least half of its expected votes gets the full allowance back. One that cast under a quarter loses one epoch.
+    """
     for i, v in enumerate(ledger.validators):
         due, seen = ledger.votes_due[i], ledger.votes_seen[i]
         if due and 2 * seen >= due:
@@ -52,10 +58,11 @@ def next_weights(ledger: Ledger) -> dict[int, int]:
 
 
 def _handed_over(weights: dict[int, int], stakes: dict[int, int]) -> dict[int, int]:
-    """Return new voting weights when every remaining committee member has only the nominal weight `UNTRUSTED`.
+    """Return new voting weights when every remaining committee member has only the token weight `UNTRUSTED`.
 
-    Members that do vote get equal, real weights at once. Otherwise a deposit with no node behind it would weigh as much as they do, and
-    weights, which grow by a fraction of their total, would stay tiny. If none votes, return an empty dict, which keeps the old committee.
+    Members that do vote get equal, real weights at once. Otherwise a validator with no running node would weigh as much as they do. Weights
+    would also stay tiny, since they grow only by a fraction of their total.
+    If no member votes, return an empty dict, which keeps the old committee.
     """
     trusted = {i: stakes[i] for i in weights if stakes[i] > UNTRUSTED}
     return weights | dict.fromkeys(trusted, min(trusted.values())) if trusted else {}
@@ -66,7 +73,7 @@ def _grows(ledger: Ledger) -> bool:
 
 
 def _grown(weights: dict[int, int], stakes: dict[int, int], ledger: Ledger) -> dict[int, int]:
-    """Raise voting weights towards stakes. The total increase is capped and split equally, and what one does not need goes to others."""
+    """Raise each voting weight towards the validator's stake. A limited total increase is shared equally among those that need it."""
     kept = sum(weights.values())
     most = kept * ledger.rules.weight_max_bp // BP if len(stakes) >= 4 else max(stakes.values(), default=0)
     rest = kept // ledger.rules.growth

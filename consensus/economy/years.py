@@ -19,10 +19,10 @@ OWN_PERCENT = 10
 """Percentage of all stake that belongs to the validators' owners."""
 ROWS_PER_YEAR = 12
 ADJUSTMENT_EPOCHS = 30
-"""Speed of simulated delegators: each epoch they close 1/ADJUSTMENT_EPOCHS of the gap between actual and desired stake."""
+"""How slowly simulated delegators react. Each epoch, they close 1/ADJUSTMENT_EPOCHS of the gap between actual and desired stake."""
 
 Curve = tuple[tuple[float, float], ...]
-"""Points of a demand curve: (yield, share of all coins staked at that yield), both in percent, sorted by yield."""
+"""A demand curve for staking. Each point is (yield in percent, percentage of all coins staked at that yield), sorted by yield."""
 
 
 @dataclass(frozen=True)
@@ -37,7 +37,7 @@ class Scenario:
     staked: float
     """Percentage of all coins that is staked at the start."""
     follows: Curve = ()
-    """Demand curve that gives the share of coins staked at each yield. If empty, stakers stay and compound their rewards."""
+    """Demand curve that the stakers follow: the share of coins that they stake at each yield. If empty, nobody joins or leaves."""
 
 
 @dataclass(frozen=True)

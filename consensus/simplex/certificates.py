@@ -10,19 +10,19 @@ from primitives.votes import Certificate, Instance, VoteKind, base_certificate
 
 
 class CertificateBook:
-    """Certificates by view. A view has at most one for a block and one nullification. View 0 stands for the starting block."""
+    """Stores certificates by view. Each view can have one block certificate and one nullification. View 0 has the starting block."""
 
     def __init__(self, instance: Instance, base: Root, first_view: int = 1) -> None:
-        """Start from block `base`. Views below `first_view` predate a snapshot revert, and count as nullified unless certified."""
+        """Start from the block `base`. Views below `first_view` were undone by a developer's snapshot revert, and are skipped."""
         self.base = base_certificate(instance, base)
         self._first_view = first_view
         self.notarized: dict[int, Certificate] = {0: self.base}
         """Notarizations by view. A finalization replaces the notarization of its view."""
         self.nullified: dict[int, Certificate] = {}
         self.newest = 0
-        """Newest notarized or finalized view."""
+        """Highest view that has a notarization or a finalization."""
         self.final = 0
-        """View of the newest finalization, even if its blocks have not arrived. 0 until this consensus instance finalizes a block."""
+        """Highest view with a finalization certificate, or 0 if there is none. This node may not have the finalized block yet."""
         self._first_seen_ms: dict[Root, int] = {}
 
     def start(self, now_ms: int) -> None:
@@ -85,7 +85,7 @@ class CertificateBook:
         self._first_seen_ms = {root: held for root, held in self._first_seen_ms.items() if root in roots}
 
     def overflow(self) -> Iterator[Certificate]:
-        """Evict and yield the oldest certificates beyond `CERTIFIED_VIEWS_MAX`. Keep the newest finalized and notarized views."""
+        """Evict and yield the oldest certificates while over `CERTIFIED_VIEWS_MAX`. The newest finalization and notarization stay."""
         while len(self.notarized) + len(self.nullified) > CERTIFIED_VIEWS_MAX:
             oldest = min(v for book in (self.notarized, self.nullified) for v in book if v not in (self.final, self.newest))
             for book in (self.notarized, self.nullified):

@@ -157,7 +157,7 @@ def _reject(state: State, turn: Turn, entry: Entry, reason: ConsensusReason) -> 
 
 
 def _try_check(state: State, turn: Turn, entry: Entry) -> None:
-    """Request validation of a proposal, or fetch what it still needs: its parent, and a nullification of every view since then."""
+    """Request validation of a proposal. First fetch its parent block, and nullifications of the views in between, if they are missing."""
     info = state.block(entry.vote.root)
     if info is not None and not _fits(state, turn, entry, info):
         return
@@ -200,7 +200,7 @@ def _fits(state: State, turn: Turn, entry: Entry, info: BlockInfo) -> bool:
 
 
 def on_checked(state: State, turn: Turn, root: Root, view: int, verdict: Verdict) -> None:
-    """Vote on a proposal once it is validated. Do not if the view has passed, or validation used the wrong parent certificate."""
+    """Vote on a validated proposal, unless its view has passed or it was validated against the wrong parent certificate."""
     entry = state.proposals.find(view, root)
     if state.ended or view != state.view or entry is None or entry.stage != Stage.CHECKING:
         return
@@ -250,7 +250,10 @@ def _timers(state: State, turn: Turn, schedule: Schedule, leads: bool, sees_work
 
 
 def _resend_ms(state: State, schedule: Schedule) -> int:
-    """Return when to retransmit: 4 network delays after the proposal time or, if earlier, after a still unfinalized notarization."""
+    """Return the time of the next retransmission of this node's consensus messages.
+
+    That is 4 network delays after the proposal was due, or after a notarization that is still not final, whichever comes first.
+    """
     interval = RESEND_DELTAS * schedule.delta
     moment = max(schedule.due, state.resent_ms) + interval
     newest = state.certificates.notarized[state.certificates.newest]

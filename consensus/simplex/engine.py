@@ -96,17 +96,17 @@ class Simplex:
 
     @property
     def deadline_ms(self) -> int | None:
-        """Time at which the next `Tick` is due, in local ms."""
+        """Local monotonic time, in ms, when the caller must deliver the next `Tick` event."""
         return self._state.deadline_ms
 
     @property
     def delta_ms(self) -> int:
-        """The assumed network delay in ms, including back-off."""
+        """The network delay in ms that view timeouts are based on. It grows after failed views."""
         return self._state.delta_ms
 
     @property
     def silent(self) -> tuple[ValidatorIndex, ...]:
-        """Committee members that cast no vote in the recent views. For display only: a forged, unverified vote can hide a member."""
+        """Committee members with no vote in recent views. For display only: unverified votes count, so a forgery can fool it."""
         state = self._state
         views = range(max(1, state.view - state.parameters.skip_views), state.view + 1)
         return tuple(
@@ -117,11 +117,11 @@ class Simplex:
 
     @property
     def newest_finalization(self) -> Certificate | None:
-        """The newest finalization, even if its blocks have not arrived. None until this consensus instance finalizes a block."""
+        """The newest finalization certificate of this consensus instance, or None. This node may not have its block yet."""
         return self._state.certificates.newest_finalization
 
     def with_all_votes(self, certificate: Certificate) -> Certificate:
-        """Return the certificate extended by all valid votes received, so that votes that came after the quorum earn rewards too."""
+        """Return the certificate with the votes added that arrived after the quorum, so that those voters earn rewards too."""
         state = self._state
         if certificate.instance != state.instance or certificate.kind == VoteKind.BASE:
             return certificate
@@ -133,7 +133,7 @@ class Simplex:
 
     @property
     def newest_notarization(self) -> Certificate:
-        """The newest notarization or finalization. Before the first one, the unsigned certificate of the starting block."""
+        """The newest notarization or finalization. Until there is one, an unsigned placeholder for the starting block."""
         return self._state.certificates.notarized[self._state.certificates.newest]
 
     def certificates(self, first: int, last: int) -> tuple[Certificate, ...]:
@@ -187,7 +187,7 @@ class Simplex:
             voting.resend(state, turn)
 
     def handle(self, event: Event, now_ms: int) -> list[Effect]:
-        """Handle one event and return its effects. The caller must sync the `Persist` effects before it performs the others."""
+        """Handle one event and return its effects. The caller must sync `Persist` effects to disk before it performs the rest."""
         return self.handle_all(deque((event,)), now_ms)
 
     def handle_all(self, events: deque[Event], now_ms: int) -> list[Effect]:

@@ -24,9 +24,9 @@ class BlockInfo:
     parent: Root
     height: Height
     view: View
-    """View in which the block was built. Proposing it again does not change this."""
+    """The view in which the block was first proposed. It stays the same if the block is proposed again in a later view."""
     epoch: int
-    """First epoch of the consensus instance in which the block was built."""
+    """Identifies the committee that built the block, by the first epoch of that committee's term."""
     proposer: ValidatorIndex
     is_boundary: bool
     """Whether this is the last block of its consensus instance (docs/reference/protocol/beacon.md#epochs-and-committees)."""
@@ -49,7 +49,7 @@ class ChainView(Protocol):
 
 
 class Verdict(Enum):
-    """The result of validating a proposed block. None is given while validation still waits for data."""
+    """The result of validating a proposed block. There is no verdict while validation is waiting for missing data."""
 
     VALID = "valid"
     INVALID = "invalid"
@@ -106,12 +106,11 @@ class BlockBuilt:
     block: bytes | None
     """The encoded block, or None if building failed."""
     info: BlockInfo | None
-    """The new block's info, or None if building failed."""
 
 
 @dataclass(frozen=True, slots=True)
 class BlockChecked:
-    """Event: a `Check` effect has a verdict. `ChainView.block` now returns the block, even if invalid, unless it was undecodable."""
+    """Event: validation of a proposed block has finished. From now on `ChainView.block` knows the block, if it could be decoded."""
 
     root: Root
     view: View
@@ -170,7 +169,7 @@ class SendTo:
 
 @dataclass(frozen=True, slots=True)
 class Prepare:
-    """Effect: start adding transactions to a block early. `Build` follows when it is time to propose. There is no response."""
+    """Effect: start filling a block ahead of time. No event answers it. A `Build` effect follows when it is time to propose."""
 
     parent_root: Root
     view: View
@@ -184,7 +183,7 @@ class Build:
     """Effect: build a block for a view that a local validator leads. The response is `BlockBuilt`."""
 
     parent: Certificate
-    """The parent's certificate. Beacon blocks include it."""
+    """Certificate of the parent block. A beacon block embeds it."""
     parent_root: Root
     view: View
     leader: ValidatorIndex
@@ -196,13 +195,13 @@ class Check:
 
     root: Root
     block: bytes
-    """The encoded block. If it is empty or does not match `root`, the block must be fetched by its root."""
+    """The encoded block to validate. If these bytes are empty or do not hash to `root`, the node must fetch the block from peers."""
     view: View
     parent: Certificate
-    """Certificate of the parent block. If an already notarized block is proposed again, that block's own certificate."""
+    """Certificate of the proposed block's parent. If a notarized block is being proposed again, this is its own certificate instead."""
     leader: ValidatorIndex
     is_reproposal: bool
-    """Whether the committee's last block, already notarized, is being proposed again to finalize it. It needs no second execution."""
+    """True if the block is its committee's last and is being proposed again so that it can be finalized. It is not executed again."""
     peer: Peer | None
     """The peer that delivered the block. It is penalized if the bytes do not match `root`."""
 
@@ -231,7 +230,7 @@ class FetchCertificates:
 
 @dataclass(frozen=True, slots=True)
 class Penalize:
-    """Effect: a peer's message was rejected. `reason.fault` says whether the peer is at fault."""
+    """Effect: a peer's message was rejected. The peer is penalized only if `reason.fault` blames it."""
 
     peer: Peer
     reason: Reason
@@ -246,7 +245,7 @@ class EvidenceFound:
 
 @dataclass(frozen=True, slots=True)
 class Observe:
-    """Effect: update a metric. `value` is added to counters, whose names end in `_total`, and replaces the value of gauges."""
+    """Effect: update a metric. If the name ends in `_total`, `value` is added to a counter. Otherwise it sets a gauge."""
 
     name: str
     value: int

@@ -21,7 +21,7 @@ _OUTCOMES = {VoteKind.NOTARIZE: "notarized", VoteKind.NULLIFY: "nullified", Vote
 
 
 def _is_ours(state: State, turn: Turn, peer: Peer, instance: Instance) -> bool:
-    """Return whether a message is for this consensus instance and it still runs. If it has ended, send the peer its finalization."""
+    """Return whether a message is for this consensus instance and can be used. If the instance has ended, reply with its finalization."""
     if instance != state.instance:
         later = instance.chain == state.instance.chain and instance.epoch > state.instance.epoch
         turn.reject(peer, ConsensusReason.FUTURE_INSTANCE if later else ConsensusReason.OTHER_INSTANCE)
@@ -42,7 +42,7 @@ def _is_near(state: State, turn: Turn, peer: Peer, view: int) -> bool:
 
 
 def apply(turn: Turn, outcome: Outcome) -> None:
-    """Emit the effects for the result of adding or counting votes: peer penalties, limit metrics and slashing evidence."""
+    """Emit the effects that storing or counting votes calls for: peer penalties, metrics on limits reached, and slashing evidence."""
     for peer in outcome.blamed:
         turn.reject(peer, ConsensusReason.BAD_VOTE_SIGNATURE)
     if outcome.over_limit:
@@ -96,7 +96,7 @@ def form_certificates(state: State, turn: Turn) -> None:
 
 
 def on_certificate(state: State, turn: Turn, peer: Peer, certificate: Certificate) -> bool:
-    """Handle a peer's certificate. Return True if it is now stored, or is a notarization of a view that is already finalized."""
+    """Handle a peer's certificate. Return True if this node now has it, or has a finalization that supersedes it."""
     if not _is_ours(state, turn, peer, certificate.instance):
         return False
     if certificate.kind in _OUTCOMES and certificate.view < state.certificates.final:
@@ -119,7 +119,7 @@ def on_certificate(state: State, turn: Turn, peer: Peer, certificate: Certificat
 
 
 def accept(state: State, turn: Turn, certificate: Certificate, stored: bool = False) -> None:
-    """Store a new, verified certificate, then vote to finalize or enter the next view. `stored` is True if it was read from disk."""
+    """Store a new, verified certificate and act on it: vote to finalize, and advance the view. `stored` means it was read from disk."""
     view, kind = certificate.view, VoteKind(certificate.kind)
     state.certificates.add(certificate, turn.now_ms)
     state.activity.certificate(view, positions_of(certificate.participation))
@@ -224,6 +224,6 @@ def _add_proposal(state: State, turn: Turn, peer: Peer, proposal: Proposal) -> N
 
 
 def on_wake(state: State, turn: Turn, peer: Peer, wake: Wake) -> None:
-    """Handle a wake message, which asks the leader of the current or an upcoming view not to wait out the idle block time."""
+    """Handle a peer's wake message. It asks a view's leader to propose soon, instead of waiting as long as on an idle chain."""
     if _is_ours(state, turn, peer, wake.instance) and wake.view >= state.view and _is_near(state, turn, peer, wake.view):
         state.woken.add(wake.view)

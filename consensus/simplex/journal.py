@@ -55,7 +55,7 @@ def certificate_key(certificate: Certificate) -> bytes:
 
 
 def binds(key: bytes) -> bool:
-    """Return whether `key` stores a vote or the current view. Deleting these records too early could let a validator vote twice."""
+    """Return whether `key` stores a vote or the current view. These records keep a restarted validator from voting twice."""
     return key == VIEW_KEY or key.startswith(VOTE_PREFIX)
 
 

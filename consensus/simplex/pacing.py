@@ -9,12 +9,16 @@ from typing import NamedTuple
 from primitives.parameters import Parameters
 
 DELTA_MAX_MS = 16_000
-"""Cap on the assumed network delay, from which view timeouts derive. It is high so that slow machines can execute a block in one view."""
+"""Upper limit in ms on the assumed network delay (delta), which grows after failed views.
+
+View timeouts are multiples of delta. The limit is high so that even a slow machine can execute a block before the view times out.
+"""
 SETBACKS_PER_DOUBLING = 3
 LATE_SETBACKS = 2
-"""Back-off steps that a notarized but unfinalized view adds to the assumed network delay.
+"""Number of back-off steps added when a view is notarized but not finalized. Each step moves towards longer view timeouts.
 
-A timely finalization removes one step. So faulty leaders cannot keep timeouts high this way while they lead under a third of the views.
+A timely finalization removes one step, so two good views cancel one such view. Faulty leaders would have to lead a third of all views to
+keep the timeouts high this way.
 """
 BOUNDARY_WAIT_DELTAS = 2
 PROPOSAL_TIMER_DELTAS = 2
@@ -37,7 +41,7 @@ class EndedView(NamedTuple):
     view: int
     nullified: bool
     lasted_ms: int
-    """Time from the view's scheduled proposal until the view ended."""
+    """Duration of the view in ms, measured from the time when its proposal was due."""
 
 
 class Backoff:
@@ -50,11 +54,11 @@ class Backoff:
     def __init__(self, parameters: Parameters) -> None:
         self._parameters = parameters
         self._settled = 0
-        """Number of back-off steps accumulated up to the newest finalization."""
+        """Number of timeout back-off steps as of the newest finalized view. Later views are not counted yet."""
         self._ended: list[EndedView] = []
         """Views that have ended since the newest finalization."""
         self._max = SETBACKS_PER_DOUBLING * ((DELTA_MAX_MS - 1) // parameters.delta_ms).bit_length()
-        """Number of back-off steps at which the assumed network delay reaches its cap. Counting more would only slow recovery."""
+        """Upper limit on the timeout back-off steps. Further steps would not lengthen timeouts, but would take longer to undo."""
 
     def leave(self, ended: EndedView) -> None:
         self._ended.append(ended)
@@ -72,7 +76,7 @@ class Backoff:
 
     @property
     def delta_ms(self) -> int:
-        """The assumed network delay in ms. If the previous view was notarized, it adds no back-off yet: it may still be finalized."""
+        """The assumed network delay in ms, with back-off. A view that was just notarized does not count as failed yet."""
         pending = bool(self._ended) and not self._ended[-1].nullified
         return delta_ms(self._parameters, self._sum(self._ended[:-1] if pending else self._ended))
 
@@ -84,7 +88,7 @@ class Schedule:
     due: int
     """Time at which the leader should propose."""
     wake: int
-    """Time at which a validator with something to include, but no proposal received, asks the leader to propose."""
+    """If no proposal has arrived by this time, a validator that has something to include asks the leader to propose."""
     proposal_timer: int
     advance_timer: int
     delta: int
@@ -138,7 +142,7 @@ class Activity:
         self._last_seen[position] = max(self._last_seen.get(position, 0), view)
 
     def span(self, view: int) -> range:
-        """Return the recent views to check for votes by the leader of `view`. If it cast none in them, `view` is skipped.
+        """Return the recent views in which the leader of `view` must have voted. A leader with no vote in any of them is skipped.
 
         Return an empty range if this node lacks a certificate for any of them, because it then cannot tell who voted.
         """

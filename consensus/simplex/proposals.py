@@ -16,7 +16,7 @@ class Stage(Enum):
     """The processing stage of a proposal on this node."""
 
     WAITING = "waiting"
-    """The parent block, or the nullification of a view since the parent, is missing. The proposal may still be valid."""
+    """Validation waits for the parent block, or for proof that the views between the parent and the proposal were nullified."""
     CHECKING = "checking"
     SETTLED = "settled"
     """Processing has finished: this node has voted for the proposal or rejected it."""
@@ -32,14 +32,14 @@ class Entry:
 
     vote: Vote
     block: bytes
-    """The encoded block. Empty once a `Check` effect has taken it for validation, or if it must be fetched by its root."""
+    """The encoded block. It is empty after it was handed over for validation, or if the block must be fetched from peers."""
     parents: list[tuple[Certificate, Peer | None]]
-    """Candidate parent certificates, newest first, each with the peer that delivered it (None: this node)."""
+    """Parent certificates received with this proposal, newest first. Each is paired with its sending peer, or None if local."""
     block_from: Peer | None
     """The peer that delivered the block. It is penalized if the block is not the one that the leader signed."""
     stage: Stage = Stage.WAITING
     checked: Certificate | None = None
-    """The parent certificate against which the block is being validated."""
+    """The parent certificate that was chosen for validating the block, or None before validation starts."""
 
 
 def check_form(proposal: Proposal, base: Certificate) -> None:
@@ -61,7 +61,7 @@ def check_form(proposal: Proposal, base: Certificate) -> None:
 
 
 class ProposalBook:
-    """Pending proposals by view. This class bounds their number and size. The engine bounds the range of views."""
+    """Stores pending proposals by view, and limits their number and total size. The caller decides which views to accept."""
 
     def __init__(self) -> None:
         self._entries: dict[int, list[Entry]] = {}
@@ -79,7 +79,7 @@ class ProposalBook:
         return len(self.of(view)) >= PROPOSALS_PER_VIEW_MAX
 
     def add(self, proposal: Proposal, peer: Peer | None) -> bool:
-        """Store a proposal whose leader's vote is verified. Return False if it was stored without its block, for lack of memory."""
+        """Store a proposal. The caller has verified its leader's vote. Return False if its block was left out to save memory."""
         entry = self.find(proposal.vote.view, proposal.vote.root)
         if entry is not None:
             self._add_parent(entry, proposal.parent, peer)
@@ -99,7 +99,7 @@ class ProposalBook:
         del entry.parents[PARENTS_PER_PROPOSAL_MAX:]
 
     def release(self, entry: Entry) -> bytes:
-        """Remove the encoded block from an entry and return it."""
+        """Take the encoded block out of a stored proposal and return it. It no longer counts towards the memory limit."""
         block, entry.block = entry.block, b""
         self._bytes -= len(block)
         return block

@@ -53,14 +53,14 @@ class State:
         self.entered_ms = 0
         self.entered_by: Certificate | None = None
         self.due_ms = 0
-        """Time at which the current view's leader should propose, as last computed."""
+        """Monotonic time in ms when the current view's leader should propose. It is recomputed after every batch of events."""
         self.backoff = pacing.Backoff(parameters)
         self.ended = False
         """Whether the last block of this consensus instance is final."""
         self.decided: dict[tuple[int, int], Root] = {}
-        """Block root that this node voted for, by (vote kind, view), in unfinalized views. All its validators vote the same way."""
+        """Maps (vote kind, view) to the block root that this node voted for, until that view is final. Local validators vote alike."""
         self.own_votes: dict[tuple[int, int, int], Vote] = {}
-        """This node's signed votes above the newest finalization, by (view, kind, validator)."""
+        """This node's signed votes in views after the newest finalized view, keyed by (view, vote kind, validator)."""
         self.own_proposal: Proposal | None = None
         self.work_seen_ms: int | None = None
         self.requested_ms: int | None = None
@@ -69,12 +69,12 @@ class State:
         self.sent_wake = False
         """Whether this node has already asked the current view's leader to propose (a wake message)."""
         self.building_on: Certificate | None = None
-        """Parent certificate of the block that this node requested with `Build` in the current view."""
+        """Certificate of the parent of the block that this node is building in the current view. None if it is not building."""
         self.prepared: Root | None = None
-        """Parent root for which `Prepare` was emitted in the current view."""
+        """Root of the block on which this node has started to fill a child early (`Prepare`) in the current view, or None."""
         self.resent_ms = 0
         self.uncounted: deque[tuple[int, int, Root]] = deque()
-        """The (view, kind, root) triples that received a vote since they were last checked for a quorum."""
+        """Queue of (view, vote kind, block root) that received a new vote and must be checked for a quorum."""
         self.deadline_ms: int | None = None
         self._responded: OrderedDict[Peer, int] = OrderedDict()
         self._requested: OrderedDict[object, int] = OrderedDict()
@@ -84,7 +84,7 @@ class State:
 
     @property
     def delta_ms(self) -> int:
-        """The assumed network delay in ms, including back-off."""
+        """The network delay in ms that view timeouts are based on. It grows after failed views."""
         return self.backoff.delta_ms
 
     @property
@@ -106,7 +106,7 @@ class State:
         return self.base if root == self.base.root else self.chain.block(Root(root))
 
     def is_boundary(self, block: BlockInfo) -> bool:
-        """Return whether the block is the last of this consensus instance. False for the starting block, which ended the previous one."""
+        """Return whether the block is the current committee's last. The previous committee's last block does not count."""
         return block.is_boundary and block.epoch == self.instance.epoch and block.root != self.base.root
 
     # Rate-limited traffic ------------------------------------------------------------------------

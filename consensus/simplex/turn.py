@@ -40,9 +40,8 @@ class Turn:
             self.blames = self.blames or reason.fault is Fault.PEER
 
     def limit(self, name: str) -> None:
-        """Count in the metric `simplex_limit_hits_total` that the resource limit `name` was reached."""
+        """Increment the metric `simplex_limit_hits_total` for the resource limit `name`."""
         self.count("simplex_limit_hits_total", limit=name)
 
     def effects(self) -> list[Effect]:
-        """Return all collected effects, disk writes first."""
         return [*self._durable, *self._visible]

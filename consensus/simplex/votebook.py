@@ -1,4 +1,4 @@
-"""Vote storage and counting. Signatures are verified as one aggregate. Only if that fails are the invalid ones searched for."""
+"""Vote storage and counting. Signatures are verified as one aggregate. If that fails, a search finds the invalid votes."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from primitives.types import Root
 from primitives.votes import Certificate, Instance, Vote, vote_signing_root
 
 Ballot = tuple[int, bytes]
-"""The subject of a vote: its kind and block root. A certificate aggregates votes with the same ballot in one view."""
+"""A pair (vote kind, block root). A certificate aggregates votes that have the same pair and the same view."""
 
 
 @dataclass(slots=True)
@@ -138,7 +138,7 @@ class VoteBook:
         return signature
 
     def _search(self, entries: list[Entry], message: bytes, outcome: Outcome) -> None:
-        """Find and remove the invalid votes among `entries` by bisection."""
+        """Find and remove the votes with invalid signatures among `entries`, by bisection."""
         if len(entries) == 1:
             self._check(entries[0], outcome)
             return

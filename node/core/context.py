@@ -54,7 +54,7 @@ class Context:
     local: tuple[ValidatorIndex, ...]
     """Registry indexes of the validators whose keys this node has."""
     read: Callable[[bytes], bytes | None]
-    """Function that reads a record from the node's store. It does not see writes from the batch of events being handled."""
+    """Function that reads a record from the node's store. Writes made while handling the current events are not visible yet."""
     scan: Callable[[bytes], Mapping[bytes, bytes]]
     """Function that returns all stored records whose key starts with a prefix."""
     now: Now
@@ -63,11 +63,14 @@ class Context:
     automine: bool = False
     """True if a developer wants blocks built as soon as there is work, regardless of the block time."""
     interval_ms: int | None = None
-    """Interval between shard blocks, empty or not, set by a developer. None means the network's block time."""
+    """Fixed time in ms between shard blocks, even empty ones, as set by a developer. None means the network's block time."""
     incarnation: int = 0
-    """Number of times that a developer has reverted the chains to a snapshot. Always 0 if validators run on several nodes."""
+    """Number of times that a developer has reverted the chains to a snapshot. Only a node that runs all validators can revert."""
     replay_blocks_max: int | None = None
-    """A newly hosted shard with at most this many blocks is replayed from genesis, a longer one is state-synced. None means no limit."""
+    """Maximum number of blocks to replay from genesis when the node starts hosting a shard. None means no limit.
+
+    If the shard has more blocks, the node downloads its state from peers instead.
+    """
     verified: VerifiedCache = field(default_factory=VerifiedCache)
     fetcher: Fetcher = field(default_factory=Fetcher)
     timings: MessageTimings = field(default_factory=MessageTimings)
@@ -99,7 +102,7 @@ class Context:
 
     @property
     def first_view(self) -> int:
-        """First view number to use after the last snapshot revert. It exceeds all earlier views, so no view is voted in twice."""
+        """The lowest view number in use since the last snapshot revert. It is above all earlier views, to prevent double votes."""
         return (self.incarnation << INCARNATION_VIEW_BITS) + 1
 
     def emit(self, effect: Effect) -> None:
@@ -114,14 +117,14 @@ class Context:
         self.broadcasts.setdefault(chain, []).append(message)
 
     def report_imbalance(self, problem: str) -> None:
-        """Stop voting on all chains until restart if `problem`, the result of a supply check, is not empty."""
+        """Report a failed supply check, and stop voting on all chains until restart. Do nothing if `problem` is empty."""
         if problem and not self.imbalance:
             self.imbalance = problem
             self.observe("unsound", why=problem)
             self.on_imbalance()
 
     def request(self, need: tuple[object, ...], request: Request, prefer: Peer | None = None, interval_ms: int | None = None) -> None:
-        """Send `request` to a peer, at most once per `interval_ms` (default: twice `delta_ms`) for the deduplication key `need`."""
+        """Send `request` to a peer. Requests with the same key `need` go out at most once per `interval_ms` (default: 2 * `delta_ms`)."""
         interval = 2 * self.parameters.delta_ms if interval_ms is None else interval_ms
         self.effects.extend(self.fetcher.request(need, request, self.now.monotonic_ms, interval, prefer))
 
@@ -131,5 +134,4 @@ class Context:
             self.effects.append(Penalize(peer, reason))
 
     def observe(self, name: str, /, **labels: str) -> None:
-        """Emit a metric or log event with the given labels."""
         self.effects.append(Observe(name, labels))

@@ -76,7 +76,7 @@ class Core:
         self.reset(heads, pools, now)
 
     def reset(self, heads: Mapping[int, HeadInfo], pools: Mapping[int, Pool], now: fx.Now) -> None:
-        """Rebuild all in-memory state from the store and the executors' heads. Call `start` afterwards."""
+        """Rebuild all in-memory state from the node's store and each shard's head block. Call `start` afterwards."""
         self.context = self._make_context(now=now)
         self.context.automine, self.context.interval_ms = self._mining.automine, self._mining.interval_ms
         stored = self.context.read(INCARNATION_KEY)
@@ -389,7 +389,7 @@ class Core:
                 self.context.emit(fx.Publish(Topic(TopicKind.RECEIPTS, event.destination), event.bundle))
 
     def _proposed_head(self, source: int) -> bool:
-        """Return whether a local validator proposed the shard's newest final block. If so, this node gossips its header and receipts."""
+        """Return whether a local validator proposed the shard's newest final block. Only the proposer's node gossips its receipts."""
         return source in self.shards and self.shards[source].tree.head.info.proposer in self.context.local
 
     # -- between the chains
@@ -419,7 +419,7 @@ class Core:
             shard.follow_beacon(state)
 
     def _announce_readiness(self) -> bool:
-        """Announce the shards that local validators have synced for an upcoming committee. Return whether beacon events were queued."""
+        """Announce each shard that local validators have synced for a future seat. Return whether the beacon chain has new work."""
         has_announced = self.readiness.announce(self.shards)
         if has_announced:
             self.beacon.post(simplex.ChainChanged())

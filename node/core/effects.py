@@ -34,14 +34,12 @@ class Now:
 
 
 class Submission(NamedTuple):
-    """A user transaction that has passed admission checks, with its sender's account at the final head."""
+    """A user transaction that has passed the checks for entering the pool, with its sender's current nonce and balance."""
 
     transaction: Transaction
     sender: Address
     nonce: int
-    """Sender's next nonce."""
     balance: int
-    """Sender's balance in wei."""
     is_local: bool
     """True if a client of this node sent the transaction, so it must be gossiped."""
     is_delegated: bool = False
@@ -105,7 +103,7 @@ class ExecutionWithdrawn:
 
 @dataclass(frozen=True, slots=True)
 class BlockFilled:
-    """Event: a `Build` step has added transactions without sealing the block. `filled` is None if the executor lost the block."""
+    """Event: a `Build` step has added transactions to a block without sealing it. `filled` is None if the executor crashed."""
 
     shard: int
     parent: bytes
@@ -134,7 +132,7 @@ class ShardFinalized:
 
 @dataclass(frozen=True, slots=True)
 class OutgoingRead:
-    """Event: a `ReadOutgoing` job has read a batch of cross-shard receipts. `bundle` is None if the executor does not have them yet."""
+    """Event: a `ReadOutgoing` job has finished. `bundle` has the cross-shard receipts, or is None if the executor lacks them."""
 
     source: int
     destination: int
@@ -150,7 +148,7 @@ class ShardTruncated:
     result: BlockResult | None
     """Execution result of the new head block, or None if the executor crashed."""
     accounts: Mapping[bytes, tuple[int, int]]
-    """(nonce, balance) after the rollback, for each account that a removed block lists in `BlockResult.senders`."""
+    """(nonce, balance) after the rollback, for each account whose nonce rose or whose balance fell in a removed block."""
     transactions: tuple[bytes, ...]
     """Raw signed user transactions of the removed blocks."""
 
@@ -161,11 +159,13 @@ class Mine:
 
     chain: int
     until: int
-    """Height of the last block to mine."""
     interval_s: int
-    """Seconds between the timestamps of consecutive mined shard blocks. The first of them gets the current time."""
+    """Seconds between the timestamps of the mined shard blocks. The first mined block gets the current time."""
     is_operation: bool = False
-    """True if the blocks carry a developer's state change. In manual mining, they then leave users' transactions in the pool."""
+    """True if the blocks are mined only to apply a developer's state change, such as setting a balance.
+
+    If mining is manual or on a fixed interval, such blocks leave users' transactions in the pool.
+    """
 
 
 @dataclass(frozen=True, slots=True)
@@ -174,7 +174,6 @@ class SetTimestamp:
 
     shard: int
     timestamp: int
-    """Timestamp for the next block, in Unix seconds."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -184,7 +183,7 @@ class SetMining:
     automine: bool
     """True to build a block on any chain as soon as there is something to include, without waiting for the block time."""
     interval_ms: int | None = None
-    """Fixed interval between shard blocks, empty or not. None means the network's block time."""
+    """Fixed time in ms between shard blocks, even empty ones. None means the network's block time."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -272,7 +271,7 @@ class Execute:
 
 @dataclass(frozen=True, slots=True)
 class Withdraw:
-    """Effect: cancel the running execution of a block. `ExecutionWithdrawn` follows, or `BlockExecuted` if it finished first."""
+    """Effect: cancel the execution of a block. The reply is `ExecutionWithdrawn`, or `BlockExecuted` if it had already finished."""
 
     shard: int
     root: bytes
@@ -286,7 +285,7 @@ class Build:
     parent: bytes
     context: BuildContext
     candidates: tuple[tuple[bytes, bytes], ...]
-    """Transactions to try adding to the block, in order, after those of earlier steps. Each is (raw signed bytes, sender)."""
+    """Transactions to try to append to the block in this step, in order. Each is (raw signed bytes, sender)."""
     budget_ms: int
     """Wall-clock time allowed for executing transactions in this step."""
     is_sealed: bool
@@ -310,7 +309,10 @@ class Truncate:
 
 @dataclass(frozen=True, slots=True)
 class MarkCrosslinked:
-    """Effect: move a shard's `finalized` block tag to `height`. `taken` counts, by destination, its receipts that were delivered."""
+    """Effect: move a shard's `finalized` block tag to `height`.
+
+    `taken` gives, for each destination chain, the number of this shard's receipts that it has received. The executor can prune those.
+    """
 
     shard: int
     height: int

@@ -12,12 +12,12 @@ from primitives.votes import Certificate, Proposal, Vote, Wake
 
 _CERTIFICATES_MAX, _PROPOSALS_MAX, _VOTES_MAX, _WAKES_MAX = 64, 1, 512, 16
 TRANSACTION_BATCH_DELAY_MS = 20
-"""Time that a local transaction waits so that it can be gossiped in a batch with others."""
+"""Time in ms that a transaction from a local client is held back, so that it can be gossiped in one batch with others."""
 _ROOM_BYTES = GOSSIP_BYTES_MAX - 16 * 1024
 
 
 def consensus_batches(messages: Iterable[Proposal | Vote | Certificate | Wake | Evidence]) -> Iterator[ConsensusBatch]:
-    """Yield a chain's consensus messages in batches, without duplicates. Oversized proposals go without the block, which peers fetch."""
+    """Yield a chain's consensus messages in batches, without duplicates. A large block is left out of its proposal, for peers to fetch."""
     certificates: list[Certificate] = []
     proposals: list[Proposal] = []
     votes: list[Vote] = []

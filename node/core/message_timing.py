@@ -1,6 +1,6 @@
-"""Latency of each step of cross-shard messages, as this node observes it (docs/guide/cross-shard.md#following-a-message).
+"""Latency of each delivery step of cross-shard messages, as this node observes it (docs/guide/cross-shard.md#following-a-message).
 
-Messages are tracked by nonce range: once a channel's count at a step is n, all nonces below n have reached it. Old blocks are not timed.
+A channel's messages pass each step in nonce order, so times are kept per range of nonces. Old blocks, seen while syncing, are not timed.
 """
 
 from __future__ import annotations
@@ -14,30 +14,33 @@ from node.core.effects import Now, Observe
 from primitives.receipts import Summary
 
 BLOCK_AGE_SECONDS_MAX = 60
-"""Cross-shard latency is not measured for blocks older than this when they become final here, as the node is then catching up."""
+"""A block that is older than this many seconds when it becomes final here yields no latency metrics. The node is just catching up."""
 HEIGHTS_REMEMBERED_MAX = 4096
-"""Number of final blocks per chain whose time of finalization is cached."""
+"""The time when a block became final is remembered for this many recent blocks per chain."""
 QUEUED_REMEMBERED_MAX = 16_384
-"""Number of cross-shard transactions, over all shards, for which the time of entering the pool is cached."""
+"""The time when a cross-shard transaction entered the pool is remembered for this many transactions, over all shards."""
 MARKS_MAX = 1024
-"""Maximum nonce ranges whose time is kept, per receipt channel and delivery step. Beyond it, the oldest get no latency metric."""
+"""Maximum number of timestamps kept per channel for one delivery step, such as being crosslinked.
+
+Each timestamp covers a range of receipts. At the limit the oldest is dropped, and its receipts get no latency metric.
+"""
 
 Key = TypeVar("Key")
 STEPS = ("included", "shard_final", "crosslinked", "beacon_final", "bundle", "delivered")
 """Names of the steps in delivering a cross-shard message, in order. Each step's latency is measured from the previous one."""
 PAGES_REMEMBERED_MAX = 1024
-"""Number of batches of cross-shard receipts per channel, delivered or not, whose arrival time is cached."""
+"""The arrival time is remembered for this many recent batches of cross-shard receipts per channel, even after their delivery."""
 Run = tuple[int, int]
-"""A pair (number of receipts, monotonic time in ms at which they reached a step of cross-shard delivery)."""
+"""A group of cross-shard receipts that reached a delivery step together, as (number of receipts, monotonic time in ms)."""
 
 
 @dataclass(slots=True)
 class _Marks:
-    """Times at which a channel's receipts reached one step of cross-shard delivery, such as being crosslinked, by nonce range."""
+    """Records when a channel's receipts reached one delivery step, such as being crosslinked. It keeps one time per range of nonces."""
 
     end: int = 0
     marks: deque[tuple[int, int, int]] = field(default_factory=lambda: deque(maxlen=MARKS_MAX))
-    """(first nonce, end nonce, monotonic ms) for each range of receipts that reached this delivery step, in ascending order."""
+    """Ranges of receipts that reached this delivery step, in nonce order. Each is (first nonce, end nonce, monotonic time in ms)."""
 
     def reach(self, end: int, at_ms: int | None) -> list[Observe]:
         """Record that all receipts below nonce `end` have reached this delivery step. `at_ms` is None if the time is unknown."""
@@ -75,7 +78,7 @@ class _Channel:
     proven: _Marks = field(default_factory=_Marks)
     delivered: int = 0
     arrivals: deque[tuple[int, int, int]] = field(default_factory=lambda: deque(maxlen=PAGES_REMEMBERED_MAX))
-    """(first nonce, end nonce, Unix ms of arrival) for each verified batch of receipts, delivered or not."""
+    """Recent verified batches of this channel's receipts. Each is (first nonce, end nonce, Unix time of arrival in ms)."""
 
 
 class MessageTimings:
@@ -114,7 +117,7 @@ class MessageTimings:
     # -- events
 
     def on_queued(self, transaction: bytes, arrived_ms: int, received_ms: int, now: Now) -> Observe:
-        """Record a finalized cross-shard transaction. Return a metric of the time from entering the pool to its block's arrival."""
+        """Record when a now final cross-shard transaction entered the pool. Return a metric of how long it waited for its block."""
         self._cache(self._queued, transaction, now.wall_ms - (now.monotonic_ms - arrived_ms), QUEUED_REMEMBERED_MAX)
         return _step("included", 1, received_ms - arrived_ms)
 
@@ -166,7 +169,7 @@ class MessageTimings:
         return observations + channel.proven.add(first, end, now.monotonic_ms)
 
     def _record_height(self, chain: int, height: int, timestamp: int, now: Now) -> int | None:
-        """Record that a block is final now and return the monotonic time, or return None if the block is too old to be timed."""
+        """Record that a block became final now. Return the current monotonic time, or None if the block is too old to be timed."""
         if now.wall_ms - timestamp * 1000 > BLOCK_AGE_SECONDS_MAX * 1000:
             return None
         self._cache(self._heights.setdefault(chain, {}), height, now.wall_ms, HEIGHTS_REMEMBERED_MAX)

@@ -15,7 +15,7 @@ from primitives.ssz import Bytes32, Container, Uint8, Uint64
 from primitives.votes import Certificate
 
 GENESIS_KEY = b"g"
-"""Store key for the root of the genesis that the store belongs to."""
+"""Store key for the genesis root, which identifies the network that this store belongs to."""
 LEARNED_PEERS_KEY = b"a"
 """Store key for the node addresses learned from peers."""
 
@@ -26,7 +26,10 @@ CLOCK_KEY = b"k"
 INCARNATION_KEY = b"j"
 """Store key for the number of times that a developer has reverted to a snapshot (8 bytes)."""
 INCARNATION_VIEW_BITS = 32
-"""Number of low bits in a view number that count views. The high bits count snapshot reverts, so views never repeat after one."""
+"""A view number's low bits count views, and its high bits count a developer's snapshot reverts. This is the number of low bits.
+
+Each revert thus jumps to unused view numbers, so no validator votes twice in one view.
+"""
 
 
 def _key(kind: bytes, chain: int, rest: bytes = b"") -> bytes:
@@ -39,12 +42,12 @@ def engine_key(chain: int, epoch: int | None = None, key: bytes = b"") -> bytes:
 
 
 def instance_key(chain: int, epoch: int | None = None) -> bytes:
-    """Return the key of the `Opening` of the consensus instance that starts in `epoch`. If that is None, return the chain's prefix."""
+    """Return the store key for the committee that takes over a chain in `epoch`. Without `epoch`, return the prefix of all such keys."""
     return _key(b"o", chain, b"" if epoch is None else epoch.to_bytes(8, "big"))
 
 
 def running_key(chain: int) -> bytes:
-    """Return the key for the first epoch (8 bytes) of a chain's current consensus instance. Unset until the first committee change."""
+    """Return the store key for the epoch (8 bytes) when a chain's current committee took over. It is absent for the genesis committee."""
     return _key(b"n", chain)
 
 
@@ -89,7 +92,7 @@ def set_proof_key(chain: int, epoch: int) -> bytes:
 
 
 def careful_key(chain: int, epoch: int) -> bytes:
-    """Return the key for the first view (8 bytes) of a consensus instance in which it is safe to vote fully after a lost vote log."""
+    """Return the store key for the view (8 bytes) where normal voting resumes after a lost vote log. There is one per committee term."""
     return _key(b"m", chain, epoch.to_bytes(8, "big"))
 
 
@@ -99,12 +102,12 @@ def evidence_key(validator: int | None = None) -> bytes:
 
 
 def crosslink_key(shard: int, height: int) -> bytes:
-    """Return the key for the height and timestamp (8 bytes each) of the beacon block that crosslinked a shard's block `height`."""
+    """Return the store key that records which beacon block crosslinked a shard block: its height and timestamp, 8 bytes each."""
     return _key(b"x", shard, height.to_bytes(8, "big"))
 
 
 def surplus_key(shard: int) -> bytes:
-    """Return the key that stores by how many wei (signed) a shard's balances exceeded its recorded supply at state sync."""
+    """Return the store key for a shard's supply mismatch (signed, in wei) at the time that its state was synced from peers."""
     return _key(b"w", shard)
 
 
@@ -114,7 +117,7 @@ def branch_key(shard: int, height: int | None = None) -> bytes:
 
 
 def silent_key(chain: int) -> bytes:
-    """Return the key for the first epoch (8 bytes) of the consensus instance in which this node stopped voting because of a fork."""
+    """Return the store key that marks a committee term in which a fork made this node stop voting. The value is its first epoch."""
     return _key(b"z", chain)
 
 
@@ -159,7 +162,7 @@ class ReferenceRecord(Container):
     instance_epoch: Uint64
     """First epoch of the shard's current consensus instance, according to this beacon block."""
     closing: Uint8
-    """1 if the shard's committee is handing over, otherwise 0. A shard block that references this beacon block is then its last."""
+    """1 if the shard's committee is handing over. A shard block that references this beacon block is then the committee's last."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -10,13 +10,16 @@ from primitives.parameters import Parameters
 from shardnet.simulator.world import NODES_PER_NEWCOMER, QUICK_ECONOMY, SimulationReport, World, newest_parameters, play
 
 REAL_EVERY_SEEDS = 250
-"""One in this many seeds runs with real BLS signatures and the reference EVM."""
+"""A seed that is a multiple of this is simulated with real BLS signatures and the reference EVM. The others use fast stand-ins."""
 EPOCHS = (60, 60, 12, 8)
 """Epoch lengths to choose from, in beacon blocks. The short ones make a simulation cross an epoch boundary."""
 CHANGES_SHARE = 0.5
-"""Probability that a random network with short epochs (and five or more nodes) has a different validator set in epoch 1."""
+"""Probability that one validator sits out epoch 1 in a random network. It applies only with short epochs and five or more nodes."""
 SAMPLED_SHARE = 0.8
-"""Probability that a random network samples its committees, given short epochs, a fixed validator set and at most one bad node."""
+"""Probability that a random network gives each shard its own sampled committee.
+
+It applies only to networks with short epochs, no validator sitting out epoch 1, and at most one misbehaving node.
+"""
 
 
 @dataclass(frozen=True, slots=True)
@@ -57,7 +60,7 @@ def draw(seed: int, nodes: int) -> DrawnNetwork:
 
 
 def run_drawn(seed: int, nodes: int = 7, shards: int = 2, views: int = 60, faults: str = "standard") -> SimulationReport:
-    """Simulate the random network that `seed` selects. A node's bug raises `AssertionError`, with the replay command as a note."""
+    """Simulate the random network that `seed` selects. A bug in a node raises `AssertionError`, noting the command to reproduce it."""
     drawn = draw(seed, nodes)
     parameters = Parameters(shard_count=shards, epoch_length=drawn.epoch_length)
     if drawn.is_sampled:

@@ -1,4 +1,4 @@
-"""The interface through which simulated nodes and stakers use their world, so that they need not import it."""
+"""The simulated world as nodes and stakers see it. They use this protocol instead of `World` to avoid an import cycle."""
 
 from __future__ import annotations
 

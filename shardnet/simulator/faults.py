@@ -6,26 +6,25 @@ from dataclasses import dataclass
 from random import Random
 
 HEALED_DELAY_MS = (2, 40)
-"""Range of message delays once the faults have ended."""
+"""Minimum and maximum delay of a message, in ms, once fault injection has ended."""
 SLOW_FACTOR = 10
 
 
 @dataclass(frozen=True, slots=True)
 class Faults:
-    """A profile of network faults and crashes. They are active for the first two thirds of a run's views."""
+    """A profile of network faults and crashes to inject. They are active for the first two thirds of a simulation."""
 
     loss: float = 0.0
-    """Fraction of messages that are lost."""
     delay_ms: tuple[int, int] = (2, 10)
-    """Range from which each message's delay is drawn, so that messages can arrive out of order."""
+    """Minimum and maximum delay of a message, in ms. Each delay is drawn at random, so messages can arrive out of order."""
     slow: float = 0.0
-    """Fraction of messages that are ten times slower."""
+    """Fraction of messages whose delay is multiplied by ten."""
     duplicates: float = 0.0
     """Fraction of gossip messages that arrive twice."""
     crashes: int = 0
-    """Number of node crashes, which lose unsynced writes. Half strike while a node applies its core's effects, the rest at any time."""
+    """Number of node crashes to inject. Each loses unsynced writes. Half are timed to hit a disk sync, and the rest are at random times."""
     down_ms: tuple[int, int] = (2000, 15_000)
-    """Range of a crashed node's downtime."""
+    """Minimum and maximum time that a crashed node stays down, in ms."""
     partitions: int = 0
     """Number of times that the network temporarily splits in two."""
     cuts: int = 0
@@ -59,7 +58,7 @@ class NetworkModel:
         """Links (from, to) that are ten times slower."""
 
     def delays(self, source: int, target: int) -> list[int]:
-        """Return the delay in ms of each copy of a gossip message that arrives: none, one or two."""
+        """Return one delay in ms for each copy of a gossip message that arrives. A lost message has none, and a duplicated one two."""
         first = self.delay(source, target)
         again = None
         if not self.is_healed and self._rng.random() < self.faults.duplicates:
@@ -86,7 +85,6 @@ class NetworkModel:
         return least + drawn
 
     def heal(self) -> None:
-        """End all network faults."""
         self.is_healed, self.island = True, frozenset()
         self.cut.clear()
         self.slowed.clear()

@@ -34,13 +34,13 @@ from shardnet.simulator.executors import Disk, Executor
 from shardnet.simulator.storage import CrashingDatabase, SimulatedStore
 
 SYNC_MS = 3
-"""Simulated duration of a synced write."""
+"""Simulated time in ms that it takes to sync a write to disk."""
 EXECUTION_MS = (2, 25)
-"""Range from which the simulated duration of each executor job is drawn."""
+"""Minimum and maximum simulated duration of an executor job, in ms. Each job's duration is drawn at random."""
 WITHDRAWAL_MS = 2
 """Simulated time that it takes to cancel a block's execution."""
 LOOP_MS = 20
-"""Interval at which a node drains its inbox of network messages. As in the daemon, each batch is one turn."""
+"""Network messages are queued, and passed to the core in batches, as in the daemon. This is the time in ms between batches."""
 
 
 @dataclass(slots=True, eq=False)
@@ -109,31 +109,30 @@ class SimulatedNode:
         """Create a node that hosts `shards`. A node that is not a validator follows the chains without voting."""
         self.world, self.index, self.name = world, index, f"node-{index}"
         self.validator = index if is_validator else None
-        """Registry index of the validator that this node runs from its next start on, or None."""
+        """Index of the validator whose key this node has, or None. A change takes effect when the node next starts."""
         self.store = SimulatedStore()
         self.disks: dict[int, Disk] = {shard: world.new_disk(shard, index) for shard in shards}
         self.executors: dict[int, Executor] = {}
         self.persona_type: type[Persona] | None = None
-        """The misbehaviour that this node plays, or None if it is honest."""
+        """The class that implements this node's misbehaviour, or None if the node is honest."""
         self.persona: Persona | None = None
-        """The running instance of `persona_type`. As in the daemon, each start creates a new one."""
+        """The object that makes this node misbehave, or None if it is honest. Every restart creates a new one."""
         self.is_alive = False
         self.boot = 0
         self.skew_ms = 0
-        """Offset by which this node's wall clock is ahead of simulated time."""
+        """This node's wall clock is this many ms ahead of simulated time."""
         self._armed_crash: tuple[int | None, int] | None = None
         self._inbox: list[fx.Event] = []
-        """Network events received since the inbox was last drained."""
         self._turns: deque[Callable[[], list[fx.Effect]]] = deque()
-        """Batches of work for the core that are queued while an earlier batch's writes are being synced to the simulated disk."""
+        """Queued calls into the node's core. They wait while the writes of an earlier call are being synced to the simulated disk."""
         self._is_busy = False
         self._tick_ms: int | None = None
         self.follows_seats = False
-        """Whether the node hosts only the shards on which its validator has a seat."""
+        """True if the node starts and stops hosting shards as its validator joins and leaves their committees."""
         self.join_ms = 0
         """Simulated time that it takes to download a shard's state from peers."""
         self._rotated_at: BeaconState | None = None
-        """The final beacon state for which the hosted shards were last updated."""
+        """The final beacon state that was last used to decide which shards this node hosts."""
         self._jobs: dict[int, deque[_Job]] = {}
         """Each shard executor's queue of unfinished jobs. An executor runs one job at a time."""
 
@@ -200,7 +199,7 @@ class SimulatedNode:
     # -- turns
 
     def receive(self, event: fx.Event) -> None:
-        """Handle one event in a turn of its own."""
+        """Pass one event to the core on its own, without batching it with others."""
         if self.is_alive:
             self._take_turn(lambda: self.core.handle(event, self._clocks()))
 
@@ -216,7 +215,7 @@ class SimulatedNode:
         self._take_turn(lambda: self._handle_all(events))
 
     def _handle_all(self, events: list[fx.Event]) -> list[fx.Effect]:
-        """Pass events to the core. Gossiped transactions are instead submitted after the turn, as the daemon's admission does."""
+        """Pass events to the core, except gossiped transactions. As in the daemon, those are submitted separately afterwards."""
         others: list[fx.Event] = []
         admitted: list[fx.Effect] = []
         for event in events:
@@ -231,7 +230,6 @@ class SimulatedNode:
         return effects + admitted
 
     def submit(self, shard: int, raw: bytes, *, is_local: bool) -> None:
-        """Submit a transaction from a local user or from a peer's gossip."""
         if self.is_alive:
             self._take_turn(lambda: self._submit(shard, raw, is_local))
 
@@ -251,7 +249,7 @@ class SimulatedNode:
         return self.core.submit(shard, head, (submission,), self._clocks())[1]
 
     def _take_turn(self, turn: Callable[[], list[fx.Effect]]) -> None:
-        """Queue a turn. It runs once the previous turn's writes are synced and its effects are applied."""
+        """Queue a call into the core. It runs once the previous call's writes are synced and its effects are applied."""
         self._turns.append(turn)
         if not self._is_busy:
             self._run_turns()
@@ -391,7 +389,6 @@ class SimulatedNode:
         jobs.append(job)
 
     def _cost_ms(self, effect: fx.Effect | BuildBoth) -> int:
-        """Return the simulated duration of an executor job."""
         return self.world.rng.randint(*EXECUTION_MS)
 
     def _plan(self, shard: int, job: _Job, begin_ms: int) -> None:
@@ -421,7 +418,7 @@ class SimulatedNode:
         self.receive(_finish(self._block_work.event_of(effect)))
 
     def respond(self, peer: str, request: Any) -> Any:
-        """Return this node's response to a peer's request. Both pass through the wire encoding."""
+        """Return this node's response to a peer's request. Both are encoded and decoded, as on a real connection."""
         payload = encode_request(request)
         honest = _finish(self.server.answer(peer, payload))
         return decode_response(request, honest if self.persona is None else self.persona.answer(payload, honest))

@@ -1,4 +1,4 @@
-"""Runs many seeds on all cores, with a progress file from which a later run resumes: `make seeds SEEDS=10000`."""
+"""Runs simulations for many seeds on all CPU cores (`make seeds SEEDS=10000`). A progress file lets an interrupted run resume."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ def commit() -> str:
 
 
 def one(seed: int, nodes: int, shards: int, views: int, faults: str) -> tuple[int, str, list[str], float]:
-    """Simulate one seed. Return the seed, its digest, its violations, and the processor seconds used."""
+    """Simulate one seed. Return the seed, a hash of the final chains, the invariant violations, and the CPU seconds used."""
     started = time.process_time()
     try:
         report = run_drawn(seed, nodes, shards, views, faults)
@@ -38,7 +38,7 @@ def one(seed: int, nodes: int, shards: int, views: int, faults: str) -> tuple[in
 
 
 class Record:
-    """A progress file: one line that describes the run, then one line with the digest of each seed that passed."""
+    """A progress file for simulating many seeds. The first line has the settings. Each further line has a passed seed and its digest."""
 
     def __init__(self, path: Path, what: str) -> None:
         """Open or create the file at `path`. Raise `InvalidConfig` if it belongs to another network configuration or commit."""
@@ -56,7 +56,7 @@ class Record:
             self.seconds += float(seconds)
 
     def add(self, seed: int, digest: str, seconds: float) -> None:
-        """Append a seed that passed."""
+        """Append a line to the progress file for a seed whose simulation passed."""
         self.digests[seed] = digest
         self.seconds += seconds
         with self.path.open("a") as file:

@@ -1,4 +1,4 @@
-"""Keys of simulated validators: real BLS, or a hash-based stand-in in which a node can sign only for its own validator."""
+"""Keys of simulated validators: real BLS keys, or fast hash-based fakes. Either way, a node can sign only for its own validator."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from primitives.hashing import sha256
 from primitives.operations import deposit_message
 
 TAG_CACHE_SIZE = 4096
-"""Number of fake (hash-based) signatures cached. Caching pays because every node verifies each, alone and in certificates."""
+"""Size of the cache of fake (hash-based) signatures. Every node recomputes each signature to verify it, so caching saves time."""
 
 
 @functools.lru_cache(TAG_CACHE_SIZE)
@@ -26,7 +26,7 @@ class MacScheme:
     """A fast stand-in for BLS signatures. It verifies with a table of secrets that the whole simulation shares."""
 
     def __init__(self, secrets: Mapping[bytes, bytes], local: Mapping[int, bytes]) -> None:
-        """`secrets` maps every public key to its secret. `local` has the public keys of the validators that may sign here, by index."""
+        """Create the scheme. `secrets` maps every public key to its secret. `local` maps this node's validators to their public keys."""
         self._secrets = secrets
         self._local = dict(local)
 

@@ -16,11 +16,11 @@ from shardnet.simulator.environment import Environment
 from shardnet.simulator.node import SimulatedNode
 
 INSTRUCTIONS = 8
-"""Number of random validator instructions attempted per run."""
+"""Number of random validator instructions (exit, change commission, vote and so on) attempted in each simulation."""
 OWN_STAKE = 32 * COIN
 """Each simulated validator's own stake, in wei."""
 POLL_MS = 1000
-"""Interval at which a depositor checks whether its validator is registered."""
+"""Polling interval in ms while a node waits for its new validator to be registered after a simulated deposit."""
 RESTART_MS = 500
 
 
@@ -43,7 +43,7 @@ def send_instruction(world: Environment[SimulatedNode], node: SimulatedNode) -> 
 
 
 def _can_leave(state: StakedState, index: int, personas: Container[int]) -> bool:
-    """Return whether the other validators would keep a quorum even if all misbehaving ones and one more stopped voting."""
+    """Return whether validator `index` can exit safely: the rest keep a quorum even if all misbehaving ones and one more stop voting."""
     weights = {member.index: member.stake for member in state.epoch_sets[-1].members if member.index != index}
     seats = {i: 1 for i in weights if state.validators[i].seated and not state.validators[i].leaving}
     for votes in ({i: weights[i] for i in seats}, seats):

@@ -16,7 +16,7 @@ TRANSITION_CACHE_SIZE = 256
 
 
 class TransitionCache:
-    """Caches beacon state transitions by state and block root. Nodes can share it because all would accept the same signatures."""
+    """Caches beacon state transitions by state and block root. All simulated nodes share it, since they would compute equal results."""
 
     def __init__(self) -> None:
         self._known: OrderedDict[tuple[bytes, bytes], BeaconState | InvalidBlock] = OrderedDict()

@@ -1,4 +1,4 @@
-"""Simulated users' transactions: local transfers, cross-shard transfers and calls, and delegations. Each has its own account."""
+"""Transactions of simulated users, each with its own account: local transfers, cross-shard transfers and calls, and delegations."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ _GAS, _MAX_FEE, _TIP = 200_000, 20 * 10**9, 10**9
 _CALL_GAS, STAKING_GAS = 100_000, 300_000
 _CALLBACK_GAS = 30_000
 _FEE_MULTIPLE = 4
-"""Fee offered for a cross-shard call, as a multiple of gas limit times initial base fee. The Outbox contract requires at least 2."""
+"""A simulated cross-shard call offers a fee of this many times (gas limit * initial base fee). The Outbox contract requires 2."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -54,7 +54,7 @@ class Arrival:
     shard: int
     account: bytes
     least: int
-    """Minimum expected balance, in wei."""
+    """The account must hold at least this many wei once the simulated transaction and its cross-shard effects are complete."""
     most: int
 
 
@@ -98,7 +98,7 @@ def draw(rng: Random, user: User, parameters: Parameters, validators: int) -> tu
 
 
 def _with_callback(user: User, parameters: Parameters, way: tuple[int, int], to: bytes, value: int, succeeds: bool) -> bytes:
-    """Return a signed cross-shard call with a callback. Any attached wei that its fees do not need is transferred to the callee."""
+    """Return a signed cross-shard call with a callback. The callee receives the attached wei that is left after fees."""
     attached = value + _FEE_MULTIPLE * (_CALL_GAS + _CALLBACK_GAS) * parameters.base_fee_initial
     receiver, refund_to, data = (FORWARDER, user.address, to.rjust(32, b"\0")) if succeeds else (REFUSER, to, b"")
     call = OUTBOX_CONTRACT.encode_call("sendWithCallback", way[1], receiver, _CALL_GAS, _CALLBACK_GAS, refund_to, data)

@@ -38,20 +38,20 @@ from shardnet.simulator.workload import STAKING_GAS, Arrival, User, draw, genesi
 USERS = 24
 REQUEST_TIMEOUT_MS = 1500
 VIEW_MS = 1500
-"""Approximate duration of a view, used to spread planned events over a run."""
+"""Approximate duration of a consensus view in ms. It is used to spread transactions and faults evenly over a simulation."""
 FAULTS_FROM_MS = 4000
-"""Earliest time at which nodes crash and links fail. In a very short run, all faults happen at this time."""
+"""No node crashes and no link fails before this simulated time, in ms. In a very short simulation, all faults happen right then."""
 WALLET_RESEND_MS = 20_000
 """Time after which a simulated wallet resends a transaction that is not final yet."""
 VIEW_TIMEOUT_MS = 60_000
-"""Maximum average simulated time per beacon view before the run counts as stuck."""
+"""Time allowed per beacon view, in simulated ms. A simulation whose views take longer on average is reported as stuck."""
 EPOCH_LENGTH = 12
 """Epoch length in beacon blocks, short enough that every run spans several epochs."""
 QUICK_ECONOMY = EconomyRules(reweigh=1, growth=4, unbonding=3, voting=2, bond_min=10 * COIN)
 """Staking rules with short delays, so that validators join, exit, earn rewards and vote on proposals within a few epochs."""
 NODES_PER_NEWCOMER = 4
 SETTLE_TIMEOUT_MS = 240_000
-"""Simulated time allowed for all messages to be delivered after the faults have ended."""
+"""Simulated time in ms allowed for all cross-shard messages to be delivered after fault injection has ended."""
 
 
 def newest_parameters(
@@ -76,7 +76,7 @@ class SimulationReport:
     digest: str
     """Hash over every node's final block hashes and state roots."""
     blocks: dict[int, int]
-    """Final height reached, by chain number."""
+    """Height of each chain's newest final block when the simulation ended, by chain number."""
     violations: list[str]
     simulated_seconds: float
     replay: str
@@ -132,7 +132,7 @@ class World:
         self.users = make_users(seed, USERS)
         known = range(nodes + newcomers)
         self.owners = dict(zip(known[nodes:], make_users(seed, USERS + newcomers)[USERS:], strict=True))
-        """Owner accounts of the validators that register during the run, by node."""
+        """For each node whose validator registers after genesis, the account that pays the deposit and owns the validator."""
         seeds = [sha256(b"shardnet.simulated-validator" + seed.to_bytes(8, "big") + i.to_bytes(4, "big")) for i in known]
         self.keys: Keys = SIGNATURES[signatures](seeds[:nodes], seeds[nodes:])
         self.genesis = Genesis(
@@ -143,7 +143,7 @@ class World:
             accounts=genesis_accounts([*self.users, *self.owners.values()]),
         )
         self.uses_stand_in, self._executors = executors == "stand-in", executors
-        """True if nodes run the fast executor model that has no EVM. Gossip messages are then passed without being serialized."""
+        """True if nodes use the fast stand-in executor, which has no EVM. For more speed, gossip is then not serialized either."""
         self.transition: Transition = TransitionCache() if self.uses_stand_in else process_block
         self._block_cache = BlockCache(self.genesis) if self.uses_stand_in else None
         self._transactions: dict[bytes, tuple[Transaction, bytes]] = {}
@@ -153,9 +153,8 @@ class World:
         for index, name in self.personas.items():
             self.nodes[index].persona_type = PERSONAS[name]
         self.honest = [node for node in self.nodes if node.persona_type is None]
-        """The nodes that follow the rules."""
         self.sent: list[Arrival] = []
-        """The balances expected once all user transactions have settled."""
+        """The account balances to expect once all simulated user transactions and their cross-shard effects are complete."""
         self._plan_starts(len(known), observers_join_ms)
 
     def _plan_starts(self, known: int, observers_join_ms: int) -> None:
@@ -164,7 +163,6 @@ class World:
             self.at(start_ms + self.rng.randint(0, 300), functools.partial(self.start, node))
 
     def new_disk(self, shard: int, node: int = 0) -> Disk:
-        """Return an empty disk for one shard of a node."""
         if self._block_cache is not None:
             return StandInDisk(self._block_cache, shard)
         return ReferenceDisk(self.genesis, shard, ("reference", "fast")[node % 2] if self._executors == "both" else self._executors)
@@ -178,7 +176,7 @@ class World:
 
     @functools.cached_property
     def beacon_genesis(self) -> tuple[BeaconBlock, BeaconState]:
-        """The beacon chain's genesis block and state, with `second_epoch` applied."""
+        """The beacon chain's genesis block and state. If `second_epoch` was given, epoch 1 has only those validators."""
         heads = {shard: self.new_disk(shard).open().head() for shard in range(self.genesis.parameters.shard_count)}
         block, state = build_genesis_state(self.genesis, genesis_of_shards(self.genesis, heads))
         if self._second_epoch is None:
@@ -214,7 +212,7 @@ class World:
         """Process events until `done` is true for all honest nodes at once. Return False on a timeout or a violation."""
         honest = self.honest
         last = honest[0]
-        """The node for which `done` was last false. It is checked first, and the others only once it is done."""
+        """The node that last failed the `done` test. To save time, the other nodes are tested only once this one passes."""
 
         def all_done() -> bool:
             nonlocal last
@@ -439,7 +437,7 @@ def play(world: World, views: int, replay: str) -> SimulationReport:
 
 
 def _play(world: World, views: int) -> str:
-    """Run the faulty phase, the healed phase and the final settling. Return what timed out, or an empty string."""
+    """Run the simulation with faults, then without, then until all messages are delivered. Return the phase that timed out, if any."""
 
     def past(view: int) -> Callable[[SimulatedNode], bool]:
         return lambda node: node.is_alive and node.core.beacon.engine.view >= view

@@ -1,4 +1,4 @@
 """Shard block building, and scheduling of executor jobs.
 
-`Builder` creates a `PendingBlock`, whose CPU time `ExecutionBudget` limits. `ExecutorScheduler` alternates building and block execution.
+`Builder` creates a `PendingBlock`. `ExecutionBudget` limits its CPU time. `ExecutorScheduler` alternates building and block execution.
 """

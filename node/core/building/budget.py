@@ -8,11 +8,11 @@ from __future__ import annotations
 from collections.abc import Collection
 
 MIN_BUDGET_DIVISOR = 32
-"""The execution budget never falls below its maximum divided by this number."""
+"""The CPU time allowed for building a block adapts, but never falls below its maximum divided by this number."""
 
 
 class ExecutionBudget:
-    """CPU time allowed for a shard block built here. It grows by half if the chain accepts the block, and halves if it does not."""
+    """CPU time allowed for building a shard block. It grows by 50% when the chain accepts this node's block, and is halved otherwise."""
 
     def __init__(self, max_ms: int) -> None:
         """Start at half of `max_ms`. The budget grows to `max_ms` while other validators keep accepting this node's blocks."""
@@ -20,7 +20,7 @@ class ExecutionBudget:
         self.work_ms = max(1, max_ms // 2)
         """CPU time allowed for the transactions of one block."""
         self._last: bytes | None = None
-        """Hash of the last locally built block, until it is known whether the chain accepted it."""
+        """Hash of the last block that this node built. It is reset to None once the chain has accepted or orphaned that block."""
 
     def on_built(self, block_hash: bytes) -> None:
         """Remember a locally built block. The next budget depends on whether the chain accepts it."""

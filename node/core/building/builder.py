@@ -14,7 +14,7 @@ from shard.pool import DropReason, Pool
 from shard.results import BlockResult, BuildContext, BuiltBlock, FillProgress
 
 RETRYABLE_REJECTIONS = frozenset({"nonce_too_low", "nonce_too_high", "fee_below_base"})
-"""Transaction rejections that depend on the parent block's state. The transaction may be valid later, so it stays in the pool."""
+"""Rejection codes that depend on the parent block's state. A transaction rejected with one may be valid later, so it stays pooled."""
 
 
 class Builder:

@@ -9,11 +9,14 @@ from shard.results import BuildContext, FillProgress
 CANDIDATES_WAITING_MAX = 4096
 """Maximum number of transactions queued at the executor for the block being built. More are sent as it works through them."""
 FILL_MS = 40
-"""Time slice that the executor spends on a pending block before it checks for other jobs."""
+"""Time in ms that the executor spends adding transactions to a new block before it checks for other jobs."""
 SEAL_MS = 40
-"""Minimum time that the executor gets for transactions in the last build step, which seals the block."""
+"""The last build step seals the block. It gets at least this many ms to execute transactions, even if the deadline has passed."""
 RESTART_WORKED_MS_MAX = 100
-"""A block is rebuilt to include receipts that arrived while it was being built, unless that wastes more execution time than this."""
+"""If cross-shard receipts arrive while a block is being built, building restarts in order to include them.
+
+It does not restart once more than this many ms have been spent executing the block, because that work would be lost.
+"""
 
 
 class PendingBlock:
@@ -33,7 +36,7 @@ class PendingBlock:
 
     @property
     def is_due(self) -> bool:
-        """True once consensus has requested the block, so that it has a deadline for sealing."""
+        """True once consensus has requested the block for a proposal. The block then has a deadline for being sealed."""
         return self._seal_by_ms is not None
 
     def seal_by(self, moment_ms: int) -> None:
@@ -41,7 +44,7 @@ class PendingBlock:
         self._seal_by_ms = moment_ms
 
     def is_outdated(self, fresh: BuildContext, *, is_time_ordered: bool) -> bool:
-        """Return whether the block should be rebuilt before it is proposed, because `fresh` has more receipts or another timestamp.
+        """Return whether the block should be rebuilt, because the current build context `fresh` has more receipts or another timestamp.
 
         Timestamps are compared only if `is_time_ordered` is true, as on a dev node, where a developer may have set the time.
         """

@@ -13,11 +13,11 @@ class BlockTimes:
     """A developer's timestamp and mining settings for one shard. Unused on networks without development controls."""
 
     next: int | None = None
-    """Unix timestamp that a developer has set for the next mined or non-empty block. Ignored once the chain has reached it."""
+    """Unix timestamp that a developer has set for the next block. Empty blocks do not use it up, unless they are mined on request."""
     is_operation: bool = False
-    """True if the last mining request was for a developer's state change, such as setting a balance."""
+    """True if the latest request to mine was made to apply a developer's state change, such as setting a balance."""
     _mined_from: int = 0
-    """Height of the newest block, finished or not, when mining was last requested. The requested blocks go above it."""
+    """Height of the newest block, even if unfinished, when a developer last asked to mine. The mined blocks come after it."""
     _interval_s: int = 1
 
     def set_spacing(self, started_height: int, interval_s: int) -> None:

@@ -41,9 +41,12 @@ CrosslinkSource = Callable[[BeaconState], list[Crosslink]]
 BLOCKS_DECODED_MAX = 16
 """Size of the cache of decoded beacon blocks. Each block is read several times between arrival and finality."""
 REFERENCES_CACHED_MAX = 64
-"""Size of the LRU cache of decoded `ReferenceRecord`s. Each is read several times per shard block that references it."""
+"""Size of the LRU cache of decoded `ReferenceRecord`s, the beacon data that shard blocks use. Each block reads its record repeatedly."""
 VALIDATED_PER_TURN_MAX = 8
-"""Maximum beacon blocks validated per call into the core. Each takes a few ms, and a syncing node must keep serving its peers."""
+"""Maximum number of beacon blocks validated in one call into the core.
+
+Each block takes a few ms. Without a limit, a syncing node would be too busy to serve its peers.
+"""
 
 
 @functools.lru_cache(BLOCKS_DECODED_MAX)
@@ -68,23 +71,23 @@ class BeaconChain(Chain[BeaconState]):
         self.chain_of: Callable[[int], Chain[Any] | None] = lambda number: None
         """Callback that returns a followed chain by its number, or None."""
         self.operations: Callable[[BeaconState], tuple[Ready, ...]] = lambda state: ()
-        """Callback that returns the `Ready` messages (a validator has synced a shard) to include in a block on top of a state."""
+        """Callback that takes a beacon state and returns the `Ready` messages (a validator has synced a shard) for the next block."""
         self.pages: Callable[[BeaconState], tuple[Inbound, ...]] = lambda state: ()
-        """Callback that returns the batches of staking receipts to include in a block on top of a state."""
+        """Callback that takes a beacon state and returns the batches of staking receipts to include in the next block."""
         self.instructions: Callable[[BeaconState], tuple[Instruction, ...]] = lambda state: ()
-        """Callback that returns the validator instructions to include in a block on top of a state."""
+        """Callback that takes a beacon state and returns the validator instructions to include in the next block."""
         self.evidence = EvidencePool(context)
         self.listener: Callable[[BeaconState, list[tuple[int, records.Opening]]], None] = lambda state, openings: None
-        """Callback invoked with each new final beacon state, and the shards' consensus instances that have started since the last call."""
+        """Callback invoked when beacon blocks become final. It receives the new state, and the shard committees that took over."""
         self.first_members = tuple(members_in(genesis_state, chain, 0) for chain in range(number + 1))
-        """Members of each chain's first consensus instance, indexed by chain number."""
+        """Each chain's committee at genesis, indexed by chain number."""
         self._open = tuple(shard.instance_epoch for shard in state.shards)
         """First epoch of each shard's current consensus instance, according to the newest final beacon block."""
         self.has_more = False
-        """True if validating or building blocks was deferred to the next call into the core, to keep this call short."""
+        """True if some validation or building was postponed to keep a call into the core short. The next call resumes it."""
         self._validated = 0
         self._head_references: tuple[BlockEntry[BeaconState] | None, dict[int, records.ReferenceRecord]] = None, {}
-        """Cached `ReferenceRecord` of each shard for the newest final beacon block, stored with that block to detect staleness."""
+        """Cache of the data that each shard reads from a beacon block, as (block, records by shard). A new final head resets it."""
         context.report_imbalance(state_imbalance(state))
         self.outgoing = Outgoing(context, state)
         context.timings.init_beacon({shard: record.summary for shard, record in enumerate(state.shards)})
@@ -112,7 +115,7 @@ class BeaconChain(Chain[BeaconState]):
 
     @staticmethod
     def _info(block: BeaconBlock, root: Root) -> simplex.BlockInfo:
-        """Return a block's consensus fields. `is_boundary` is false here, because only execution shows if it is a committee's last."""
+        """Return the block fields that consensus needs. `is_boundary` (last block of its committee) stays False until execution."""
         return simplex.BlockInfo(
             root, Root(block.parent_root), Height(block.height), View(block.view), block.parent_certificate.instance.epoch,
             ValidatorIndex(block.proposer), is_boundary=False,
@@ -211,7 +214,7 @@ class BeaconChain(Chain[BeaconState]):
         )
 
     def _with_all_votes(self, link: Crosslink) -> Crosslink:
-        """Return the crosslink with votes that arrived after the quorum added to its certificate, if this node follows the shard."""
+        """Add late votes to the crosslink's certificate and return it. They are known only if this node follows the shard."""
         chain = self.chain_of(link.shard)
         return link if chain is None else replace(link, finalization=chain.engine.with_all_votes(link.finalization))
 
@@ -263,7 +266,6 @@ class BeaconChain(Chain[BeaconState]):
 
     @property
     def final_state(self) -> BeaconState:
-        """State after the newest final beacon block."""
         state = self.tree.head.outcome
         assert state is not None, "the final head has been executed"
         return state
@@ -275,7 +277,7 @@ class BeaconChain(Chain[BeaconState]):
         return self.final_state if entry is None or entry.outcome is None else entry.outcome
 
     def _openings(self, entry: BlockEntry[BeaconState]) -> list[tuple[int, records.Opening]]:
-        """Return (shard, `Opening`) for each shard to which a final beacon block gave a new consensus instance."""
+        """Return (shard, `Opening`) for each shard where a new committee takes over in this final beacon block."""
         state = entry.outcome
         assert state is not None
         before, self._open = self._open, tuple(shard.instance_epoch for shard in state.shards)
@@ -294,16 +296,16 @@ class BeaconChain(Chain[BeaconState]):
         return self.has_run(self.number, epoch)
 
     def has_run(self, chain: int, epoch: int) -> bool:
-        """Return whether a consensus instance of `chain` is known to start in `epoch`. This is known one epoch in advance."""
+        """Return whether a new committee of `chain` is known to start in `epoch`. Committees are known one epoch in advance."""
         return any(members.runs[chain] == epoch for members in self.final_state.epoch_sets)
 
     def reaches(self, opening: records.Opening) -> bool:
-        """Return True: a new beacon committee always starts from the final head, which is its predecessor's last block."""
+        """Return True. The next beacon committee always starts from the final head, so no rollback or catching up is needed."""
         assert opening.base_root == self.tree.head.info.root, "a beacon instance starts from the head"
         return True
 
     def on_view(self) -> None:
-        """Do nothing. Unlike shards, the beacon chain need not record when a view starts in order to vote."""
+        """Do nothing when a view starts. Only shard chains need to record that moment, to judge proposals by it."""
 
     def has_work(self, parent: BlockEntry[BeaconState]) -> bool:
         """Return whether a block on `parent` is needed: as the chain's first block, or for evidence, receipts, instructions or crosslinks.

@@ -34,7 +34,7 @@ class BlockHandler(ABC, Generic[Outcome]):
 
     @abstractmethod
     def validate(self, entry: BlockEntry[Outcome], parent: BlockEntry[Outcome]) -> None:
-        """Validate a block on its executed parent, and report to `BlockStore.set_outcome`. If it cannot yet, it is called again later."""
+        """Validate a block whose parent is executed, and report to `BlockStore.set_outcome`. If data is missing, it is retried."""
 
     @abstractmethod
     def vote_refusal(self, entry: BlockEntry[Outcome]) -> BlockReason | None:
@@ -75,7 +75,7 @@ class BlockStore(Generic[Outcome]):
         self._context, self._number, self._tree, self._handler = context, number, tree, handler
         self._checks: dict[bytes, PendingCheck] = {}
         self._required: dict[bytes, int] = {}
-        """Blocks to execute because they have a certificate, even without a proposal. Maps each root to its certificate's view."""
+        """Notarized or finalized blocks that still have to be executed. Maps each block root to the view of its certificate."""
 
     @property
     def is_waiting(self) -> bool:
@@ -192,7 +192,7 @@ class BlockStore(Generic[Outcome]):
             self._report_verdict(self._tree.head)
 
     def fetch_parent(self, path: list[BlockEntry[Outcome]], missing: bytes) -> None:
-        """Request the `missing` parent of the first block in `path`, unless it is so far above the head that range sync will fetch it."""
+        """Request the missing parent of the first block in `path`. Skip it if it is far above the head: range sync fetches those."""
         if not path or not is_far(path[0].info.height - 1, self._tree.head.info.height):
             self.fetch_block(missing)
 
@@ -250,9 +250,12 @@ class Pacer(Generic[Outcome]):
         self.started_height = 0
         """Height of the highest block that this node has started to build. Blocks mined on request go on top of it."""
         self.mine_until = 0
-        """Height up to which blocks are mined back to back, even without work, at a developer's request."""
+        """A developer has asked to mine up to this height. Until it is reached, blocks are built back to back, even if empty."""
         self.idle_on: int | None = None
-        """Height at which the chain waits for a transaction, so that no empty block uses up a developer's next-block settings."""
+        """While the head is at this height, the shard builds no empty block. None if a developer has not asked for that.
+
+        It keeps an empty block from using up the settings, such as a timestamp, that the developer made for the next block.
+        """
 
     def sees_work(self, parent: Root) -> bool:
         """Return whether `parent` is executed and a block on it would have anything to include, such as transactions."""
@@ -260,12 +263,12 @@ class Pacer(Generic[Outcome]):
         return entry is not None and entry.status is Status.VALID and self._handler.has_work(entry)
 
     def wants_now(self, parent: Root) -> bool:
-        """Return whether a mining request or automine calls for a child of `parent` without delay."""
+        """Return whether a block on `parent` must be built at once, because a developer asked to mine or automine is on."""
         entry = self._tree.get(parent)
         return entry is not None and (entry.info.height < self.mine_until or (self._context.automine and self.sees_work(parent)))
 
     def interval_ms(self, parent: Root) -> int | None:
-        """Return the delay from `parent` to its child that a developer has set (shards only), or None for the network's block time."""
+        """Return the block interval in ms that a developer has set for this shard, or None to use the network's block time."""
         if self._number == self._context.parameters.beacon:
             return None
         entry = self._tree.get(parent)

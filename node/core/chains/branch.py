@@ -8,18 +8,18 @@ from node.core.context import Context
 from node.core.records import branch_key
 
 ROOTS_MAX = 65_536
-"""Maximum number of final block roots tracked above a shard's newest crosslink. A fork at a greater height is not detected."""
+"""Maximum number of a shard's final blocks since its last crosslink whose roots are tracked. Forks in later blocks go undetected."""
 
 
 class BlockId(NamedTuple):
-    """Height and root of a block."""
+    """Identifies a block by its height and root."""
 
     height: int
     root: bytes
 
 
 class Branch:
-    """Roots of a shard's locally final blocks since its newest crosslink, by height. Persisted to detect forks after a restart too."""
+    """Roots of the shard blocks finalized on this node since the last crosslink. They are stored on disk, to detect forks."""
 
     def __init__(self, context: Context, shard: int, head: BlockId) -> None:
         self._context, self._shard = context, shard
@@ -27,7 +27,7 @@ class Branch:
         self.truncate(head.height)
         self.add(head)
         self.base = BlockId(min(self._roots), self._roots[min(self._roots)])
-        """Newest locally final block that is known to be crosslinked, or else the oldest tracked block. Forks roll back to it."""
+        """The block to roll back to after a fork: the newest local block known to be crosslinked, or else the oldest tracked one."""
 
     def add(self, block: BlockId) -> None:
         """Record a block that has become final on this node."""

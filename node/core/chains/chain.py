@@ -26,7 +26,7 @@ from primitives.votes import Certificate, Instance, VoteKind
 
 Outcome = TypeVar("Outcome")
 EXECUTIONS_LOST_MAX = 3
-"""Number of executor crashes on one unfinalized block after which the node treats the block as not executable."""
+"""If the executor crashes this many times on the same unfinalized block, the node gives up and treats the block as invalid."""
 
 
 class Chain(BlockHandler[Outcome]):
@@ -46,14 +46,14 @@ class Chain(BlockHandler[Outcome]):
         self.halted: str = ""
         """Reason why this chain has halted on this node, or an empty string while it runs."""
         self.pending_finalization: Certificate | None = None
-        """Newest finalization whose blocks are not all fetched and executed yet."""
+        """The newest finalization certificate that cannot be applied yet, because its blocks must first be fetched or executed."""
         self.committing: simplex.BlockInfo | None = None
-        """Newest block being written as final (or the head, during a rollback). While it is set, no other block is finalized."""
+        """The block being written to disk as final, or None. A rollback sets it to the head. While set, nothing else is finalized."""
         self._ranges = RangeSync(context.replay_blocks_max if number != context.parameters.beacon else None)
         self._build: simplex.Prepare | simplex.Build | None = None
         self._inbox: deque[simplex.Event] = deque()
         self._entered: tuple[int, View] | None = None
-        """Epoch and view in which the engine was last seen, used to detect view changes."""
+        """The consensus engine's (epoch, view) at the last check. A different value means that a new view has started."""
         self.engine = self._make_engine(instances.engine_records())
 
     def _make_engine(self, records: Mapping[bytes, bytes]) -> Simplex:
@@ -99,8 +99,7 @@ class Chain(BlockHandler[Outcome]):
         """Write the executed blocks in `path` to disk as final. Call the `committed` method when done, which may be asynchronously."""
 
     @abstractmethod
-    def on_final(self, path: list[BlockEntry[Outcome]]) -> None:
-        """Update dependent state after the blocks in `path` have become final."""
+    def on_final(self, path: list[BlockEntry[Outcome]]) -> None: ...
 
     @abstractmethod
     def on_view(self) -> None:
@@ -112,7 +111,7 @@ class Chain(BlockHandler[Outcome]):
 
     @abstractmethod
     def reaches(self, opening: Opening) -> bool:
-        """Return whether the final head is the block from which the next committee starts. If the head is past it, start a rollback."""
+        """Return whether the next committee's starting block is the final head. If the head is past that block, start a rollback."""
 
     # -- queries from the engine
 
@@ -300,7 +299,7 @@ class Chain(BlockHandler[Outcome]):
             self.try_final()
 
     def try_final(self) -> None:
-        """Finalize the next blocks once they are fetched and executed: those from range sync first, else `pending_finalization`."""
+        """Finalize the next blocks if they are fetched and executed. Blocks downloaded by range sync go first."""
         if self.committing is not None or self.halted:
             return
         certificate = self._ranges.front(self.tree.head.info.height)
@@ -315,7 +314,7 @@ class Chain(BlockHandler[Outcome]):
             self.pending_finalization = None
 
     def _finalize(self, certificate: Certificate, *, is_range: bool) -> bool:
-        """Fetch, execute and commit the blocks that `certificate` finalizes. Return True once committing, or if they must be dropped."""
+        """Fetch, execute and commit the blocks that `certificate` finalizes. Return False if the caller must try again later."""
         path, missing = self.tree.path(certificate.root)
         if missing is not None:
             if path and path[0].info.height <= self.tree.head.info.height + 1:

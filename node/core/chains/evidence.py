@@ -14,7 +14,10 @@ from primitives.blocks import EVIDENCE_PER_BLOCK_MAX, Evidence
 from primitives.errors import Busy
 
 EVIDENCE_CHECKED_PER_SECOND_MAX = 16
-"""Maximum slashing evidence verified per second from peers, and as much from RPC clients. Peers' excess is dropped, clients get `Busy`."""
+"""Maximum number of pieces of slashing evidence verified per second. Peers and RPC clients each have this allowance.
+
+Above it, evidence from peers is dropped, and clients get a `Busy` error.
+"""
 
 CLIENT = "client"
 """Stand-in peer ID for slashing evidence submitted over JSON-RPC, so that it is verified like evidence from a peer."""
@@ -28,10 +31,10 @@ class EvidencePool:
         stored = (Evidence.decode(record) for record in context.scan(evidence_key()).values())
         self._by_validator = {evidence.first.validator: evidence for evidence in stored}
         self._checked = {is_client: deque[int](maxlen=EVIDENCE_CHECKED_PER_SECOND_MAX) for is_client in (False, True)}
-        """Monotonic times in ms of recent signature checks, for rate limiting. The key is True for RPC clients and False for peers."""
+        """Monotonic times in ms of recent evidence checks, for rate limiting. Key True has RPC clients' checks, and False peers'."""
 
     def add(self, state: BeaconState, evidence: Evidence, peer: Peer | None) -> bool:
-        """Store and gossip evidence if it is new given the final `state`, and return whether it was.
+        """Store and gossip evidence, unless it is known or the validator cannot be slashed in `state`. Return whether it was stored.
 
         Unless `peer` is None, verify it first: raise `InvalidBlock` if it is invalid, or `Busy` if clients exceed the rate limit.
         """

@@ -29,9 +29,9 @@ class ForkHandler:
         self._recorded = self.branch.base
         """Newest crosslinked block of the shard's current committee. This node may not have the block yet."""
         self._marked_height = marked_height
-        """Height of the shard's `finalized` block tag."""
+        """Height of the block that the shard's JSON-RPC `finalized` tag points to."""
         self._followed: BlockId | None = None
-        """Crosslinked block above the head that this node last tried to finalize."""
+        """The last crosslinked block that this node tried to catch up to. It is remembered to avoid repeating the attempt."""
         self._is_leaving = False
 
     @property
@@ -48,7 +48,7 @@ class ForkHandler:
         self._recorded = BlockId(following[0].base_height, following[0].base_root) if following else crosslinked
 
     def check_crosslink(self) -> None:
-        """Compare the final head with the newest crosslink. Catch up if behind, roll back on a conflict, else move the `finalized` tag."""
+        """Compare the local chain with the newest crosslink, then catch up, roll back a fork, or advance the `finalized` tag."""
         recorded, height = self._recorded, self._chain.tree.head.info.height
         if recorded.height > height:
             if self.is_enabled and self._chain.pending_finalization is None and recorded != self._followed:
@@ -61,7 +61,7 @@ class ForkHandler:
             self._mark_crosslinked(recorded.height)
 
     def _follow(self, recorded: BlockId) -> None:
-        """Finalize a crosslinked block with the certificate in its crosslink, since a dishonest committee may never have gossiped it."""
+        """Finalize a crosslinked block using the certificate from its crosslink. A dishonest committee may never gossip that one."""
         stored = self._context.read(certificate_key(self._chain.number, recorded.height))
         certificate = None if stored is None else Certificate.decode(stored)
         if certificate is not None and certificate.root == recorded.root:
@@ -75,7 +75,7 @@ class ForkHandler:
             self._context.emit(MarkCrosslinked(shard, height, taken))
 
     def reaches(self, opening: Opening) -> bool:
-        """Return whether the final head is the block from which the next committee starts. Roll back if it is past it or on a fork."""
+        """Return whether the next committee's starting block is the final head. Roll back if the head is past it or on a fork."""
         head, base = self._chain.tree.head.info, BlockId(opening.base_height, opening.base_root)
         if head.root == base.root:
             return True

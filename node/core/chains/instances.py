@@ -18,14 +18,13 @@ from primitives.types import ZERO_ROOT, Height, Root, ValidatorIndex, View
 from primitives.votes import Certificate, Instance
 
 EARLY_MESSAGES_MAX = 128
-"""Maximum buffered messages per chain for consensus instances that this node has not started yet. Further ones are dropped."""
+"""Maximum number of messages buffered per chain for a future committee's consensus instance. Further messages are dropped."""
 EARLY_MESSAGES_PER_PEER_MAX = 16
-"""Maximum buffered messages per peer for consensus instances that this node has not started yet. Further ones are dropped."""
+"""Maximum number of one peer's messages buffered for a future committee's consensus instance. Further messages are dropped."""
 EARLY_BYTES_MAX = 2 * 1024 * 1024
-"""Maximum bytes of proposed blocks buffered per chain for future consensus instances. Beyond it, they are dropped and fetched if needed."""
+"""Maximum total size in bytes of the proposed blocks buffered per chain for a future committee. Further proposals are dropped."""
 
 Message = simplex.ProposalReceived | simplex.VoteReceived | simplex.CertificateReceived | simplex.WakeReceived
-"""A consensus message received from a peer."""
 
 
 class Instances:
@@ -41,7 +40,7 @@ class Instances:
         self._notified_ms: OrderedDict[Peer, int] = OrderedDict()
         silent = context.read(silent_key(chain))
         self._silent = None if silent is None else int.from_bytes(silent, "big")
-        """First epoch of the consensus instance in which this node has stopped voting, or None."""
+        """This node has stopped voting in the consensus instance that began in this epoch. None if it has never stopped."""
         entered = context.read(running_key(chain))
         if entered is not None:
             self.running = self._opening(int.from_bytes(entered, "big"), first)
@@ -97,7 +96,7 @@ class Instances:
 
     @property
     def is_silent(self) -> bool:
-        """True if this node must not vote in the current consensus instance: a successor is announced, or `stop_voting` was called."""
+        """True if this node must not vote with the current committee: the next one is announced, or `stop_voting` was called."""
         return bool(self.next) or self._silent == self.running.members.epoch
 
     def stop_voting(self) -> None:
@@ -146,7 +145,7 @@ class Instances:
         return ready
 
     def notify_ended(self, peer: Peer) -> None:
-        """Send a peer that is stuck in an ended consensus instance the finalization of its last block, at most once per `delta_ms`."""
+        """Send a lagging peer the finalization that ended the previous committee's term, at most once per `delta_ms`."""
         now_ms, delta_ms = self._context.now.monotonic_ms, self._context.parameters.delta_ms
         last_ms = self._notified_ms.get(peer)
         if last_ms is not None and now_ms - last_ms < delta_ms:

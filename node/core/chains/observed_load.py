@@ -8,9 +8,9 @@ from node.core.effects import Observe
 from shard.results import FinalizedBlock
 
 ORIGINS = ("users", "credits", "calls")
-"""Metric labels for the sources of gas use, in the order of `FinalizedBlock.gas`."""
+"""Metric labels for what used a block's gas: user transactions, incoming cross-shard transfers, and incoming cross-shard calls."""
 LIMITS = ("load_entries_max", "load_record_max")
-"""Metric labels for the size limits of a block's load statistics, in the order of `FinalizedBlock.load_dropped`."""
+"""Metric labels for the two limits that can truncate a block's load statistics. `FinalizedBlock.load_dropped` has the same order."""
 
 
 def observed_load(shard: int, block: FinalizedBlock) -> Iterator[Observe]:

@@ -49,11 +49,11 @@ class ShardChain(Chain[ShardOutcome]):
         self.beacon, self.pool, self._hosted = beacon_chain, pool, hosted
         self._commit: tuple[list[BlockEntry[ShardOutcome]], Certificate] | None = None
         self._link: tuple[BeaconState, Certificate | None, BlockEntry[ShardOutcome], Crosslink | None] | None = None
-        """Cached crosslink, with the beacon state, certificate and head it was built from. Cached because every event needs it."""
+        """Cache for the `crosslink` method, which runs on every event: its inputs (beacon state, certificate, head) and its result."""
         self._reference: tuple[BlockEntry[BeaconState], ShardReference] | None = None
-        """Cached data that new shard blocks take from the newest final beacon block, stored with that block to detect staleness."""
+        """Cache of the beacon data that new shard blocks use, as (beacon block, data). A new final beacon block makes it stale."""
         self._closing_since_ms: int | None = None
-        """Monotonic time at which this node first saw a final beacon block that starts the handover to the next committee."""
+        """Monotonic time when this node learned that the shard's committee handover had begun. None if there is no handover."""
         self._view_start = ViewStart(context.now.monotonic_ms, beacon_chain.tree.head.info.height, is_closing=False, is_ending=False)
         self.times = BlockTimes()
         self._scheduler = ExecutorScheduler()
@@ -143,7 +143,7 @@ class ShardChain(Chain[ShardOutcome]):
         )
 
     def _check_body(self, entry: BlockEntry[ShardOutcome], header: ShardHeader, block: ShardBlock) -> bool:
-        """Return whether the body matches the header. If not, drop it for refetching, so that a forged body cannot invalidate a block."""
+        """Return whether the body matches the header. If not, drop the body to fetch it again: the block itself may be valid."""
         if not entry.is_body_checked:
             try:
                 check_body(header, block, self.context.parameters.receipt_form)
@@ -356,7 +356,7 @@ class ShardChain(Chain[ShardOutcome]):
         self._view_start = ViewStart.now(self.context, self.beacon, self.number, self.instance.epoch)
 
     def has_work(self, parent: BlockEntry[ShardOutcome]) -> bool:
-        """Return whether a block on `parent` is needed: for transactions or receipts, as block 1, or to end the committee's term."""
+        """Return whether a block on `parent` is needed: there are transactions or receipts, a handover, or no blocks yet."""
         assert parent.outcome is not None
         if self.tree.head.info.height == 0:
             return True
@@ -374,7 +374,7 @@ class ShardChain(Chain[ShardOutcome]):
     # -- beacon chain and receipts
 
     def follow_beacon(self, state: BeaconState) -> None:
-        """Take the shard's newest crosslink, committee handover status and deliverable receipts from a new final beacon state."""
+        """Update the shard from a new final beacon state: its newest crosslink, committee handover and deliverable receipts."""
         record = state.shards[self.number]
         self._supply.check_record(state)
         self.forks.follow_crosslink(BlockId(record.height, record.hash))

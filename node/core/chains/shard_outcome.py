@@ -14,7 +14,7 @@ from primitives.types import Height, Root, ValidatorIndex, View
 from shard.results import BlockResult
 
 BLOCKS_DECODED_MAX = 4
-"""Size of the cache of decoded shard blocks. A block is read on arrival and again before execution, usually right afterwards."""
+"""Size of the cache of decoded shard blocks. It can be small, because a block's two reads (arrival, execution) are usually close."""
 SUMMARIES_DECODED_MAX = 64
 """Size of the cache of decoded block summaries (receipt and fee totals). Each is read at execution and again at finalization."""
 BODY_REASONS = frozenset({BlockReason.BAD_BODY, BlockReason.MALFORMED})

@@ -34,13 +34,13 @@ def record_imbalance(shard: int, state: BeaconState, genesis_supply: int) -> str
 
 
 def block_imbalance(shard: int, number: int, supply: int, genesis_supply: int, summary: Summary) -> str:
-    """Return an error message unless `supply`, the sum of a shard's balances in wei, matches genesis plus its net inflow. Else ""."""
+    """Return an error message if a shard's total balances (`supply`) differ from its genesis supply plus net inflow, otherwise ""."""
     wei = supply - genesis_supply - summary.net
     return f"the balances of shard {shard} are off by {wei} wei at block {number}: {ABSTENTION_NOTICE}" if wei else ""
 
 
 class ShardSupply:
-    """Checks a shard's coin supply. An error already present in a state synced from peers is tolerated: it is not this node's fault."""
+    """Checks a shard's coin supply. If the state was synced from peers, a mismatch that it already had then is tolerated."""
 
     def __init__(self, context: Context, shard: int, genesis_supply: int, *, is_at_genesis: bool) -> None:
         self._context, self._shard, self._genesis_supply = context, shard, genesis_supply
@@ -49,11 +49,11 @@ class ShardSupply:
             context.persist(surplus_key(shard), None)
             stored = None
         self.surplus = 0 if stored is None else int.from_bytes(stored, "big", signed=True)
-        """Wei by which balances exceeded the recorded supply when the state was synced from peers. Negative for a deficit."""
+        """The sum of the shard's balances minus its expected supply, in wei, when its state was synced from peers. May be negative."""
         self._is_from_peers = stored is not None
 
     def accept(self, result: BlockResult, summary: Summary) -> None:
-        """Record by how much the balances in a state synced from peers differ from the expected supply. Later checks allow for it."""
+        """Record the supply mismatch, if any, in a state just synced from peers. Later checks tolerate exactly that amount."""
         self.surplus = small(result.supply) - self._genesis_supply - summary.net
         self._is_from_peers = True
         self._context.persist(surplus_key(self._shard), self.surplus.to_bytes(self.surplus.bit_length() // 8 + 1, "big", signed=True))
@@ -61,7 +61,7 @@ class ShardSupply:
             self._context.observe("supply_differs", shard=str(self._shard), height=str(result.number), wei=str(self.surplus))
 
     def is_forged(self, result: BlockResult, summary: Summary) -> bool:
-        """Return whether a block's balances do not add up on a state synced from peers.
+        """Return whether the balances after a block do not add up, and the shard's state was originally synced from peers.
 
         The cause is then probably not a local fault: a dishonest committee may have altered the system contracts in that state.
         """

@@ -41,13 +41,13 @@ class BlockEntry(Generic[Outcome]):
     since_ms: int = 0
     """Monotonic time at which the block's body arrived."""
     certified: bool = False
-    """True if this block or a descendant has a finalization. The node then trusts its inbound receipts without verifying them."""
+    """True if a certificate finalizes this block or a descendant. The cross-shard receipts in the block are then not verified."""
     peer: str | None = None
     """Peer that delivered the body, or None if it was built or loaded locally."""
     executions_lost: int = 0
-    """Number of times that the executor crashed while executing this block."""
+    """Number of times that the executor process crashed while executing this block."""
     is_body_checked: bool = False
-    """True once the body is known to match the header. Until then, a failed check may be due to a forged body, not a bad block."""
+    """True once the body is known to match the header. Before that, a validation error may only mean that a peer forged the body."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -91,7 +91,7 @@ class BlockTree(Generic[Outcome]):
     def _make_room(self, size: int) -> bool:
         """Evict invalid blocks, then the oldest unexecuted ones, until `size` bytes fit. Return whether they do.
 
-        Pruning at finalization is not enough, because it never reaches a block that claims a huge height.
+        Finalization removes only blocks up to the final height. Without eviction, a block that claims a huge height would stay forever.
         """
         for status in (Status.INVALID, Status.UNCHECKED, Status.QUEUED):
             for root, entry in list(self._blocks.items()):

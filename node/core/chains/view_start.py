@@ -1,4 +1,4 @@
-"""Beacon chain status at the start of a shard's view. Proposals are judged by it, since their leader could not know anything newer."""
+"""Snapshot of the beacon chain when a shard's view starts. Proposals are judged against it, as the leader may know nothing newer."""
 
 from __future__ import annotations
 
@@ -8,26 +8,26 @@ from node.core.chains.beacon_chain import BeaconChain
 from node.core.context import Context
 
 CROSSLINKING_BLOCKS = 2
-"""Beacon blocks needed to crosslink a final shard block. It is two, because the next one may already be under construction."""
+"""Number of beacon blocks that it can take to crosslink a final shard block. The very next one may be too far along to include it."""
 
 
 @dataclass(frozen=True, slots=True)
 class ViewStart:
-    """Beacon chain status when a shard's view started. Judging a proposal by it keeps later changes from counting against the leader."""
+    """The beacon chain's status when a shard's view started. The view's proposal is judged against this, not against later changes."""
 
     at_ms: int
     """Monotonic time at which the view started."""
     beacon_height: int
     """Height of the local final beacon head when the view started."""
     is_closing: bool
-    """True if the beacon chain has a block, final or not, above the one that started this shard's committee handover.
+    """True if the shard's committee handover began before the newest beacon block, which need not be final.
 
-    Validators then vote only for the committee's last block, which must wait until that beacon block is final. If the wait is long, the
-    handover is forced, and ordinary shard blocks that were not crosslinked in time would be rolled back.
+    Validators then vote only for the committee's last block. Ordinary blocks would be at risk: if the handover times out, all blocks that
+    are not crosslinked yet are rolled back.
     """
 
     is_ending: bool
-    """True if the committee will be replaced by force so soon that not even its last block could be crosslinked in time."""
+    """True if the committee handover is about to time out. No new shard block could be crosslinked before then, so none gets a vote."""
 
     @classmethod
     def now(cls, context: Context, beacon: BeaconChain, shard: int, epoch: int) -> ViewStart:

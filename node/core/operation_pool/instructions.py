@@ -20,7 +20,7 @@ class InstructionPool:
     """Pending validator instructions. A validator's new instruction replaces its previous one, so nobody can flood the pool."""
 
     def __init__(self, context: Context, state: BeaconState, beacon: BeaconChain) -> None:
-        """Create an empty pool that validates against `state`, and make `beacon` take the instructions for its blocks from it."""
+        """Create an empty pool that validates against `state`, and register it as the source of instructions for `beacon`."""
         beacon.instructions = self.pending
         self._context, self._state = context, state
         self._by_validator: dict[int, Instruction] = {}

@@ -19,18 +19,18 @@ from primitives.votes import EMPTY_SIGNATURE
 
 
 class ReadinessPool:
-    """Local and received `Ready` announcements, at most one per committee seat, kept until a final beacon block records them."""
+    """Pool of `Ready` messages, in which validators announce having synced a shard. Each stays until a final beacon block has it."""
 
     def __init__(self, context: Context, state: BeaconState) -> None:
         self._context, self._state = context, state
         self._by_seat: dict[tuple[int, int], Ready] = {}
         """Pending announcements that a validator has synced a shard, keyed by (shard, validator)."""
         self._own: list[Ready] = []
-        """Unsigned `Ready` announcements that local validators will send once this node has synced their shard."""
+        """`Ready` announcements that the local validators still owe. Each is signed and sent once this node has synced its shard."""
         self.follow(state)
 
     def follow(self, state: BeaconState) -> None:
-        """Move to a new final beacon state. Drop obsolete `Ready` announcements, and resend local ones that it has not recorded."""
+        """Move to a new final beacon state. Drop obsolete `Ready` messages, and resend this node's own if the state lacks them."""
         self._state = state
         self._by_seat = {seat: ready for seat, ready in self._by_seat.items() if not ready_error(state, ready)}
         self._own = self._missing(state) if isinstance(state, SeatedState) else []
@@ -46,7 +46,7 @@ class ReadinessPool:
         return list(found.values())
 
     def announce(self, shards: Mapping[int, ShardChain]) -> bool:
-        """Sign and gossip `Ready` for each local validator whose future shard is now synced. Return whether any was sent."""
+        """Gossip a signed `Ready` for each local validator whose upcoming shard is now synced. Return whether any was sent."""
         if not self._own or self._context.imbalance:
             return False
         due = [ready for ready in self._own if ready.shard in shards and self._has_state(shards[ready.shard])]

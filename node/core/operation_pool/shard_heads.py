@@ -1,4 +1,4 @@
-"""Gossiped final heads of shards hosted elsewhere, kept so that any leader of the beacon chain can crosslink them."""
+"""Newest final blocks of shards that this node does not host, learned by gossip. A beacon leader needs them to build crosslinks."""
 
 from __future__ import annotations
 

@@ -13,11 +13,11 @@ from primitives.errors import InvalidReceipts, ReceiptsReason
 from primitives.receipts import BUNDLE_RECEIPTS_MAX, Bundle, ChannelTotals, CrossShardReceipt, ReceiptForm
 
 PENDING_BUNDLES_MAX = 16
-"""Maximum batches of receipts buffered per channel that cannot be verified yet, because their crosslink has not arrived."""
+"""Maximum number of unverified receipt batches buffered per channel. A batch cannot be verified until its crosslink arrives."""
 CHECKPOINTS_MAX = 256
-"""Maximum number of a channel's running receipt hashes, taken from crosslinks, that are cached to verify incoming receipts."""
+"""Maximum number of checkpoints kept per channel. A checkpoint is a crosslink's running hash of receipts, used to verify batches."""
 HELD_RECEIPTS_MAX = 16_384
-"""Maximum verified receipts stored per channel, keeping the lowest nonces. A dishonest shard could send an unbounded number."""
+"""Maximum number of verified receipts stored per channel, as a dishonest shard could send any number. The lowest nonces are kept."""
 
 
 @dataclass(slots=True)
@@ -41,13 +41,13 @@ class InboundChannel:
     destination: int
     form: ReceiptForm
     base: ChannelTotals
-    """Totals of the receipts that the destination has processed as of its newest final block."""
+    """Count, value and running hash of the receipts that the destination has processed, as of its newest final block."""
     target: ChannelTotals
-    """Totals of the receipts sent on this channel, according to the newest final beacon block."""
+    """Count, value and running hash of the receipts sent on this channel, according to the newest final beacon block."""
     missing_since_ms: int | None = None
-    """Monotonic time since which this node has lacked receipts that the beacon chain records as sent, or None if it has them all."""
+    """Monotonic time when this node began to lack receipts that the beacon chain records as sent. None if it has them all."""
     forged: int = 0
-    """Number of batches of receipts that were buffered before their crosslink arrived, and then turned out not to match it."""
+    """Number of buffered receipt batches that turned out to be forged when their crosslink arrived."""
     newly_proven: list[tuple[int, int]] = field(default_factory=list)
     """Nonce ranges [first, end) of newly verified receipts. `Inbound` reads and clears this list to record latency metrics."""
     # ordered by nonce, without overlap
@@ -55,7 +55,10 @@ class InboundChannel:
     _checkpoints: dict[int, bytes] = field(default_factory=dict)
     _pending: list[Bundle] = field(default_factory=list)
     _horizon: tuple[int, bytes] | None = None
-    """(nonce, running hash before it) of the lowest receipt evicted for lack of room. Higher ones are not requested for now."""
+    """The first receipt that was evicted for lack of room, as (nonce, running hash of the earlier receipts). None if there is room.
+
+    While this is set, only receipts with lower nonces are requested.
+    """
 
     def advance_target(self, target: ChannelTotals, now_ms: int) -> None:
         """Record the beacon chain's new totals of sent receipts, and try to verify the buffered batches against them."""
@@ -146,7 +149,7 @@ class InboundChannel:
         return _Page(first, before.accumulator, bundle.receipts[skipped : end - bundle.first_nonce], now_ms)
 
     def _defer(self, bundle: Bundle) -> None:
-        """Buffer a batch that cannot be verified yet. If full, evict the one with the highest nonce, since anyone can fake those."""
+        """Buffer a batch of receipts that cannot be verified yet. If full, drop the one with the highest nonce, the likeliest fake."""
         if all(held.first_nonce != bundle.first_nonce for held in self._pending):
             self._pending.append(bundle)
             self._pending.sort(key=lambda held: held.first_nonce)

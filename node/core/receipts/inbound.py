@@ -21,7 +21,7 @@ from shard.inbound import is_covered
 
 @dataclass(frozen=True, slots=True)
 class MissingReceipts:
-    """Receipts that the beacon chain records as sent but that have not reached this node. Other channels are not held up by them."""
+    """Receipts of one channel that the beacon chain records as sent but that this node lacks. They do not delay other channels."""
 
     source: int
     destination: int
@@ -29,7 +29,7 @@ class MissingReceipts:
     end_nonce: int
     """One past the nonce of the last missing receipt."""
     for_ms: int
-    """Time for which the channel has continuously been missing receipts."""
+    """How long the channel has been missing receipts without interruption, in ms."""
 
 
 class Inbound:
@@ -38,13 +38,13 @@ class Inbound:
     def __init__(self, context: Context, shard: int, hosted: Container[int], summary: Summary, from_beacon: Outgoing | None = None) -> None:
         self._context = context
         self._from_beacon = from_beacon
-        """Receipts sent by the beacon chain, which every node derives locally."""
+        """Store of the receipts sent by the beacon chain. Every node derives them from beacon blocks, so it needs no peer for them."""
         self._shard = shard
         self._hosted = hosted
-        """Source shards whose receipts can be read from local executors."""
+        """Shards hosted on this node. Receipts from them are read from the local executor instead of being fetched from peers."""
         self._reading: dict[int, tuple[int, int]] = {}
         self._unavailable: dict[int, tuple[int, int]] = {}
-        """Nonce range, by source shard, that the local executor failed to supply. The next attempt requests it from a peer instead."""
+        """For each source shard, the range of receipts that the local executor could not supply. A peer is asked for it next."""
         self.channels = {
             source: InboundChannel(source, shard, context.parameters.receipt_form, taken, taken)
             for source, taken in enumerate(summary.incoming)
@@ -52,7 +52,7 @@ class Inbound:
         }
 
     def follow(self, recorded: Sequence[ChannelTotals]) -> None:
-        """Take the beacon chain's totals of sent receipts (`recorded`, by source chain), and fetch the receipts that are missing."""
+        """Update each channel with the beacon chain's totals of sent receipts, then fetch the receipts that are missing."""
         for source, channel in self.channels.items():
             before = channel.forged
             channel.advance_target(recorded[source], self._context.now.monotonic_ms)
@@ -132,7 +132,7 @@ class Inbound:
                 yield MissingReceipts(source, self._shard, *missing, max(0, now_ms - channel.missing_since_ms))
 
     def is_deliverable(self, summary: Summary, reference: ShardReference) -> bool:
-        """Return whether the next block could deliver a cross-shard receipt. `summary` has its parent's totals of delivered receipts."""
+        """Return whether the next block could deliver a cross-shard receipt. `summary` says which ones earlier blocks delivered."""
         for source, channel in self.channels.items():
             taken, recorded = summary.incoming[source], reference.inbound[source]
             receipt = channel.next(taken.count, recorded.count)
@@ -141,7 +141,7 @@ class Inbound:
         return False
 
     def available(self, summary: Summary, reference: ShardReference) -> dict[int, tuple[CrossShardReceipt, ...]]:
-        """Return the verified receipts, by source, that the next block may deliver. `summary` has its parent's delivery totals."""
+        """Return the verified receipts that the next block may deliver, by source. `summary` says which are already delivered."""
         found = {
             source: channel.available(summary.incoming[source].count, reference.inbound[source].count)
             for source, channel in self.channels.items()
@@ -149,9 +149,10 @@ class Inbound:
         return {source: receipts for source, receipts in found.items() if receipts}
 
     def available_for_ms(self, source: int, summary: Summary, at_ms: int) -> int:
-        """Return for how many ms before `at_ms` this node has had the next undelivered receipt from `source`, or 0 if it lacks it.
+        """Return how long, as of `at_ms`, this node has had the oldest undelivered receipt from `source`. Return 0 if it lacks it.
 
-        This detects censorship by the block with this `summary`. Newer receipts do not count, because a busy source always has some.
+        `summary` belongs to a proposed block. A long wait suggests that its proposer censors the source. Only the oldest receipt counts,
+        because a busy source always has newer ones waiting.
         """
         channel = self.channels.get(source)
         since_ms = None if channel is None else channel.proven_at_ms(summary.incoming[source].count)
@@ -165,7 +166,7 @@ class BeaconInbound(Inbound):
         super().__init__(context, state.beacon, hosted, state.own)
         self._chosen: tuple[BeaconState, int, tuple[Page, ...]] | None = None
         self._changes = 0
-        """Counter of changes to the channels, used to invalidate the cached result of `pages`."""
+        """Incremented whenever a channel changes, so that the `pages` method can tell when its cached result is stale."""
         self.follow_state(state)
 
     def follow_state(self, state: BeaconState) -> None:
@@ -180,7 +181,7 @@ class BeaconInbound(Inbound):
         return taken
 
     def pages(self, state: BeaconState) -> tuple[Page, ...]:
-        """Return the batches of staking receipts that a beacon block on `state` can include. Cached, since it runs on every event."""
+        """Return the batches of staking receipts that the next beacon block can include. The result is cached between events."""
         if self._chosen is None or self._chosen[0] is not state or self._chosen[1] != self._changes:
             available = {
                 source: channel.available(state.own.incoming[source].count, state.recorded_out(source, state.beacon).count)

@@ -15,7 +15,6 @@ class Outgoing:
     def __init__(self, context: Context, state: BeaconState) -> None:
         self._context = context
         self._undelivered: list[dict[int, OutgoingReceipt]] = []
-        """Undelivered receipts, indexed by destination shard and then by nonce."""
         for shard in range(state.beacon):
             stored = (OutgoingReceipt.decode(data) for data in context.scan(sent_key(shard)).values())
             self._undelivered.append({sent.receipt.nonce: sent for sent in stored})

@@ -1,4 +1,4 @@
-"""Requests to peers: one in flight per needed item, rotating through the peers, with a bound on the total."""
+"""Requests to peers. Each missing item has at most one request in flight, peers are asked in turn, and the total is limited."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ class Fetcher:
         self.foreign_peers: set[Peer] = set()
         """Connected peers with a different genesis. They receive no requests."""
         self._follows: dict[Peer, Mapping[int, int]] = {}
-        """For each peer that has sent its status, the final height that it reported on each chain that it follows."""
+        """Maps each peer to the final heights, by chain, from its last status message. Only chains that it follows are listed."""
         self._in_flight: dict[int, PendingRequest] = {}
         self._needs: set[tuple[object, ...]] = set()
         self._last_ms: dict[tuple[object, ...], int] = {}
@@ -85,7 +85,7 @@ class Fetcher:
     def request(
         self, need: tuple[object, ...], request: Request, now_ms: int, interval_ms: int, prefer: Peer | None = None
     ) -> list[Effect]:
-        """Return the effects that send `request` to a peer, unless one with the key `need` is in flight or newer than `interval_ms`."""
+        """Return the effects that send `request` to a peer. Skip it if one for the same `need` is in flight or was sent recently."""
         if need in self._needs or not self.peers:
             return []
         last = self._last_ms.get(need)
@@ -113,5 +113,5 @@ class Fetcher:
         return pending
 
     def allow_retry(self, need: tuple[object, ...]) -> None:
-        """Lift the rate limit on the request key `need`, after a useful response, so that it can be requested again at once."""
+        """Allow the request with the key `need` to be sent again at once. Called after a useful response."""
         self._last_ms.pop(need, None)

@@ -14,9 +14,9 @@ from primitives.errors import BlockReason, InvalidBlock
 from primitives.votes import Certificate, VoteKind
 
 RANGES_HELD_MAX = 3
-"""Maximum downloaded block ranges per chain that wait to be executed. At the limit, no further range is requested."""
+"""Maximum number of downloaded block ranges per chain that wait to be executed. At the limit, no further range is requested."""
 WALK_BLOCKS_MAX = 16
-"""Maximum distance above the final head at which missing blocks are fetched one by one. Farther ones are fetched by range."""
+"""Missing blocks up to this many heights above the final head are fetched one by one. Higher blocks are fetched in ranges."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -29,13 +29,12 @@ class RangeSync:
     """Range sync state of one chain: the final height that peers report, and the downloaded ranges of blocks leading up to it."""
 
     def __init__(self, replay_blocks_max: int | None = None) -> None:
-        """If the chain is at genesis and peers report over `replay_blocks_max` blocks, wait for snapshot sync. None means no limit."""
+        """Create the sync state. A chain at genesis that is over `replay_blocks_max` blocks behind waits for state sync instead."""
         self._replay_blocks_max = replay_blocks_max
         self._awaits_snapshot = False
         self.height = 0
-        """Highest final height that a peer has reported, reset to 0 when a request fails."""
+        """The sync target: the highest final height that any peer has reported. A failed request resets it to 0."""
         self.peer: Peer | None = None
-        """Peer that reported the highest final height."""
         self.has_failed = False
         """True if the last range request failed and no peer has reported a height since."""
         self._verified: deque[_Range] = deque()
@@ -46,7 +45,7 @@ class RangeSync:
             self.height, self.peer = height, peer
 
     def fail(self) -> None:
-        """Forget the peer's reported height after a failed request, so that a false claim cannot hide other peers' reports."""
+        """Forget the sync target after a failed request. Otherwise one peer's falsely high claim would override honest peers."""
         self.height, self.peer, self.has_failed = 0, None, True
 
     def next_range(self, final: int) -> tuple[int, int] | None:

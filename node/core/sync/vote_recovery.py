@@ -18,21 +18,27 @@ from primitives.genesis import Genesis
 from primitives.votes import Instance
 
 CAREFUL_VIEWS = 2
-"""Views to sit out after losing the vote log, from the newest view that peers report. A lost vote can be at most one view beyond it."""
+"""After losing its vote log, a node casts only nullify votes in this many views, starting with the newest that peers report.
+
+Two views are enough, because a lost vote can be at most one view ahead of the peers.
+"""
 CLAIMED_VIEWS_MAX = 16
-"""A view number that a peer reports is trusted only up to this many views above the view that local certificates prove."""
+"""A peer's claim about the current view is believed only up to this many views beyond this node's own view."""
 CLAIM_TIMEOUT_MS = 120_000
-"""Maximum time that a peer can delay voting by reporting progress without proof. Honest nodes resend certificates within 64 s."""
+"""Maximum time in ms that a peer's unproven claim of progress can keep this node from voting after a lost vote log.
+
+A true claim is proven sooner, because honest nodes resend their certificates at least every 64 s.
+"""
 STATUS_TIMEOUT_MS = 6_000
-"""Time to wait for the status of unresponsive peers once another peer has reported that the network is new."""
+"""A node with an empty store asks its peers if the network is new. Once one says so, it waits this many ms for the others."""
 NOTHING_LOST = -1
-"""Sentinel for the last epoch with lost votes, meaning that none were lost: all votes of the local validators are on disk."""
+"""Special value for "the last epoch with lost votes". It means that all votes of the local validators are on disk."""
 EPOCH_KEY = b"l"
-"""Store key for the highest epoch in which votes may be lost, plus 1 (8 bytes). A value of 0 means that none are lost."""
+"""Store key that records up to which epoch this node's votes may be lost. The value (8 bytes) is that epoch plus 1, or 0 for none."""
 
 
 class ChainProgress(NamedTuple):
-    """Position of this node on one chain: its running instance, consensus view and final height."""
+    """This node's progress on one chain: its current consensus instance, view and final height."""
 
     instance: Instance
     view: int
@@ -62,9 +68,9 @@ class VoteRecovery:
             self._until = NOTHING_LOST
         self._statuses: dict[Peer, tuple[ChainStatus, ...]] = {}
         self._since_ms: dict[Instance | str, int] = {}
-        """Start time of each timeout on peers. It is shared by all peers, so that one cannot restart it by reconnecting with a new ID."""
+        """Start time of each wait for peers. Timers are not per peer, so a peer cannot reset one by reconnecting with a new ID."""
         self._careful: dict[Instance, int] = {}
-        """For each consensus instance, the first view in which any vote is safe again. Before it, only nullify votes are."""
+        """Maps each consensus instance to the view where normal voting resumes. Earlier views get only nullify votes."""
 
     @property
     def needs_status(self) -> bool:
@@ -73,7 +79,7 @@ class VoteRecovery:
 
     @property
     def is_active(self) -> bool:
-        """True unless all votes of the local validators are known to be on disk."""
+        """True if the local validators may have cast votes that are not on disk."""
         return self._until != NOTHING_LOST
 
     def is_silent(self, instance: Instance) -> bool:
@@ -141,7 +147,7 @@ class VoteRecovery:
         return not is_recorded and self._is_new(chain.instance.chain, now_ms)
 
     def _try_resume(self, chain: ChainProgress, state: BeaconState, now_ms: int) -> bool:
-        """Return whether voting may resume on a chain, which requires it to be synced. If so, persist the first view that is safe."""
+        """Return whether voting may resume on a chain after a lost vote log. If so, persist the first view that is safe to vote in."""
         instance = chain.instance
         if not self.is_silent(instance) or not self._has_caught_up(chain, state, now_ms):
             return False

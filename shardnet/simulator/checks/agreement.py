@@ -15,7 +15,7 @@ from shardnet.simulator.checks.value import Value
 from shardnet.simulator.node import SimulatedNode
 
 BEACON_ROOT_CACHE_SIZE = 1024
-"""Number of beacon block roots cached. The checks decode the same blocks for every node."""
+"""Size of the cache of beacon block roots. Without it, the checks would decode each block again for every node."""
 
 
 class Agreement:
@@ -26,20 +26,17 @@ class Agreement:
         self.forks = 0
         """Number of conflicting final blocks seen on shards whose committee a test has deliberately corrupted."""
         self.blocks: dict[tuple[int, int], bytes] = {}
-        """Final block roots by (chain, height). Blocks are removed if the beacon chain forces a committee change that reverts them."""
+        """Roots of the final blocks, by (chain, height). An entry is removed if a forced committee change reverts its block."""
         self.voided: set[bytes] = set()
         """Roots of shard blocks that were final until the beacon chain forced a committee change that reverted them."""
         self.seen: dict[tuple[int, int], int] = {}
-        """Highest height checked so far, by (node, chain)."""
+        """Height of the newest final block that has been checked, by (node, chain)."""
         self._heads: dict[int, dict[int, object]] = {}
-        """The final head that was checked last, by node and chain."""
         self._mixes: list[bytes] = []
-        """Expected RANDAO mixes, by beacon height."""
         self._results: dict[bytes, object] = {}
-        """Execution results of final blocks, by root."""
 
     def after_turn(self, node: SimulatedNode) -> bool:
-        """Check all blocks that became final on a node in its last turn. Return True if a beacon block did."""
+        """Check the blocks that a node has finalized since the last call. Return True if they include a beacon block."""
         core, beacon_moved = node.core, False
         heads = self._heads.setdefault(node.index, {})
         for chain in core.chains:
@@ -120,7 +117,7 @@ class Agreement:
             self._report(f"node {node.index} executed block {head.info.height} of chain {number} to another result")
 
     def _after_close(self, node: SimulatedNode, chain: int, head: int) -> None:
-        """Check a drop in a node's final height. It is legal only in a shard's forced committee change, down to the restart block."""
+        """Check a drop in a node's final height. Only a forced committee change may cause one, back to the last crosslinked block."""
         state = node.core.beacon.final_state
         if chain in self._corrupted:
             return

@@ -19,9 +19,9 @@ class Conduct:
         self._report, self._personas = report, personas
         self._names = {f"node-{index}" for index in personas}
         self._votes: dict[int, dict[tuple[Instance, int, int], list[Vote]]] = {}
-        """Misbehaving validators' votes that each node has received since it started, by (instance, view, validator)."""
+        """For each node, the votes that it has received from misbehaving validators since it last started."""
         self._caught: dict[int, set[int]] = {}
-        """Validators that each node has just caught equivocating, until the node has written the evidence to disk."""
+        """For each node, the validators that it has just caught equivocating. They count as guilty once the evidence is on disk."""
         self.guilty: set[int] = set()
         """Validators whose equivocation an honest node has seen and persisted."""
 
@@ -49,7 +49,7 @@ class Conduct:
             votes.append(vote)
 
     def after_turn(self, node: SimulatedNode) -> None:
-        """Mark the validators caught in a node's last turn as guilty, now that the evidence is on disk."""
+        """Mark the validators that a node just caught equivocating as guilty, now that it has the evidence on disk."""
         if caught := self._caught.pop(node.index, None):
             self.guilty |= caught
 
@@ -59,7 +59,7 @@ class Conduct:
         self._caught.pop(node.index, None)
 
     def after_final(self, node: SimulatedNode) -> None:
-        """Check a node's new final beacon state: no honest validator is slashed, and the node has each shard that it declared ready."""
+        """Check that no honest validator is slashed in a node's final state, and that the node hosts every shard it claims to have."""
         state = node.core.beacon.final_state
         for index, record in enumerate(state.validators):
             if record.slashed_at and index not in self._personas:

@@ -14,7 +14,7 @@ from shardnet.simulator.checks.value import Value
 from shardnet.simulator.node import SimulatedNode
 
 VIOLATIONS_MAX = 20
-"""Maximum number of violations recorded per run. The first one matters most."""
+"""Maximum number of invariant violations recorded per simulation. Later ones are dropped, since the first matters most."""
 
 
 class Checks:
@@ -27,7 +27,7 @@ class Checks:
         self.tampered: set[int] = set()
         """Nodes whose balances a test has falsified on purpose. A supply mismatch on them is no violation."""
         self.corrupted: set[int] = set()
-        """Shards whose committee a test has corrupted beyond the fault threshold. Their blocks are exempt from the checks."""
+        """Shards where a test has made a third or more of the committee dishonest. Their blocks are exempt from the checks."""
         self.value = Value(self.report)
         self.agreement = Agreement(self.report, self.value, self.corrupted)
         self.conduct = Conduct(self.report, personas)
@@ -39,7 +39,7 @@ class Checks:
             self.violations.append(f"{self.now_ms / 1000:.3f} s: {what}")
 
     def after_turn(self, node: SimulatedNode, now_ms: int) -> None:
-        """Run the checks after a node has applied the effects of a turn."""
+        """Run the checks after a node has handled a batch of events and applied the resulting effects."""
         self.now_ms = now_ms
         if node.index in self.personas:
             return
@@ -81,7 +81,6 @@ class Checks:
 
     @property
     def blocks(self) -> dict[tuple[int, int], bytes]:
-        """Final block roots by (chain, height)."""
         return self.agreement.blocks
 
     @property

@@ -13,9 +13,9 @@ from primitives.votes import Instance
 from shardnet.simulator.node import SimulatedNode
 
 VIEWS_WITHOUT_FINALITY_MAX = 24
-"""Maximum number of views between two finalizations on a node, once the faults have ended."""
+"""Once fault injection has ended, a chain that goes more than this many views without a finalization fails the liveness check."""
 SIZE_CHECK_TURNS = 16
-"""Number of turns between two checks of a node's memory limits."""
+"""Memory limits are checked once per this many batches of events, counted over all nodes."""
 
 
 class Progress:

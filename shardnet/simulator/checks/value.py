@@ -19,9 +19,9 @@ class Value:
     def __init__(self, report: Callable[[str], None]) -> None:
         self._report = report
         self._delivered: dict[bytes, dict[tuple[int, int], int]] = {}
-        """Number of receipts delivered up to each final shard block, by (source, destination)."""
+        """Maps each final shard block's hash to the number of receipts delivered so far on each (source, destination) channel."""
         self._balanced: set[int] = set()
-        """Beacon heights whose supply terms have been checked."""
+        """Beacon heights where the supply invariant has already been checked."""
         self._audited: set[bytes] = set()
         """Crosslinked shard blocks whose account balances have been checked against the recorded supply."""
 
@@ -48,7 +48,7 @@ class Value:
                 self._report(f"accounts of shard {shard} hold {held} wei at height {record.height}, by the beacon chain {record.supply}")
 
     def _check_stakes(self, node: SimulatedNode, state: StakedState) -> None:
-        """Check that staking records match the totals in the supply invariant, and that each validator's per-shard shares add up."""
+        """Check that the staking records add up to the supply totals, and that each validator's delegation shares add up."""
         if any(open_ledger(state, node.core.context.parameters).surplus()):
             self._report(f"stakes, requests and results do not add up to their terms at beacon height {state.height}")
         for index, v in enumerate(state.validators):

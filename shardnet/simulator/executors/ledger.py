@@ -28,7 +28,7 @@ from shardnet.simulator.contracts import FORWARDER, REFUSER
 
 TRANSFER_GAS, OUTBOX_GAS, CALL_GAS, CREDIT_GAS = 21_000, 80_000, 50_000, 21_000
 CALL_PRICE_SHARE = 8
-"""A cross-shard call runs only if its gas price is at least `base_fee / CALL_PRICE_SHARE` on the destination shard."""
+"""A cross-shard call runs only if its gas price is at least the destination shard's base fee divided by this number."""
 NOBODY = b"\0" * 20
 
 
@@ -37,7 +37,6 @@ class State:
     """The stand-in executor's state of a shard after a block."""
 
     accounts: Mapping[bytes, tuple[int, int]]
-    """Each account's (nonce, wei), by address."""
     summary: Summary
     root: bytes
     awaited: Mapping[bytes, PendingCallback]
@@ -45,7 +44,7 @@ class State:
 
 
 def genesis_state(accounts: Mapping[bytes, tuple[int, int]], summary: Summary) -> State:
-    """Return the stand-in's state at genesis."""
+    """Return the stand-in executor's shard state at genesis."""
     return State(accounts, summary, _root(b"genesis", accounts, summary), {})
 
 
@@ -71,7 +70,7 @@ class Ledger:
     sent: list[CrossShardReceipt] = field(default_factory=list)
     taken: list[CrossShardReceipt] = field(default_factory=list)
     awaited: dict[bytes, PendingCallback] = field(default_factory=dict)
-    """Callbacks registered in this block, by the id of their call."""
+    """Callbacks of the cross-shard calls sent in this block, by call id. Each waits for its call's result."""
     closed: set[bytes] = field(default_factory=set)
     """Ids of the cross-shard calls whose result arrived in this block."""
     burned: int = 0
@@ -136,7 +135,7 @@ class Ledger:
         self.pay(awaited.refund_to, receipt.amount + receipt.fee + awaited.escrow - cost)
 
     def refund(self, receipt: CrossShardReceipt, wei: int, *, success: bool = False) -> None:
-        """Send a cross-shard call's unspent wei back to its source shard: with the call's result if it has a callback, else alone."""
+        """Refund a cross-shard call's unspent wei to its source shard. If the call has a callback, send its result along."""
         if receipt.kind == ReceiptKind.CALL_WITH_CALLBACK:
             data = Outcome(receipt.identity(self.parameters.receipt_form), success, b"").encode()
             gas_limit = callback_gas_in(receipt.data)

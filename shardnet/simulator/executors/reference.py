@@ -11,7 +11,7 @@ from shardnet.simulator.storage import CrashingDatabase
 
 
 class ReferenceDisk(CrashingDatabase):
-    """The in-memory database of one shard on one node, which opens as a real executor."""
+    """The in-memory database of one shard on one node. Its `open` method returns a real executor that uses it."""
 
     def __init__(self, genesis: Genesis, shard: int, engine: str = "reference") -> None:
         super().__init__()

@@ -1,6 +1,6 @@
 """A fast, deterministic stand-in for a shard's executor: the same interface, real headers and bodies, but no EVM and no trie.
 
-Nodes share one execution of each block and only validate its header. So only the real executor can show that their results agree.
+Each block is executed once, and all nodes share the result. So a simulation needs the real executor to detect nodes that disagree.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ from shard.views import big
 from shardnet.simulator.executors.ledger import OUTBOX_GAS, Ledger, State, genesis_state
 
 USER_GAS_PER_BLOCK_MAX = 15_000_000
-"""Gas after which the stand-in stops adding user transactions to a block, unless the block's gas limit is lower."""
+"""The stand-in executor stops adding user transactions once a block has used this much gas, or is near its gas limit."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -94,7 +94,6 @@ class BlockCache:
         )
 
     def store(self, header: ShardHeader, body: bytes, ledger: Ledger, state: State, received: int, transactions: Sequence[bytes]) -> Block:
-        """Cache an executed block and return it."""
         users = tuple((raw, self.transaction(raw)[1]) for raw in transactions)
         senders = {sender: state.accounts[sender] for _, sender in users}
         result = BlockResult(
@@ -136,7 +135,6 @@ class StandInDisk:
             self._unsynced.append(block.result.hash)
 
     def sync(self) -> None:
-        """Make all stored blocks survive a crash."""
         self._unsynced.clear()
 
     def open(self) -> StandIn:
@@ -154,7 +152,6 @@ class StandIn:
 
     @property
     def latest(self) -> Block:
-        """The newest canonical block."""
         return self._disk.blocks[self._disk.chain[-1]]
 
     def head(self) -> HeadInfo:
