@@ -11,8 +11,7 @@ def shard_reference(state: BeaconState, block_root: Root, shard: int) -> ShardRe
     """Return the data that `shard` needs from beacon block `block_root`, whose post-state is `state`.
 
     It includes every chain's base fee, and whether the channel to that chain is open. The beacon chain charges no gas, so its base fee is
-    0.
-    The channel from `shard` to itself is listed as open, although the Outbox contract rejects such messages.
+    0. The channel from `shard` to itself is listed as open, although the Outbox contract rejects such messages.
     """
     chains = range(state.beacon + 1)
     there = state.shards[shard].closed

@@ -81,7 +81,7 @@ def _results(seeds: list[int], jobs: int, work: partial[tuple[int, str, list[str
 @click.option("--shards", type=click.IntRange(1, 16), default=2, show_default=True)
 @click.option("--views", type=click.IntRange(1, 1_000_000), default=60, show_default=True)
 @click.option("--faults", type=click.Choice(list(FAULTS)), default="standard", show_default=True)
-@click.option("--jobs", type=click.IntRange(1, 256), default=None, help="Processes; by default one a core.")
+@click.option("--jobs", type=click.IntRange(1, 256), default=None, help="Processes; by default one per core.")
 @click.option("--record", type=click.Path(path_type=Path), default=Path("build/seeds.txt"), show_default=True, help="Keeps progress.")
 def main(seeds: int, nodes: int, shards: int, views: int, faults: str, jobs: int | None, record: Path) -> None:
     """Simulate networks drawn from seeds 1 to SEEDS, and print one digest over all of them."""
