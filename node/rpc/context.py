@@ -1,4 +1,4 @@
-"""The context that every JSON-RPC handler receives, and the declaration of methods."""
+"""Defines `Context`, which every JSON-RPC handler receives, and `Method`, which declares a JSON-RPC method."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ class Method:
     many: ManyHandler | None = None
     """Optional handler that serves consecutive calls of this method in a JSON-RPC batch together, which is faster than one by one."""
     joins: Callable[[Context], bool] = lambda context: True
-    """Returns whether calls in a JSON-RPC batch should be served together right now, by the `many` handler. If not, each runs alone."""
+    """Predicate that decides whether the `many` handler is used for a JSON-RPC batch. If it returns False, the calls run one by one."""
     is_control: bool = False
     """True for a developer control such as dev_revert. Controls run one at a time, and ordinary calls are paused while one runs."""
 
@@ -74,7 +74,7 @@ class Context:
     notifier: Notifier | None = None
     """Creates subscriptions on the caller's WebSocket connection. None over HTTP."""
     nonce_base: int = 0
-    """Delivered cross-shard messages are shown as transactions, with this offset added to their nonce. It is 0 except on rollups."""
+    """Offset added to the nonce of a delivered cross-shard message when it is shown as a transaction. It is 0 except on rollups."""
 
     @property
     def chain_id(self) -> int:
@@ -93,7 +93,7 @@ class Context:
 
     @contextmanager
     def execution(self) -> Iterator[None]:
-        """Reserve a place in the shard's queue of simulated calls. Raise `RpcError` if the queue is full or the client has too many."""
+        """Count an expensive call, such as eth_call, while it runs. Raise `RpcError` if the shard or the client already has too many."""
         usage = CLIENT_USAGE.get()
         if usage is not None and usage.executions >= CLIENT_EXECUTIONS_MAX:
             self.observe.limit_hit("client_executions_max")

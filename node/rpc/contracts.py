@@ -33,7 +33,7 @@ class Home:
     code: bytes
     """The contract's code on this shard. Empty if the contract has moved away permanently."""
     since: int | None
-    """Number of the block in which the contract was created here, or activated after moving here. None if that block is pruned."""
+    """Number of the block in which the contract was created here, or became callable after moving here. None if it is unknown."""
     until: int | None = None
     """Number of the block in which the contract left for another shard. None if it is still here."""
 
@@ -51,7 +51,7 @@ async def read_code(context: Context, shard: int, address: bytes) -> bytes | Non
 
 
 async def find_home(context: Context, shard: int, address: bytes) -> Home | None:
-    """Return when a contract lived on a shard. Return None if it never did, or the shard cannot be read."""
+    """Return a contract's code on a shard and the blocks in which it arrived and left. None if it was never there or reading fails."""
     code = await read_code(context, shard, address)
     if not code:
         return None
@@ -65,9 +65,9 @@ async def find_home(context: Context, shard: int, address: bytes) -> Home | None
 
 
 async def _moved(context: Context, shard: int, address: bytes, announced: str, happened: str) -> int | None:
-    """Return the number of the latest block with a `happened` event for a move of contract `address` between shards, or None.
+    """Return the number of the latest block in which the Mover contract logged the event `happened` for contract `address`, or None.
 
-    `announced` and `happened` are event names. The `announced` event lists a move's contracts, so it tells which moves to consider.
+    That event names only a move between shards, not its contracts. So the moves of `address` are first found from the event `announced`.
     """
     first, last = (MOVER_CONTRACT.topics[name] for name in (announced, happened))
     try:
@@ -80,7 +80,7 @@ async def _moved(context: Context, shard: int, address: bytes, announced: str, h
 
 
 async def count_created(context: Context, deployer: bytes) -> dict[int, int]:
-    """Return, per hosted shard, how many of the deployer's recent transactions created a contract."""
+    """Return, per hosted shard, the number of contracts that the deployer's recent transactions created and that still have code."""
     found = {}
     for number, shard in context.hosted():
         account = None if shard is None else (await shard.accounts([("latest", deployer)]))[0]

@@ -62,12 +62,12 @@ _NAME_CHARACTERS_MAX = 100
 CONTROL_LIMITS = frozenset(
     {ControlReason.TOO_MANY_BLOCKS, ControlReason.TOO_MANY_SNAPSHOTS, ControlReason.SNAPSHOTS_TOO_LARGE, ControlReason.TOO_MANY_ACCOUNTS}
 )
-"""Errors of developer controls, such as dev_snapshot, that mean "a limit was exceeded". They are counted in the limit-hit metric."""
+"""Reasons for rejecting a developer control, such as dev_snapshot, that are counted in the metric of exceeded limits."""
 _NOT_FOUND = object()
 """Placeholder for a result that has not been computed yet."""
 Result = TypeVar("Result")
 Charge = Callable[[int], None]
-"""Callback that charges extra calls, such as the rest of a JSON-RPC batch, to a client's rate limit. `RateLimitError` rejects them all."""
+"""Callback that charges a number of calls to a client's rate limit. It raises `RateLimitError` if the client is over the limit."""
 
 
 class _Call(msgspec.Struct, gc=False):
@@ -177,7 +177,10 @@ class Dispatcher:
         return Dispatcher(replace(self._context, notifier=notifier), self._methods)
 
     async def dispatch(self, body: bytes, charge: Charge | None = None) -> bytes:
-        """Run a request and return the response body, which is empty for notifications. `charge` may raise `RateLimitError`."""
+        """Run a JSON-RPC request and return the response body, which is empty for notifications.
+
+        `charge` bills the request to the client's rate limit, and may raise `RateLimitError`.
+        """
         if charge is not None and (commas := body.count(b",")) > COMMAS_FREE_MAX:
             charge(commas // COMMAS_PER_CALL)
         if await _is_too_deep(body):
@@ -358,7 +361,7 @@ class Dispatcher:
             raise self._to_rpc_error(name, error) from error
 
     def _to_rpc_error(self, name: str, error: Exception) -> RpcError:
-        """Convert an exception to the error that the client sees, and count the limit that caused it, if any."""
+        """Convert an exception to the error that the client sees. If an exceeded limit caused it, count that in the metrics."""
         match error:
             case RpcError():
                 return error

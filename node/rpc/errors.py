@@ -132,7 +132,10 @@ _WORDS: dict[TransactionReason, tuple[str, ...]] = {
     _REASON.REPLAY_TAKEN: ("this block judges",),
     _REASON.MALFORMED: ("rlp", "typed transaction", "invalid transaction"),
 }
-"""The phrases that start geth's error message, by reason for rejecting a transaction. If our message lacks one, the first is prepended."""
+"""Maps each reason for rejecting a transaction to the phrases with which its error message may start, mostly geth's.
+
+Clients match on these phrases. If a message starts with none of them, the first phrase is prepended.
+"""
 _SENTENCES: dict[TransactionReason, tuple[int, str]] = {
     _REASON.ALREADY_KNOWN: (SERVER, "already known"),
     _REASON.REPLACEMENT_UNDERPRICED: (SERVER, "replacement transaction underpriced"),
@@ -140,7 +143,7 @@ _SENTENCES: dict[TransactionReason, tuple[int, str]] = {
     _REASON.POOL_FULL: (SERVER, "txpool is full"),
     _REASON.TOO_SLOW: (SERVER, "execution too slow for this network"),
 }
-"""Error codes and messages for the rejection reasons whose text is fixed."""
+"""Maps reasons for rejecting a transaction to an error code and a fixed message, which is sent without any details."""
 
 
 def transaction_error(error: InvalidTransaction) -> RpcError:

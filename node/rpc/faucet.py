@@ -114,7 +114,7 @@ async def _stuck(shard: ShardBackend, base_fee: int) -> Transaction | None:
 
 
 def _raised(fee: int) -> int:
-    """Return the fee that a transaction needs to replace a pooled one that offers `fee`."""
+    """Return a fee that is high enough to replace a pooled transaction that offers `fee`."""
     return fee * (100 + PoolLimits().price_bump_percent) // 100 + 1
 
 

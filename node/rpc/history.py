@@ -1,7 +1,8 @@
 """Fetches data from peers when it is older than a shard's local history.
 
-A peer that also lacks the data responds with a `PRUNED` error, and the next peer is tried. A peer reports "not found" as `PRUNED` too, with
-`NOTHING` as the error's data. Such an error has the original message (empty for a null result), so the client can be given the original.
+A peer that has pruned the data too responds with a `PRUNED` error, and the next peer is tried. A peer with pruned history cannot know
+whether an unknown hash ever existed, so it also reports "not found" as `PRUNED`, with `NOTHING` as the error's data. That error keeps the
+"not found" message (empty for a null result), so that the original response can be restored for the client.
 """
 
 from __future__ import annotations
@@ -22,7 +23,7 @@ _HASH = re.compile(r"0x[0-9a-fA-F]{64}", re.ASCII)
 
 
 async def outcome_of(work: Coroutine[Any, Any, object]) -> object:
-    """Await a handler and return its result, or the expected exception that it raised. Other exceptions propagate."""
+    """Await a handler and return its result. Return, rather than raise, an error that says the call was rejected or cannot be served."""
     try:
         return await work
     except (InvalidQuery, InvalidTransaction, RpcError, Unavailable) as error:
@@ -95,7 +96,7 @@ async def _is_pruned(shard: ShardBackend, number: int) -> bool:
 
 
 async def fetch_older(peers: RemoteShards, shard: int, name: str, arguments: list[object], own: object) -> object:
-    """Repeat a call at a peer with a longer history and return its result or error. Without such a peer, return `own`, the local one."""
+    """Repeat a call at a peer with a longer history and return its result or error. If no peer has the data, return the local outcome."""
     try:
         (response,) = await peers.call(shard, name, [arguments])
     except Unhosted:

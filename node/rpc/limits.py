@@ -25,54 +25,57 @@ CLIENT_CALLS_RATE = Rate(800, 8_000)
 The rate exceeds a network's throughput of 533 transactions per second, so that one machine can run a full load test.
 """
 CONNECTION_REFUSALS_RATE = Rate(20, 200)
-"""Limit on how often one connection may exceed its rate limit. If it does so more often, it is closed (WebSocket close code 1008)."""
+"""Rate and burst size of rate-limit rejections allowed per connection. Beyond that, it is closed (WebSocket close code 1008)."""
 CLIENT_REFUSALS_RATE = Rate(80, 800)
-"""Limit on how often one client may exceed its rate limit. If it does so more often, its new connections are closed at once."""
+"""Rate and burst size of rate-limit rejections allowed per client. Beyond that, the client's connections are closed."""
 HEAVY_CALL_COST = 5
-"""A call that executes, searches or traces counts as this many calls against the rate limit. A request costs at most the burst size."""
+"""Number of ordinary calls that one expensive call, such as eth_call, a log search or a trace, counts as against the rate limit."""
 BYTES_PER_CALL = 64 * 1024
-"""Every this many request bytes, even discarded ones, count as one call against the rate limit. A request's first socket read is free."""
+"""Number of request bytes that count as one call against the rate limit, even if discarded. A request's first socket read is free."""
 PART_COST = 0.1
 """Fraction of a call that is charged to the rate limit when a request arrives in pieces.
 
 It is charged for each socket read after a request's first, and for each frame of a WebSocket message except the last.
 """
 SHORT_PART_BYTES = 1024
-"""An HTTP body chunk shorter than this costs one call of the rate limit, to deter floods of tiny chunks. The first chunk is free."""
+"""Size below which an HTTP body chunk, other than the first, counts as one call against the rate limit. This deters tiny chunks."""
 COMMAS_FREE_MAX = 20_000
-"""Number of commas that a request body may contain before they count against the rate limit. A batch of 1,000 calls has a few thousand."""
+"""Maximum number of commas in a request body before it is charged extra for parsing work. A batch of 1,000 calls has a few thousand."""
 COMMAS_PER_CALL = 100
-"""Every this many commas count as one call against the rate limit, if a body has over `COMMAS_FREE_MAX`. They predict parsing work."""
+"""Number of commas that count as one call against the rate limit, in a request body with more than `COMMAS_FREE_MAX` commas."""
 REFUSAL_BYTES = 4096
-"""Rejected requests have their own rate limit. A rejected JSON-RPC batch counts once more for every this many bytes of error response."""
+"""Number of bytes of error response that count as one more rejection when a WebSocket request is rejected.
+
+Rejections have their own rate limit, and rejecting a large JSON-RPC batch is more work than rejecting one call.
+"""
 OVERDRAFT_BURSTS_MAX = 2
-"""A client may overdraw its token bucket by this many times the burst size. At that debt, its connection and any new ones are closed."""
+"""Maximum debt of a rate limit's token bucket, as a multiple of its burst size. A client that reaches it is disconnected."""
 CLIENTS_REMEMBERED_MAX = 4096
 """Maximum number of disconnected clients whose rate limits are remembered. The one whose token bucket is fullest is evicted first."""
 CONNECTION_REQUESTS_MAX = 100_000
-"""Maximum number of requests on one HTTP connection, which is then closed. A connection's requests are handled one at a time."""
+"""Maximum number of requests served on one HTTP connection before the server closes it."""
 REQUESTS_IN_FLIGHT_MAX = 256
-"""Maximum number of HTTP requests handled at the same time. Further requests get error -32005."""
+"""Maximum number of HTTP and WebSocket requests handled at the same time. Further requests get error -32005."""
 LOCAL_REQUESTS_IN_FLIGHT = 32
 """Number of slots for concurrent requests that are reserved for clients on a loopback address."""
 CLIENT_REQUESTS_IN_FLIGHT_MAX = 64
 """Maximum number of one client's requests handled at the same time. Further requests get error -32005."""
 EXECUTIONS_QUEUED_MAX = 64
-"""Maximum number of simulated calls, such as eth_call, that may be running or queued per shard. Further calls get error -32005."""
+"""Maximum number of expensive calls, such as eth_call and traces, running or queued per shard. Further calls get error -32005."""
 CLIENT_EXECUTIONS_MAX = 6
-"""Maximum number of concurrent simulated calls and traces per client, over all shards. Further calls get error -32005.
+"""Maximum number of concurrent expensive calls, such as eth_call and traces, per client. Further calls get error -32005.
 
-A browser opens this many connections. A shard's executor accepts 9 calls, so one client cannot occupy it alone.
+Browsers open up to 6 connections per host, so a web page fits. A shard's executor accepts 9 such calls, so one client cannot fill it.
 """
 
 BODY_BYTES_MAX = 5 * 1024 * 1024
 """Maximum size of a request body; larger ones get HTTP 413."""
 BODY_DRAINED_BYTES_MAX = 32 * 1024 * 1024
-"""Maximum bytes of an oversized body that are read and discarded, so that the sender can receive the 413."""
+"""Maximum number of bytes of a rejected request body that are read and discarded, so that the sender can receive the error response."""
 DISCARD_TIMEOUT_SECONDS = 5.0
-"""After rejecting a body over `BODY_DRAINED_BYTES_MAX`, the server keeps reading and discarding it for at most this long.
+"""Maximum time spent discarding the rest of a request body that is too large to be read before the error response is sent.
 
-This lets the sender read the error response. A timeout is counted under the metric label `unread_seconds_max`.
+Closing the socket at once could make the sender lose that response. The metric label is `unread_seconds_max`.
 """
 BODIES_BYTES_MAX = 64 * 1024 * 1024
 """Maximum total size of the request bodies being received; beyond it requests get -32005."""
@@ -91,9 +94,9 @@ HEAD_BYTES_MAX = 16 * 1024
 HEAD_TIMEOUT_SECONDS = 10.0
 """Time allowed for a request's headers to arrive after its first byte. The metric label is `head_seconds_max`."""
 IDLE_TIMEOUT_SECONDS = 75.0
-"""An HTTP connection is closed if it stays idle this long between two requests."""
+"""Maximum time that an HTTP connection may stay idle between two requests before it is closed."""
 DISCONNECT_CHECK_SECONDS = 0.5
-"""Interval between checks for clients that hung up. A request is cancelled after two such findings in a row (label `gone_seconds_max`)."""
+"""Interval between checks for disconnected clients. Two failed checks in a row cancel a request (metric label `gone_seconds_max`)."""
 WRITE_TIMEOUT_SECONDS = 10.0
 """Time allowed for a client to read each chunk of a response, of size `WRITE_CHUNK_BYTES`. The metric label is `write_seconds_max`."""
 WRITE_CHUNK_BYTES = 256 * 1024
@@ -105,16 +108,16 @@ ACCEPT_BACKLOG_MAX = 512
 NESTING_MAX = 16
 """Maximum depth of arrays and objects in a request. A batch of calls with access lists has depth seven."""
 BRACKETS_UNCHECKED_MAX = 500
-"""A JSON body with at most this many opening brackets skips the nesting check, because it cannot nest deep enough to harm the decoder."""
+"""Maximum number of opening brackets in a JSON body that skips the nesting check. So few cannot overflow the decoder's stack."""
 BATCH_CALLS_MAX = 1000
 BATCH_TIMEOUT_SECONDS = 10.0
 """Time limit of a JSON-RPC batch. Calls that have not started by then get error -32002. The metric label is `batch_seconds_max`."""
 PEER_BATCH_TIMEOUT_SECONDS = 4.0
-"""Time limit for starting the calls of a JSON-RPC batch from a peer. It leaves the last call 5 s to finish before the peer times out."""
+"""Time limit for starting the calls of a JSON-RPC batch from a peer. The peer waits 10 s, so the last call has time to finish."""
 BATCH_CALLS_PER_TURN = 16
 """Number of calls in a JSON-RPC batch that run before yielding to the event loop. Some handlers never yield by themselves."""
 BATCH_CALLS_AT_ONCE_MAX = 256
-"""Some methods can serve several calls of a JSON-RPC batch in one step. This is the maximum number of calls in such a step."""
+"""Maximum number of calls from a JSON-RPC batch that are passed to a handler together, for methods that support this."""
 ITEMS_PER_TURN = 64
 """Number of transactions or logs that are converted to JSON before yielding to the event loop."""
 RENDERED_BYTES_PER_TURN = 256 * 1024
@@ -143,7 +146,7 @@ OVERRIDE_ENTRIES_MAX = 10_000
 OVERRIDE_BYTES_MAX = 1024 * 1024
 """Maximum total size of the code in the state overrides of a call."""
 OTS_PAGE_MAX = 100
-"""Maximum number of transactions per page of an Otterscan (ots_*) method. A search may return more, so that no block is split."""
+"""Maximum page size of the Otterscan (ots_*) methods, in transactions. A search may exceed it to finish its last block."""
 SIMULATED_BLOCKS_MAX = 256
 """Maximum blocks per eth_simulateV1 call, including the empty blocks that fill gaps; more get -38026."""
 SIMULATED_CALLS_MAX = 1000
@@ -175,7 +178,7 @@ WEBSOCKETS_MAX = 384
 WEBSOCKET_CALLS_MAX = 8
 """Maximum number of requests handled at once per WebSocket connection. At this limit, reading pauses until a response is sent."""
 WEBSOCKET_IDLE_TIMEOUT_SECONDS = 75.0
-"""A WebSocket is dropped if its client sends nothing for this long, not even a pong. Metric label: `websocket_silence_seconds_max`."""
+"""Maximum time that a WebSocket client may send nothing, not even a pong. The metric label is `websocket_silence_seconds_max`."""
 WEBSOCKET_PING_SECONDS = 25.0
 WEBSOCKET_CLOSE_TIMEOUT_SECONDS = 2.0
 """Time allowed for a WebSocket client to read the server's close frame and reply with its own."""
@@ -206,9 +209,9 @@ SUBSCRIBERS_PER_TURN = 256
 NOTIFIED_BYTES_PER_TURN = 256 * 1024
 """Number of bytes of notifications that are queued before yielding to the event loop."""
 DRAIN_TIMEOUT_SECONDS = 0.25
-"""Maximum total time per block that notifying waits for slow subscribers to catch up.
+"""Maximum total time that the server pauses during one burst of notifications, so that slow subscribers can catch up.
 
-A subscriber is slow while its queue is more than half full. A timeout is counted under the metric label `behind_seconds_max`.
+A subscriber is slow while its send queue is more than half full. The metric label is `behind_seconds_max`.
 """
 HEADS_BEHIND_MAX = 64
 """Maximum number of new blocks waiting to be announced to subscribers. With more, as during sync, only the newest is announced."""
@@ -217,9 +220,9 @@ POOLED_QUEUED_MAX = 8192
 POOLED_QUEUED_BYTES_MAX = 32 * 1024 * 1024
 """Maximum total size of the recent pending transactions cached per shard for subscriptions and filters."""
 POOLED_PAUSE_SECONDS = 0.5
-"""If a shard is not hosted here, peers are polled at this interval for its pending transactions."""
+"""Interval at which peers are polled for the pending transactions of a shard that this node does not serve."""
 POOLED_OVERLAP_SECONDS = 2.0
-"""Each poll for a peer's pending transactions reaches this far back before the last poll. Peers receive them at different times."""
+"""Overlap between consecutive polls of peers for pending transactions. Without it, switching to another peer could miss some."""
 POOLED_ANSWER_BYTES_MAX = 4 * 1024 * 1024
 """Maximum total size of the pending transactions returned to a peer that polls for them. If there are more, the newest are returned."""
 BLOCK_HASHES_REMEMBERED_MAX = 1024
@@ -230,7 +233,7 @@ LIVE_READ_PAUSE_SECONDS = 0.25
 REMOTE_FILTER_HASHES_MAX = 256
 """Maximum number of block hashes returned per filter poll if the shard is not hosted here. Each hash may cost a request to a peer."""
 RECEIPTS_REMEMBERED_MAX = 4096
-"""Maximum number of cross-shard messages tracked per shard to notify subscribers of their crosslink or arrival. The oldest are evicted."""
+"""Maximum number of cross-shard messages per shard whose progress is tracked for subscribers. The oldest are evicted."""
 POOLED_PER_TURN = 16
 """Number of pending transactions that are announced to subscribers before yielding to the event loop."""
 
@@ -243,6 +246,6 @@ CLIENT_FILTERS_MAX = 256
 CLIENT_FILTER_CHOICES_MAX = 25_000
 """Maximum number of addresses and topics, counted together, in one client's log filters on one shard."""
 FILTER_TIMEOUT_SECONDS = 300.0
-"""A filter expires if it is not polled for this long. The metric label is `filter_seconds_max`."""
+"""Time after which a filter expires if it is not polled. The metric label is `filter_seconds_max`."""
 FILTER_HASHES_MAX = 10_000
-"""Maximum hashes per eth_getFilterChanges response. The next poll returns the rest."""
+"""Maximum number of block hashes per eth_getFilterChanges response. The next poll returns the rest."""

@@ -1,4 +1,4 @@
-"""Reads contract moves from the Mover contracts, and works out how a contract's address was derived from its creator's."""
+"""Reads the state of contract moves between shards, and finds the creators and nonces from which a contract's address derives."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ from shard.views import LogFilter, LogView
 
 DERIVATION_STEPS_MAX = 4
 NONCES_TRIED_MAX = 16_384
-"""To find the nonce that a contract's address was derived from, at most this many of its creator's nonces are tried."""
+"""Maximum number of a creator's nonces that are tried in search of the one that gives a contract's CREATE address."""
 DELEGATION = bytes.fromhex("ef0100")
 """The code prefix of an externally owned account that delegates to a contract (EIP-7702)."""
 
@@ -41,7 +41,7 @@ class Record:
     group: tuple[bytes, ...]
     assets: tuple[bytes, ...]
     balances: tuple[tuple[bytes, bytes, int], ...]
-    """Token balances of the moved contracts, as (contract, token, amount). They must reach the new shard before the contracts resume."""
+    """Token balances of the moving contracts, as (contract, token, amount). The contracts stay disabled until these have followed."""
 
     @property
     def is_source(self) -> bool:
@@ -56,7 +56,7 @@ def _record_type() -> str:
 
 
 async def read_record(context: Context, shard: int, move_id: bytes) -> Record | None:
-    """Return a shard's record of a move, or None if it has none. Raise `RpcError` if no node responds for the shard."""
+    """Return a shard's record of a contract move, or None if it has none. Raise `RpcError` if no node responds for the shard."""
     response = await view(context, shard, MOVER, MOVER_CONTRACT.encode_call("moveOf", move_id))
     if not response:
         return None
@@ -80,12 +80,12 @@ def _bytes(address: str) -> bytes:
 
 
 async def read_events(context: Context, shard: int, move_id: bytes) -> tuple[LogView, ...]:
-    """Return the events that a shard's Mover contract logged for a move."""
+    """Return the events that a shard's Mover contract logged for one move of contracts between shards."""
     return await read(context, shard, Logs(LogFilter("earliest", "latest", addresses=(MOVER,), topics=(None, (move_id,)))))
 
 
 async def find_derivation(context: Context, shards: Sequence[int], contract: bytes) -> tuple[bytes, bytes] | None:
-    """Follow the creators of `contract` back to an externally owned account. Return that account and the encoded CREATE steps, or None."""
+    """Return the externally owned account that created `contract`, maybe through factories, and the encoded CREATE nonces, or None."""
     steps = b""
     for _ in range(DERIVATION_STEPS_MAX):
         found = await _find_creation(context, shards, contract)

@@ -1,4 +1,4 @@
-"""Depth checks for JSON and MessagePack that do not recurse. The decoders recurse in C, so deep input would overflow the stack."""
+"""Non-recursive depth checks for JSON and MessagePack input. The decoders recurse in C, so deep input would overflow the stack."""
 
 from __future__ import annotations
 

@@ -25,18 +25,18 @@ from shard.views import CallRequest
 PEER_TIMEOUT_SECONDS = 2.0
 """Time to wait for a peer to report a shard's load. On timeout, this node's own measurement is used, if it has one."""
 YOUNG_BLOCKS = 256
-"""If this node has measured a shard's load over fewer blocks than this, and older blocks are pruned, it asks a peer for the load."""
+"""Minimum number of blocks that the local measurement of a pruned shard's load must cover. With fewer, a peer is asked for the load."""
 BEHIND_BLOCKS = 16
-"""If this node's measurement of a shard's load lags the shard's latest crosslink by more blocks than this, it asks a peer for the load."""
+"""Maximum number of blocks that the local measurement of a shard's load may lag its latest crosslink before a peer is asked instead."""
 SHARED_MAX = 128
-"""Number of contracts, the busiest first, that are checked for being deployed with identical code on every shard."""
+"""Maximum number of contracts, the busiest first, that are checked for having identical code on all hosted shards."""
 OWNER_TIMEOUT_SECONDS = 0.05
 """Timeout for the call that reads a contract's owner."""
 OWNER_GAS = 100_000
 
 
 async def read_loads(context: Context) -> dict[int, ShardLoad]:
-    """Return each shard's measured load by shard number, omitting unknown ones. Peers that run earlier releases do not measure load.
+    """Return each shard's measured load by shard number, omitting shards whose load neither this node nor a peer can report.
 
     A peer is asked if the shard is not hosted here, is still catching up, or has only a short local history.
     """
@@ -84,7 +84,7 @@ async def shared_contracts(context: Context, loads: Mapping[int, ShardLoad]) -> 
 
 
 async def has_left(context: Context, move: Move) -> bool:
-    """Return True if any contract of a proposed move is already moving or has moved."""
+    """Return True if any contract in a proposed move between shards is already moving or has left its shard."""
     for name in move.contracts:
         if decode_stub(await read_code(context, shard_of(name), address_of(name)) or b"") is not None:
             return True

@@ -74,7 +74,7 @@ class ClientUsage:
     """Server resources currently in use by one client, or by all clients together."""
 
     name: str = ""
-    """The client's IP address. It identifies the owner of resources that outlive a connection, such as filters."""
+    """The client's IP address or IPv6 /64. It identifies the owner of resources that outlive a connection, such as filters."""
     requests: int = 0
     body_bytes: int = 0
     """Number of bytes received so far of request bodies that have not fully arrived."""
@@ -128,10 +128,10 @@ class ConnectionQuota:
         refusals = TokenBucket(client.rates.connection_refusals, now_seconds)
         self._refusals = (("connection_refusals_rate", refusals), ("client_refusals_rate", client.refusals))
         self.flood_limit: str | None = None
-        """None normally. If the client floods the server, this names the limit that it exceeded, and the connection must be closed."""
+        """Name of the limit that the client exceeded so badly that the connection must be closed, or None."""
 
     def take(self, cost: float, now_seconds: float) -> Overrun | None:
-        """Charge `cost` calls, capped at the connection's burst size. If a token bucket is empty, charge nothing and return its limit."""
+        """Charge `cost` calls, at most the connection's burst size, and return None. If over a rate limit, only return that limit."""
         for limit, scope, bucket in self._calls:
             if bucket.left(now_seconds) < 1:
                 return Overrun(limit, scope, bucket.rate, bucket.seconds_until(1, now_seconds))
@@ -141,7 +141,7 @@ class ConnectionQuota:
         return None
 
     def spend(self, cost: float, now_seconds: float) -> bool:
-        """Charge `cost` calls for data already received, even into debt. Return False at the maximum debt: the connection must close."""
+        """Charge `cost` calls even if the token buckets are empty. Return False if their debt is at its limit: the caller must close."""
         is_far = False
         for _, _, bucket in self._calls:
             bucket.spend(cost, now_seconds)
@@ -166,13 +166,13 @@ class Clients:
         self._connected: dict[str, Client] = {}
         self._disconnected: dict[str, tuple[float, Client]] = {}
         self._by_fullness: list[tuple[float, str]] = []
-        """Disconnected clients, sorted by when their token buckets will be full again. Being idle, they never change order."""
+        """Disconnected clients as (time at which their token buckets will be full again, name), sorted. The times never change."""
 
     def __len__(self) -> int:
         return len(self._connected) + len(self._disconnected)
 
     def enter(self, name: str, now_seconds: float) -> ConnectionQuota | None:
-        """Register a new connection, at the cost of one call. Return its quota, or None if the client is flooding and it must be closed."""
+        """Register a client's new connection and charge one call. Return its rate limits, or None if it must be closed for flooding."""
         client = self._connected.get(name) or self._restore(name) or Client(name, self._rates, now_seconds)
         self._connected[name] = client
         client.connections += 1

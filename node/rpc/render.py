@@ -25,9 +25,9 @@ _RELEASED_TYPE = VERSIONS[1].receipt_type
 _NO_SIGNATURE = (1, 1)
 """Placeholder signature (r, s) for a cross-shard message shown as a legacy transaction. Clients reject zeros, and (1, 1) is never valid."""
 DEPOSIT_NONCE_BASE = 2**52
-"""A rollup deposit is shown as a transaction whose `nonce` is this offset plus the deposit's index.
+"""Offset added to a rollup deposit's index to form the `nonce` of the transaction that represents the deposit.
 
-Otherwise a wallet could mistake a deposit for a replacement of its own transaction with the same `from` and `nonce`. The offset is above
+Without it, a wallet could mistake a deposit for a replacement of its own transaction with the same `from` and `nonce`. The offset is above
 any real nonce, but small enough to be exact as a JavaScript number.
 """
 _encode = msgspec.json.Encoder().encode
@@ -149,7 +149,7 @@ def render_log(log: LogView) -> Json:
 
 
 async def render_logs(logs: Sequence[LogView]) -> msgspec.Raw:
-    """Render logs as an encoded JSON array. Encoding is done in parts, because doing it all at the end would block the event loop."""
+    """Render logs as an encoded JSON array, yielding to the event loop regularly so that a large result does not block it."""
     parts: list[bytes] = []
     size = 0
     for i, log in enumerate(logs, 1):

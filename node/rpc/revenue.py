@@ -42,7 +42,7 @@ def epoch_times(context: Context, epoch: int) -> tuple[int, int | None] | None:
 
 
 async def read_incomes(context: Context, epoch: int, stream: bytes | None) -> tuple[dict[Key, Income], list[int]]:
-    """Return the incomes in an epoch's final blocks, and the shards that could not be read. Blocks are assigned to epochs by timestamp."""
+    """Return contracts' income in an epoch's final blocks, and the shards that could not be read. Timestamps decide a block's epoch."""
     found: dict[Key, Income] = {}
     missing: list[int] = []
     times = epoch_times(context, epoch)

@@ -17,7 +17,10 @@ VIEW_GAS = 1_000_000
 
 
 async def read(context: Context, shard: int, request: ClientRead[Result] | ClientCall[Result]) -> Result:
-    """Run a request on a shard's executor, here or at a peer (`PEER_REQUESTS` only). Raise `RpcError` if it is rejected or unanswered."""
+    """Run a request on a shard's executor, locally or at a peer. Raise `RpcError` if it is rejected or no node responds.
+
+    Peers accept only the request types in `node.rpc.remote_shards.PEER_REQUESTS`.
+    """
     here = context.backend.shard(shard)
     try:
         if here is not None:

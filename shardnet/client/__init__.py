@@ -3,7 +3,7 @@
 `rpc.Client` holds one connection to a node, and `rpc.ShardClient` addresses one shard through it. `sender.TransactionSender` signs, sends
 and waits for receipts. `tracker.TransactionTracker` builds on both: it builds a transaction (`outbox`), sends it, and yields a step for
 each stage up to finality, including the delivery of a message on another shard. `replacement` explains and outbids stuck transactions,
-`instructions` signs for validators, and `format` and `hints` produce text for users.
+`instructions` signs validators' staking and governance requests, and `format` and `hints` produce text for users.
 
 This package imports neither the daemon nor the command line, and never prints. Only `sender` signs transactions. Every command imports
 parts of it, so slow libraries such as `eth_account` are imported inside functions. Expected failures raise `primitives.errors.UserError`.

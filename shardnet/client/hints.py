@@ -15,7 +15,7 @@ DEFAULT_FOLDER = Path(".shardnet")
 
 
 def own_command(words: str, folder: Path | None = None) -> str:
-    """Return a command line for the user to copy, such as `shardnet up --detach`. Add --data-dir unless `folder` is the default."""
+    """Return a `shardnet` command line with the arguments `words`, for the user to copy. A non-default `folder` is added as --data-dir."""
     place = "" if folder is None or folder.absolute() == DEFAULT_FOLDER.absolute() else f" --data-dir {shlex.quote(str(folder))}"
     return f"{_program()} {words}{place}"
 
@@ -31,9 +31,9 @@ class CommandTarget:
 
     folder: Path = DEFAULT_FOLDER
     node: int = 0
-    """The index of the node within the network in `folder`."""
+    """The node's index in the local network whose data directory is `folder`."""
     url: str | None = None
-    """A JSON-RPC URL to use instead of the network in `folder`."""
+    """The JSON-RPC URL given with --rpc. If set, it takes the place of `folder` and `node`."""
 
     def command(self, words: str) -> str:
         """Return a command line that runs `words`, a command with its options, against this node."""

@@ -1,4 +1,4 @@
-"""Signs staking and governance instructions with a validator's key, using values read from a node."""
+"""Signs instructions, which are a validator's staking and governance requests to the beacon chain, with the validator's key."""
 
 from __future__ import annotations
 
@@ -14,9 +14,10 @@ from primitives.votes import EMPTY_SIGNATURE
 
 
 def sign_instruction(secret_key: bytes, parameters: Mapping[str, Any], validator: Mapping[str, Any], kind: str, **values: Any) -> str:
-    """Return a signed instruction as hex, for `beacon_sendOperation`. `kind` names an `InstructionKind`, and `values` are its fields.
+    """Return a validator's signed staking or governance request as hex, for `beacon_sendOperation`.
 
-    `parameters` is the result of `beacon_getParameters`, and `validator` is the signer's entry in the result of `beacon_getStakes`.
+    `kind` names an `InstructionKind`, and `values` are the request's fields. `parameters` is the result of `beacon_getParameters`, and
+    `validator` is the signer's entry in the result of `beacon_getStakes`.
     """
     fields: dict[str, Any] = {"target": 0, "value": 0, "shard": 0, "to": bytes(20)} | values
     index, number = int(validator["index"], 16), int(validator["instructions"], 16)

@@ -1,4 +1,4 @@
-"""Builds transactions to the Outbox contract: a transfer to another shard, or a call there together with its fee."""
+"""Builds transactions to the Outbox contract, which sends cross-shard messages: coin transfers, and contract calls with their fee."""
 
 from __future__ import annotations
 
@@ -11,11 +11,11 @@ from shardnet.client.rpc import ShardClient
 GAS_MIN = 21_000
 """Lowest gas limit allowed for a cross-shard call or its callback. A call that carries data needs more."""
 FEE_MULTIPLE = 2
-"""A cross-shard call attaches this multiple of the fee that Outbox quotes, in case the base fee rises. The excess is refunded."""
+"""Multiple of the quoted fee that is attached to a cross-shard call, in case the base fee rises. The excess is refunded."""
 CALLBACK_QUOTE_PERCENT = 125
-"""A cross-shard call with a callback attaches this percentage of the fee that Outbox quotes, in case the base fee rises."""
+"""Percentage of the quoted fee that is attached to a cross-shard call with a callback, in case the base fee rises."""
 CALLBACK_HEAD_BYTES = 8
-"""A cross-shard call with a callback stores the callback's gas limit in this many bytes of its data. That leaves less room for calldata."""
+"""Number of bytes of a cross-shard call's data that hold its callback's gas limit, and so are not available for calldata."""
 _CLOSED = 1 << 255
 _RETURN_CLOSED = 1 << 254
 
@@ -50,7 +50,7 @@ def transfer(shard: int, to: str, value: int) -> SourceTransaction:
 
 
 def call(rpc: ShardClient, shard: int, to: str, value: int, options: Call) -> SourceTransaction:
-    """Return the Outbox transaction that calls `to` on another shard with `value` wei plus the fee. Raise UserError if it would fail."""
+    """Return the Outbox transaction that calls `to` on another shard with `value` wei. Raise UserError if Outbox would reject it."""
     from shard.contracts import OUTBOX, OUTBOX_CONTRACT
     from shard.system import call_with_callback
 

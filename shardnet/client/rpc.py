@@ -1,4 +1,4 @@
-"""A small, synchronous JSON-RPC client with one connection to one node. It imports nothing slow."""
+"""A small, synchronous JSON-RPC client with one connection to one node. It avoids slow imports, so that commands start quickly."""
 
 from __future__ import annotations
 
@@ -43,7 +43,6 @@ class CallRefused(UserError):
     """The node responded to a call with a JSON-RPC error."""
 
     def __init__(self, method: str, code: int, message: str, data: object = None) -> None:
-        """Wrap a JSON-RPC error. `data` is its optional payload, such as the output of a reverted call."""
         self.method, self.code, self.message, self.data = method, code, message, data
         advice = f": {ERROR_HINTS[self.code]}" if self.code in ERROR_HINTS else ""
         super().__init__(f"{method} was refused: {self.message} ({self.code}){advice}")
@@ -58,7 +57,7 @@ class Client:
     ) -> None:  # fmt: skip
         """Create a client without connecting. If `url` is not an HTTP URL, raise InvalidConfig for the command-line option `option`.
 
-        `place` is the network that commands suggested in error messages should target. `hint` returns advice for when the node is down.
+        Error messages suggest commands that target the network `place`. `hint` returns the advice to show if the node does not respond.
         """
         parts = urlsplit(url)
         self.url, self.place, self._hint = url, place, hint
@@ -71,7 +70,6 @@ class Client:
             raise InvalidConfig(option, f"{url} is not a valid JSON-RPC URL: write http://HOST:PORT")
         self._connection = http.client.HTTPConnection(parts.hostname, port or 80, timeout=timeout)
         self._lock = threading.Lock()
-        """Lets only one thread at a time send a request, because all threads share one connection."""
 
     def call(self, method: str, *arguments: object) -> Any:
         """Return the result of one call. Raise CallRefused if the node returns an error, and Unreachable if it does not respond."""
@@ -141,11 +139,9 @@ class ShardClient:
         self._client, self._path = client, None if shard is None else f"/shard/{shard}"
 
     def call(self, method: str, *arguments: object) -> Any:
-        """Return the result of one JSON-RPC call to the shard."""
         return self.batch([(method, arguments)])[0]
 
     def batch(self, calls: Calls) -> list[Any]:
-        """Send several JSON-RPC calls to the shard in one request, and return their results in order."""
         return self._client.batch(calls, self._path)
 
 
@@ -158,7 +154,7 @@ def _decode(response: bytes) -> Any:
 
 
 def _parse_entry(entry: dict[str, Any]) -> tuple[Any, tuple[int, str, object] | None]:
-    """Split one response entry into its result and its error (code, message, data). Malformed entries raise built-in exceptions."""
+    """Split one JSON-RPC response into its result and its error (code, message, data). Raise a built-in exception if it is malformed."""
     if "error" not in entry:
         return entry["result"], None
     error = entry["error"]

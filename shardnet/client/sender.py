@@ -1,4 +1,4 @@
-"""Signs transactions, sends them and waits for their receipts. No other module of the product signs a transaction."""
+"""Signs transactions, sends them and waits for their receipts. It is the only module that signs transactions with `eth_account`."""
 
 from __future__ import annotations
 
@@ -15,11 +15,11 @@ POLL_SECONDS = 0.1
 TIP_WEI = 10**9
 """Default priority fee offered to the proposer, in wei per gas."""
 BASE_FEE_MULTIPLE = 2
-"""The default fee cap is this multiple of the latest base fee. That is enough even if five full blocks in a row raise the base fee."""
+"""Multiple of the latest base fee that the default fee cap allows for. It covers the increase after five full blocks in a row."""
 BATCH_MAX = 100
 """Maximum number of calls that `RetryingClient` puts in one JSON-RPC batch."""
 ALREADY_SENT = ("already known", "nonce too low")
-"""If resending a transaction fails with one of these error messages, the node had already accepted the first attempt."""
+"""Error messages which, in response to a resent transaction, mean that the node had already accepted the first attempt."""
 
 Value = TypeVar("Value")
 
@@ -75,7 +75,7 @@ class TransactionSender:
         return str(self._rpc.call("eth_sendRawTransaction", raw))
 
     def send_all(self, raws: Sequence[str]) -> list[str]:
-        """Submit signed transactions in one batch and return their hashes. We compute those, as the node returns none for a resent one."""
+        """Submit signed transactions in one batch and return their hashes, computed locally because a retried call may return None."""
         from primitives.hashing import keccak256
 
         self._rpc.batch([("eth_sendRawTransaction", (raw,)) for raw in raws])
@@ -107,7 +107,7 @@ class TransactionSender:
         """Send a contract call, replacing the account's pending transaction if any. Resend it every `retry_seconds` until it is mined.
 
         Each retry doubles the tip, as long as tip times gas stays within `cost_max` wei. Return the receipt, or None once `is_needed()` is
-        false.
+        false. Raise CallRefused if the node has rejected every attempt and the tip cannot rise further.
         """
         tip, sent, refusal = TIP_WEI, list[str](), None
         while True:
@@ -136,7 +136,10 @@ class RetryingClient(ShardClient):
     """A shard client that retries while the node is busy or unreachable. It ignores the "already known" error for a resent transaction."""
 
     def __init__(self, client: BatchClient, shard: int, timeout: float, pause: Callable[[float, str], None]) -> None:
-        """Retry each request for `timeout` seconds. `pause(deadline, problem)` sleeps between attempts, and raises after the deadline."""
+        """Create a client that retries each request for `timeout` seconds.
+
+        `pause(deadline, problem)` is called between attempts. It must sleep, or raise once the deadline has passed.
+        """
         super().__init__(client, shard)
         self._timeout, self._pause = timeout, pause
 

@@ -17,11 +17,11 @@ from shardnet.client.rpc import CallRefused, Client, ShardClient
 from shardnet.client.sender import TransactionSender, load_account, poll
 
 WITH_CALLBACK, RESULT = "0x3", "0x4"
-"""JSON-RPC values for two kinds of cross-shard receipt: a call that requests a callback, and the result that it sends back."""
+"""Values of a cross-shard message's `kind` field in JSON-RPC: a call that requests a callback, and the result sent back for it."""
 ADVICE = "advice"
 """The `Step.name` of steps that carry a hint or warning for the user, instead of reporting the transaction's progress."""
 PRECOMPILED_MAX = 0x1FF
-"""Highest address of a precompiled contract. Precompiles run although they have no code."""
+"""Upper end of the address range that is treated as precompiles. A precompile runs although its address has no code."""
 
 
 Value = TypeVar("Value")
@@ -37,14 +37,14 @@ def wait_for_value(fetch: Callable[[], Value | None], problem: str, timeout: flo
 
 
 def run_steps(steps: Iterable[object]) -> None:
-    """Run a generator of steps to its end, discarding the steps."""
+    """Run a generator of progress steps, such as `TransactionTracker.steps`, to its end without showing them."""
     for _ in steps:
         pass
 
 
 @dataclass(frozen=True, slots=True)
 class TransactionRequest:
-    """A transaction or cross-shard message to send, and how far to follow it."""
+    """A transaction or cross-shard message to send, and the level of finality to wait for."""
 
     key: str | None
     """The sender's secret key, or None to have the node's faucet send the coins."""
@@ -65,7 +65,7 @@ class TransactionRequest:
     gas: int | None = None
     """The transaction's gas limit, or None to let the node estimate it."""
     chain: str = ""
-    """Name to show for the sending chain if that is not a shard, for example a rollup. None for a shard."""
+    """Name to show for the sending chain if that is not a shard, for example a rollup. Empty for a shard."""
 
     @property
     def source(self) -> str:
@@ -223,10 +223,7 @@ class TransactionTracker:
         return Step("finalized", text, {"block": block, "hash": delivered})
 
     def _message_at(self, name: str, step: str) -> Any:
-        """Return a cross-shard message's status once it has reached the stage `step`, else None.
-
-        `name` is a transaction hash or receipt id.
-        """
+        """Return the status of the cross-shard message with transaction hash or id `name` if it has reached `step`, else None."""
         status = self._client.call("shard_getCrossShardTransaction", name)
         receipt = status["receipts"][0] if status is not None and status["receipts"] else None
         return receipt if receipt is not None and receipt.get(step) is not None else None

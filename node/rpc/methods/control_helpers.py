@@ -1,4 +1,4 @@
-"""Helpers shared by the developer control methods: access to the controls, and lenient number parsing."""
+"""Helpers for the developer control methods, such as dev_revert: access to their backend, and lenient number parsing."""
 
 from __future__ import annotations
 
@@ -8,11 +8,11 @@ from node.rpc.errors import invalid_params
 from node.rpc.params.forms import kind_of, parse_quantity
 
 _DIGITS_MAX = 80
-"""A decimal string is truncated to this many digits before parsing. A 256-bit number has at most 78, so a longer one is still rejected."""
+"""Maximum number of digits parsed from a decimal string. This exceeds the 78 digits of 2**256, so truncation hides no overflow."""
 
 
 def controls_of(context: Context) -> ControlsBackend:
-    """Return the node's developer controls."""
+    """Return the backend that carries out developer controls, such as dev_snapshot and dev_revert."""
     return context.backend.controls
 
 
@@ -40,5 +40,5 @@ def parse_optional(value: object, where: str, default: int) -> int:
 
 
 def control_method(handler: Handler, required: int = 0, optional: int = 0) -> Method:
-    """Declare a developer control such as dev_revert. Ordinary methods are paused while a control runs, but the control itself is not."""
+    """Return a `Method` for a developer control such as dev_revert. Ordinary calls are paused while a control runs."""
     return Method(handler, required, optional, is_control=True)

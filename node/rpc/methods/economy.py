@@ -27,7 +27,7 @@ from shard.views import big
 
 Json = dict[str, object]
 EPOCHS_MAX = 1000
-"""Maximum number of epochs, or of entries for unbonding stake, listed in one response."""
+"""Maximum number of epochs listed in one response. It also limits the entries of unbonding stake that beacon_getStakes lists."""
 TICKETS_MAX = 32
 """Maximum number of unsettled requests to delegate or undelegate ("tickets") that are read per account and validator, newest first."""
 _TERMS = ("shards", "inFlight", "stakes", "delegated", "queued", "unbonding", "unclaimed", "feePool", "treasury")
@@ -73,7 +73,10 @@ async def get_history(context: Context, arguments: list[object]) -> object:
 
 
 def _past(context: Context, current: int, start: object, number: object, place: int) -> list[Accounts]:
-    """Return the coin supply records of `number` past epochs from `start`. Error messages cite `place` as the position of `start`."""
+    """Parse the raw arguments `start` (an epoch) and `number` (a count), and return the coin supply records of those past epochs.
+
+    `place` is the position of `start` among the call's arguments, for error messages.
+    """
     count = 10 if number is None else parse_quantity(number, f"argument {place + 1}", 32)
     if not 1 <= count <= EPOCHS_MAX:
         raise invalid_params(f"invalid argument {place + 1}: a number of epochs, 1 to {EPOCHS_MAX}")
@@ -133,7 +136,7 @@ async def get_stakes(context: Context, arguments: list[object]) -> object:
 
 
 async def get_delegations(context: Context, arguments: list[object]) -> object:
-    """beacon_getDelegations: An account's delegated shares on all shards, their value, and its unsettled requests (tickets)."""
+    """beacon_getDelegations: Stake that an account has delegated on all shards, and its unsettled requests to change that (`tickets`)."""
     account, state = parse_address(arguments[0], "argument 0"), _state(context)
     found: list[Json] = []
     for number, shard in context.hosted():
@@ -196,7 +199,7 @@ async def _word(shard: ShardBackend, variable: str, *keys: int | bytes) -> int:
 
 
 async def get_operation(context: Context, arguments: list[object]) -> object:
-    """beacon_getStakingOperation: Outcome of a staking call by a validator's owner, or of a request that a validator signed."""
+    """beacon_getStakingOperation: Outcome of a staking operation, sent by a validator's owner or signed by the validator itself."""
     _state(context)
     answer = context.backend.beacon.answer(parse_hash(arguments[0], "argument 0"))
     if answer is None:
@@ -219,7 +222,7 @@ def _proposal(proposal: Proposal, ledger: Ledger) -> Json:
 
 
 async def get_proposals(context: Context, arguments: list[object]) -> object:
-    """beacon_getProposals: Proposals that are open, or passed but not yet in effect."""
+    """beacon_getProposals: Governance proposals that are open, or passed but not yet in effect."""
     ledger = open_ledger(_state(context), context.backend.genesis.parameters)
     return [_proposal(proposal, ledger) for proposal in ledger.proposals]
 

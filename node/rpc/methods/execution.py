@@ -15,7 +15,7 @@ TIP_DEFAULT_WEI = 1_000_000_000
 """Suggested tip in wei per gas when recent blocks are empty. The pool itself requires no tip."""
 TIP_SUGGESTED_MAX_WEI = 500_000_000_000
 TIP_BLOCKS = 20
-"""The suggested priority fee is computed from this many recent blocks."""
+"""Number of recent blocks from which the suggested priority fee is computed."""
 TIP_PERCENTILE = 60.0
 BLOB_BASE_FEE_WEI = 1
 """The minimum blob base fee of EIP-4844. It always applies, because there are no blobs."""
@@ -49,7 +49,7 @@ async def estimate_gas(context: Context, arguments: list[object]) -> object:
 
 
 async def create_access_list(context: Context, arguments: list[object]) -> object:
-    """eth_createAccessList: Accounts and slots that a call accesses, and its gas with them as access list."""
+    """eth_createAccessList: Access list of the accounts and slots that a call touches, and the gas that the call uses with that list."""
     request, selector = _prepare(context, arguments)
     with context.execution():
         found = await context.shard().request(CreateAccessList(selector, request))
@@ -61,7 +61,7 @@ async def create_access_list(context: Context, arguments: list[object]) -> objec
 
 
 async def _suggested_tip(context: Context) -> int:
-    """Return the suggested priority fee. It takes the tip at `TIP_PERCENTILE` in each recent non-empty block, and returns their median."""
+    """Return the suggested priority fee: the median, over recent non-empty blocks, of each block's tip at `TIP_PERCENTILE`, capped."""
     shard, cache = context.shard(), context.cache
     latest = shard.heads().latest
     if cache.tip is not None and cache.tip[0] == latest.hash:
@@ -85,7 +85,7 @@ async def base_fee(context: Context, arguments: list[object]) -> object:
 
 
 async def max_priority_fee_per_gas(context: Context, arguments: list[object]) -> object:
-    """eth_maxPriorityFeePerGas: Suggested tip, from the tips of the last 20 blocks that used gas."""
+    """eth_maxPriorityFeePerGas: Suggested tip, from the tips paid in the last 20 blocks."""
     return hex(await _suggested_tip(context))
 
 

@@ -24,7 +24,7 @@ from shard.views import OutgoingReceipt, ReceiptView
 
 Json = dict[str, object]
 RETURNS_MAX = 3
-"""A cross-shard message's status nests that of its reply, and so on up to this depth. A peer could otherwise report an endless chain."""
+"""Maximum depth of replies nested in a cross-shard message's status. A peer could otherwise report an endless chain of replies."""
 
 
 class _Block(msgspec.Struct):
@@ -103,7 +103,7 @@ async def message_status(context: Context, receipt: OutgoingReceipt, sent_at: st
 
 
 async def complete_status(context: Context, response: msgspec.Raw) -> object:
-    """Add delivery details to a message status that a peer returned. They are missing if that peer does not host the destination shard."""
+    """Return a peer's cross-shard message status with the delivery details added, which a peer without the destination shard omits."""
     try:
         place = msgspec.json.decode(response, type=_PeerResponse)
         lacking = next((one for one in place.receipts if one.state == "crosslinked"), None)
@@ -158,9 +158,9 @@ def _delivery(context: Context, delivered: ReceiptView, shard: int) -> Json:
 
 
 async def _returned(context: Context, receipt: OutgoingReceipt, delivered: ReceiptView, returns_max: int) -> Json | None:
-    """Return the status of the reply to the cross-shard message `receipt`, or None if its delivery sent no reply.
+    """Return the status of the refund or call result that the delivery of the cross-shard message `receipt` sent back, or None.
 
-    The reply is sent after any messages that the called contract sends itself, so the delivery's logs are searched from the end.
+    That reply follows any messages that the called contract sends itself, so the delivery's logs are searched from the end.
     """
     for log in reversed(delivered.logs):
         try:

@@ -25,14 +25,14 @@ from shard.views import big
 
 Json = dict[str, object]
 FEE_FACTOR = 2
-"""The Outbox contract prices a cross-shard message's gas at this multiple of the destination shard's last known base fee."""
+"""Multiple of the destination shard's last known base fee that the Outbox contract charges per gas of a cross-shard message."""
 FEE_MARGIN_PERCENT = 25
 """Margin added to a cross-shard message's quoted fee, because the base fee may rise before it is sent. The unused part is refunded."""
 _DATA_BYTE_GAS = FLOOR_TOKEN_GAS * NONZERO_BYTE_TOKENS
 
 
 async def get_cross_shard_transaction(context: Context, arguments: list[object]) -> object:
-    """shard_getCrossShardTransaction: Each step of the messages that a transaction sent, or of one message by its id."""
+    """shard_getCrossShardTransaction: Progress of the cross-shard messages that a transaction sent, or of one message by its id."""
     wanted = parse_hash(arguments[0], "argument 0")
     found = await _local_status(context, wanted)
     if found is not None or context.remote is None:
@@ -71,7 +71,7 @@ async def _local_status(context: Context, wanted: bytes) -> dict[str, Any] | Non
 
 
 async def _waiting(context: Context, shards: list[ShardBackend], wanted: bytes) -> dict[str, Any] | None:
-    """Return the status of a cross-shard transaction that is still in the pool, and so has sent no message yet, or None if not found."""
+    """Return a status without messages if `wanted` is the hash of a pooled transaction to the Outbox contract, otherwise None."""
     for shard in shards:
         pooled = await shard.pooled_transaction(wanted)
         if pooled is not None and read_transaction(pooled.raw).to == OUTBOX:
@@ -133,8 +133,8 @@ async def get_pending_receipts(context: Context, arguments: list[object]) -> obj
 async def _base_fee(context: Context, source: int, destination: int, *, returns: bool = False) -> int:
     """Return the destination shard's base fee in wei per gas, as the source shard's Outbox contract knows it.
 
-    If the source shard is not hosted here, read the fee from the beacon chain. Otherwise raise `RpcError` if a backlog of messages has
-    closed the channel to the destination. With `returns`, the channel back to the source must be open too.
+    Raise `RpcError` if a backlog of messages has closed the channel to the destination or, with `returns`, the channel back. If the source
+    shard is not hosted here, read the fee from the beacon chain instead and check neither channel.
     """
     shard = context.backend.shard(source)
     if shard is None:

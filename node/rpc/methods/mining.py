@@ -15,7 +15,7 @@ from shard.operations import GAS_LIMIT_MIN, BlockField, Operation, OperationKind
 
 INTERVAL_SECONDS_MAX = 300
 MILLISECONDS_FROM = 1000
-"""evm_setIntervalMining treats values of at least this as milliseconds, like hardhat, and smaller values as seconds, like anvil.
+"""Smallest argument of evm_setIntervalMining that is read as milliseconds (hardhat's unit). Smaller ones are seconds (anvil's unit).
 
 This guess is always right for the viem library, because its hardhat mode sends only multiples of 1000 ms.
 """
@@ -78,7 +78,7 @@ async def _set_interval(context: Context, interval_ms: int) -> bool:
 
 
 async def get_interval(context: Context, arguments: list[object]) -> object:
-    """dev_getIntervalMining: Seconds between blocks if `dev_setIntervalMining` has set them."""
+    """dev_getIntervalMining: Block interval in seconds that `dev_setIntervalMining` has set, or null."""
     return controls_of(context).interval_s
 
 

@@ -21,9 +21,9 @@ from shard.views import LogView
 
 Json = dict[str, object]
 DEPOSIT_WEI = 10**18
-"""Deposit required with a request to move contracts to another shard. It is refunded when the moved contracts become active again."""
+"""Deposit required with a request to move contracts to another shard. It is refunded when the contracts become callable again."""
 FEE_MULTIPLE = 2
-"""When a moved contract's tokens are sent to its new shard, this multiple of the quoted message fee is attached. Excess is refunded."""
+"""Multiple of the quoted cross-shard fee that is attached when a moved contract's tokens are sent after it. The excess is refunded."""
 STAGES = {
     Stage.REQUESTED: "requested", Stage.LEFT: "left", Stage.ACCEPTED: "arrived", Stage.ARRIVED: "arrived", Stage.RETURNED: "returned",
     Stage.OPENED: "opened", Stage.CANCELLED: "cancelled",
@@ -131,7 +131,7 @@ async def get_move(context: Context, arguments: list[object]) -> object:
 
 
 def _steps(logs: list[tuple[int, LogView]], source: int) -> Iterator[Json]:
-    """Yield the steps of a contract move in causal order. Sorting by timestamp would fail, because two shards' blocks can have the same."""
+    """Yield the steps of a contract move in causal order. Timestamps cannot give that order, as blocks of two shards may share one."""
     ordered = sorted(logs, key=lambda one: (one[1].block_number, one[1].log_index))
     here, there = ([one for one in ordered if (one[0] == source) is is_source] for is_source in (True, False))
     gone = next((place + 1 for place, (_, log) in enumerate(here) if EVENTS[log.topics[0]] == "left"), len(here))
@@ -144,13 +144,16 @@ def _steps(logs: list[tuple[int, LogView]], source: int) -> Iterator[Json]:
 
 
 def _reason(logged: bytes) -> str | None:
-    """Return the name of the error with which the target shard rejected a move, or None if a user cancelled it."""
+    """Return the name of the error in a contract move's `Cancelled` event, or None if it has no known error, as when a user cancelled."""
     size = int.from_bytes(logged[32:64], "big")
     return ERRORS.get(logged[64:68]) if size >= 4 else None
 
 
 async def _next(context: Context, move_id: bytes, source: int, records: dict[int, Record]) -> list[Json]:
-    """Return the transactions that can now advance a contract move between shards. Activating the contracts must wait for their tokens."""
+    """Return the unsigned transactions that can now advance a contract move between shards.
+
+    The transaction that makes the contracts callable again is offered only once their token balances have arrived.
+    """
     origin = records[source]
     there = records.get(origin.shard)
     if origin.stage == Stage.REQUESTED:

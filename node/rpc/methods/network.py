@@ -38,7 +38,7 @@ def _shard_entry(context: Context, number: int, shard: ShardBackend | None, head
 
 
 async def get_network(context: Context, arguments: list[object]) -> object:
-    """shard_getNetwork: Address, heads, base fee, committee and pool of every shard, and the head of the beacon chain."""
+    """shard_getNetwork: Endpoint, heads, base fee, committee and pool of every shard, and the head of the beacon chain."""
     backend, head = context.backend, context.backend.beacon_head()
     parameters = backend.genesis.parameters
     return {

@@ -19,7 +19,7 @@ from shard.views import BlockSelector, BlockView, ReceiptView, TraceConfig, Tran
 
 API_LEVEL = 8
 SELECTOR_CHARACTERS = 2 + 8
-"""In transaction lists, calldata is truncated to this many characters: `0x` and the four-byte selector."""
+"""Number of hex characters of calldata shown in a block's transaction list: `0x` and the four-byte selector."""
 _HEIGHT_BITS = 63
 
 
@@ -100,12 +100,12 @@ async def _details(context: Context, selector: BlockSelector) -> object:
 
 
 async def block_details(context: Context, arguments: list[object]) -> object:
-    """ots_getBlockDetails: Block without transactions, with their number and total fees."""
+    """ots_getBlockDetails: Block with its transaction count and total fees instead of its transactions."""
     return await _details(context, _selector(arguments[0], "argument 0"))
 
 
 async def block_details_by_hash(context: Context, arguments: list[object]) -> object:
-    """ots_getBlockDetailsByHash: Block without transactions, with their number and total fees."""
+    """ots_getBlockDetailsByHash: Block with its transaction count and total fees instead of its transactions."""
     return await _details(context, parse_hash(arguments[0], "argument 0"))
 
 

@@ -1,4 +1,4 @@
-"""The shard_* methods that report load, locate contracts and advise on their placement."""
+"""The shard_* methods that report the load of shards, locate contracts, and advise which shard a contract should be on."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ AFFINITY_MAX = 256
 RECORDS_MAX = 256
 """Maximum number of blocks whose load measurements are returned in one page of shard_getRecordedLoad."""
 USES_MAX = 16
-"""Maximum number of contracts that a shard_chooseShard call may list as used by the new contract (its `uses` argument)."""
+"""Maximum length of shard_chooseShard's `uses` argument, which lists the existing contracts that a new contract will call."""
 
 
 def _entry(load: ShardLoad, limits: Limits, seconds: list[float]) -> Json:
@@ -40,7 +40,7 @@ def _entry(load: ShardLoad, limits: Limits, seconds: list[float]) -> Json:
 
 
 async def get_load(context: Context, arguments: list[object]) -> object:
-    """shard_getLoad: Gas used, most heavily used block limit and cross-shard transactions of every shard, for one epoch."""
+    """shard_getLoad: Each shard's gas used and cross-shard transactions in one epoch, and the block limit that it is closest to."""
     loads = await read_loads(context)
     limits, delays = Limits.of(context.backend.genesis.parameters), latencies(loads)
     entries: list[Json] = []
@@ -55,7 +55,7 @@ def _end(name: bytes) -> Json:
 
 
 async def get_affinity(context: Context, arguments: list[object]) -> object:
-    """shard_getAffinity: Pairs of contracts that interact, by the gas cost of that, highest first; optionally for one contract."""
+    """shard_getAffinity: Pairs of contracts that interact, the most expensive in gas first; optionally only those with one contract."""
     wanted = None if arguments[0] is None else parse_address(arguments[0], "argument 0")
     loads = await read_loads(context)
     limits, delays = Limits.of(context.backend.genesis.parameters), latencies(loads)
@@ -134,7 +134,7 @@ async def locate(context: Context, arguments: list[object]) -> object:
 
 
 async def choose_shard(context: Context, arguments: list[object]) -> object:
-    """shard_chooseShard: The shard for a new contract, with its chain id, endpoint and reasons."""
+    """shard_chooseShard: Recommended shard for a new contract, with its chain id, its endpoint and the reasons for the choice."""
     deployer, uses = parse_address(arguments[0], "argument 0"), arguments[1]
     if not isinstance(uses, list | None) or len(uses or ()) > USES_MAX:
         raise invalid_params(f"invalid argument 1: want a list of at most {USES_MAX} contracts that the new one uses")

@@ -1,4 +1,7 @@
-"""The shard_getReceiptProof method: message proofs that need only the genesis file (docs/decisions/0012-proofs-of-receipts.md)."""
+"""The shard_getReceiptProof method: proofs of cross-shard messages that anyone with the genesis file can verify offline.
+
+See docs/decisions/0012-proofs-of-receipts.md.
+"""
 
 from __future__ import annotations
 

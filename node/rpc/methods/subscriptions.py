@@ -44,7 +44,7 @@ async def subscribe(context: Context, arguments: list[object]) -> object:
 
 
 async def shard_subscribe(context: Context, arguments: list[object]) -> object:
-    """shard_subscribe: Id of a subscription to final heads or messages between shards (WebSocket)."""
+    """shard_subscribe: Id of a subscription to finalized shard blocks or cross-shard messages (WebSocket)."""
     notifier, name, cross_shard = _notifier(context), arguments[0], context.hub.cross_shard
     options = {} if arguments[1] is None else arguments[1]
     if not isinstance(options, dict):

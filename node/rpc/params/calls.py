@@ -126,7 +126,10 @@ def is_built_in(address: bytes) -> bool:
 
 
 def parse_overrides(value: object, where: str, budget: OverrideBudget | None = None) -> tuple[AccountOverride, ...]:
-    """Parse geth-style state overrides. `budget` is eth_simulateV1's size limit for all blocks; only with it may precompiles change."""
+    """Parse geth-style state overrides.
+
+    Only eth_simulateV1 passes `budget`, to share one size limit among its blocks. Passing it also allows overriding a precompile's code.
+    """
     if not isinstance(value, dict):
         raise invalid_params(f"invalid {where}: state overrides are an object of accounts by address, this is {kind_of(value)}")
     is_simulation, budget = budget is not None, budget or OverrideBudget(where)

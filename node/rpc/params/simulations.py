@@ -24,7 +24,7 @@ from shard.simulations import BlockToSimulate, CallToSimulate
 from shard.views import BlockOverride, big
 
 SECONDS_BETWEEN = 1
-"""Default time between the timestamps of simulated blocks. It is also the shortest block interval of an idle chain."""
+"""Default time between the timestamps of blocks in eth_simulateV1. It equals the shortest block interval of an idle chain."""
 NUMBER_MAX = 2**64 - 1
 """The largest timestamp that a simulated block may have."""
 
@@ -55,7 +55,7 @@ def parse_simulation(value: object, where: str) -> SimulationRequest:
 
 
 def place(request: SimulationRequest, base: ShardHeader, chain_id: int, where: str) -> tuple[BlockToSimulate, ...]:
-    """Parse the requested blocks and number them on top of `base`, filling gaps with empty blocks."""
+    """Parse the blocks of an eth_simulateV1 request, to follow the block `base`. Skipped block numbers are filled with empty blocks."""
     number, timestamp, calls = base.number, base.timestamp, 0
     placed: list[BlockToSimulate] = []
     budget = OverrideBudget(where)

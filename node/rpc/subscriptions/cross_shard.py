@@ -24,7 +24,7 @@ from shard.views import BlockView, OutgoingReceipt, big
 _encode = msgspec.json.Encoder().encode
 Json = dict[str, object]
 _ITEM_COUNT = SUBSCRIBERS_PER_TURN // ITEMS_PER_TURN
-"""The work of decoding or matching one cross-shard receipt, measured in subscribers notified. It sets how often the event loop runs."""
+"""Number of notifications that processing one cross-shard receipt counts as, when deciding whether to yield to the event loop."""
 
 
 class ReceiptFilter(NamedTuple):
@@ -55,7 +55,6 @@ class ReceiptTopic(Topic[ReceiptFilter]):
             self._by_criteria.pop(subscription.criteria, None)
 
     def matching(self, receipt: CrossShardReceipt | OutgoingReceipt, id: bytes) -> list[Subscription[ReceiptFilter]]:
-        """Return the subscriptions whose filter matches a receipt."""
         choices = product((receipt.source, None), (receipt.destination, None), (receipt.sender, None), (id, None))
         return [subscription for choice in choices for subscription in self._by_criteria.get(ReceiptFilter(*choice), {}).values()]
 
@@ -72,7 +71,7 @@ class CrossShardEvents:
         self._beacon = backend.genesis.parameters.beacon
         self._sent: dict[int, deque[OutgoingReceipt]] = {shard: deque() for shard in shards}
         self._awaited: dict[int, deque[OutgoingReceipt]] = {shard: deque() for shard in shards}
-        """Crosslinked cross-shard receipts, by destination shard. Subscribers have yet to be told that they arrived there."""
+        """Crosslinked receipts whose arrival at their destination shard has not been announced to subscribers yet, by that shard."""
         self._notified = [crosslink.block.number for crosslink in backend.beacon_head().crosslinks]
 
     def on_revert(self) -> None:

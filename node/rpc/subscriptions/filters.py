@@ -38,7 +38,7 @@ class Filter:
     polled_at: float = field(default_factory=trio.current_time)
     """Time at which the filter was last polled, on trio's clock."""
     lock: trio.Lock = field(default_factory=trio.Lock)
-    """Allows one poll at a time. Each poll continues where the previous one ended, or starts at the same place if that one failed."""
+    """Serializes polls of this filter, because each poll starts where the last successful one ended."""
 
 
 class Filters:
@@ -109,7 +109,7 @@ class Filters:
             return hashes
 
     async def logs(self, filter_: Filter) -> tuple[LogView, ...]:
-        """Return the logs since the last poll. If there are too many, return the logs of the earliest blocks only, but of at least one."""
+        """Return the logs since the last poll. If there are too many, return those of the first blocks and leave the rest for later."""
         async with filter_.lock:
             return await self._logs(filter_)
 

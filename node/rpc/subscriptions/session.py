@@ -38,9 +38,9 @@ def new_id() -> str:
 
 
 Notification = tuple[bytes, bytes]
-"""A queued notification: the JSON prefix that names its subscription, and the encoded result. Other notifications share these bytes.
+"""A queued notification: the JSON prefix that names its subscription, and the encoded result, which all subscribers share.
 
-It is a plain tuple of bytes, which the garbage collector does not track. Collecting over many queued objects would stall the event loop.
+It is a plain tuple of bytes because the garbage collector skips those. Scanning many queued objects would stall the event loop.
 """
 
 
@@ -55,7 +55,6 @@ class Message:
 
 
 Outgoing = Notification | Message
-"""An entry in a connection's send queue."""
 
 
 def frame_of(outgoing: Outgoing) -> bytes:
@@ -73,7 +72,7 @@ def _size_of(outgoing: Outgoing) -> int:
 
 
 class Subscription(Generic[Criteria]):
-    """A client's subscription. Notifications are held back until the response with its id is queued, so the client gets the id first."""
+    """A WebSocket client's subscription. Its first notifications are buffered, so that the client receives the subscription id first."""
 
     def __init__(self, session: Session, topic: Topic[Criteria], method: str, criteria: Criteria, choices: int) -> None:
         self.id = new_id()
@@ -98,7 +97,7 @@ class Subscription(Generic[Criteria]):
 
     @property
     def behind(self) -> Session | None:
-        """The subscription's connection (`Session`) if its send queue is more than half full, otherwise None."""
+        """The subscription's `Session` if its send queue is over half full and notifications are no longer buffered, otherwise None."""
         return self._session if self._buffered is None and self._session.is_behind else None
 
     def release(self) -> None:
@@ -137,11 +136,11 @@ class Topic(Generic[Criteria]):
 
 @dataclass(slots=True)
 class Totals:
-    """Subscriptions and queued notifications, summed over all connections."""
+    """Server-wide counts of subscriptions and queued notifications over all WebSocket connections, for enforcing limits."""
 
     subscriptions: int = 0
     notification_bytes: int = 0
-    """Total size of the unsent notifications of all connections, including those held back for a subscription that is still new."""
+    """Total size of the unsent notifications of all connections, whether queued or still buffered by a new subscription."""
     sessions: set[Session] = field(default_factory=set)
     """The sessions of all connections that are not closing."""
 
@@ -231,7 +230,7 @@ class Session:
             await self._sent.wait()
 
     def report_drain_timeout(self) -> None:
-        """Count a timeout in the limit-hit metric if this slow subscriber's queue is still more than half full after the wait for it."""
+        """Record in the metrics that waiting for this slow subscriber timed out, unless its queue has drained to half by now."""
         if self.is_behind:
             self._observe.limit_hit("behind_seconds_max")
 
@@ -246,7 +245,7 @@ class Session:
             self._changed.set()
 
     def too_slow(self, limit: str) -> None:
-        """Close the connection because the client reads its notifications too slowly, and count a hit of `limit`."""
+        """Close the connection because the client reads its notifications too slowly. `limit` names the exceeded limit for metrics."""
         self._observe.limit_hit(limit)
         self.close(CLOSE_TOO_SLOW, "notifications are not read as fast as they come")
 

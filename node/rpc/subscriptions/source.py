@@ -27,7 +27,7 @@ class ShardSource:
     def __init__(self, backend: NetworkBackend, number: int, peers: RemoteShards | None) -> None:
         self._backend, self.number, self._peers = backend, number, peers
         self.is_permanent = backend.always_hosts(number)
-        """True if the node always hosts this shard, not just while on its committee. During snapshot sync it still cannot serve it."""
+        """True if this node always hosts the shard, rather than only while it is on the shard's committee."""
 
     @property
     def _local(self) -> ShardBackend | None:
@@ -62,7 +62,7 @@ class ShardSource:
         return await self._request(request, lambda shard: shard.request(request))
 
     async def receipt(self, hash: bytes) -> ReceiptView | None:
-        """Return a transaction's receipt, locally or from a peer, or None if it is unknown. Errors are those of `request`."""
+        """Return a transaction's receipt, locally or from a peer, or None if it is unknown. It raises like `ShardSource.request`."""
         return await self._request(Receipt(hash), lambda shard: shard.receipt(hash))
 
     async def _request(self, request: Request[Result], local: Callable[[ShardBackend], Awaitable[Result]]) -> Result:

@@ -73,7 +73,7 @@ class ShardStream:
         self._wake.set()
 
     def on_revert(self) -> None:
-        """Reset after a revert, so that notifications continue from the shard's new head."""
+        """Reset the stream after the chains were reverted to a snapshot, so that notifications continue from the shard's new head."""
         self._newest = None
         self._hashes.clear()
         self._notified_height = self.source.known_height

@@ -384,7 +384,7 @@ class _Body:
             self._observe.limit_hit("body_drained_bytes_max")
 
     async def discard(self) -> None:
-        """Read and drop more of an oversized body, for a limited time and size, so that its sender can read the response."""
+        """Read and drop the rest of an oversized body after the response is sent, so that the sender can read that response."""
         left = BODY_DRAINED_BYTES_MAX
         with trio.move_on_after(DISCARD_TIMEOUT_SECONDS) as scope:
             while not self.complete and left >= 0:
@@ -394,7 +394,7 @@ class _Body:
 
 
 def charge_quota(quota: ConnectionQuota | None, observe: RpcObserver, cost: float = 1) -> None:
-    """Charge `cost` calls against a client's rate limit, going into debt if needed. Raise `DisconnectedError` at the maximum debt."""
+    """Charge `cost` calls to a client's rate limit even if it is used up. Raise `DisconnectedError` if the client is too far over it."""
     if quota is not None and not quota.spend(cost, trio.current_time()):
         observe.limit_hit("overdraft_bursts_max")
         raise DisconnectedError

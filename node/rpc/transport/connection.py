@@ -44,7 +44,6 @@ class ClientConnection:
         self, stream: trio.SocketStream, default_path: str, quota: ConnectionQuota | None, app: Application, observe: RpcObserver,
         stopping: trio.Event,
     ) -> None:  # fmt: skip
-        """`stopping` is set when the server stops."""
         self.default_path, self.quota = default_path, quota
         self.is_working = False
         """True while the application handles a request. False once the response is being sent."""
@@ -60,7 +59,7 @@ class ClientConnection:
         """True if the connection closes after the current request."""
         self._scope = trio.CancelScope(shield=True)  # shielded, because a stopping server finishes in-flight requests
         self._limit = ""
-        """Name of the timeout that currently applies. If the connection times out, it is the label in the limit-hit metric."""
+        """Metric label of the timeout that currently applies, which is reported if the connection times out."""
 
     @property
     def socket(self) -> trio.socket.SocketType:
@@ -77,7 +76,7 @@ class ClientConnection:
             self._observe.limit_hit(self._limit)
 
     def stop_when_idle(self) -> None:
-        """Close the connection now if it is idle. A busy one closes after its current request, since the server is stopping."""
+        """Close the connection now if it is waiting for a request. Called at shutdown; a busy connection closes after its request."""
         if self._is_waiting:
             self.abort()
 
@@ -87,7 +86,7 @@ class ClientConnection:
         self._scope.cancel()
 
     def _end_at(self, deadline: float, limit: str = "") -> None:
-        """Replace the connection's deadline. `limit` is the label under which the limit-hit metric counts a missed deadline."""
+        """Set the time at which the connection is closed. `limit` is the metric label to report if that happens."""
         self._scope.deadline, self._limit = deadline, limit
 
     async def _serve(self, websockets: WebSockets) -> None:
@@ -177,7 +176,6 @@ class ClientConnection:
         return event.data if isinstance(event, h11.Data) else b""
 
     async def _next_event(self) -> object:
-        """Read until the HTTP parser has another event, and return it."""
         event: object = h11.NEED_DATA
         while event is h11.NEED_DATA:
             self._parser.receive_data(await self._receive_more())
@@ -185,7 +183,7 @@ class ClientConnection:
         return event
 
     async def _receive_more(self) -> bytes:
-        """Read more of a request, and charge the client for it."""
+        """Read more bytes of a request, and charge them to the client's rate limit."""
         received = await self.receive_some(HTTP_READ_BYTES)
         charge_quota(self.quota, self._observe, PART_COST + len(received) / BYTES_PER_CALL)
         return received

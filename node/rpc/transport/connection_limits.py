@@ -24,7 +24,7 @@ class ConnectionCounter:
 
     @contextmanager
     def hold(self, client: str | None, most: int) -> Iterator[bool]:
-        """Count a connection and yield True. If the client already has `most` connections, yield False; the caller must close it."""
+        """Count a connection during the `with` block and yield True. Yield False instead if the client already has `most` connections."""
         if client is None:
             yield True
         elif self._held[client] >= most:
@@ -55,7 +55,7 @@ class ConnectionLimits:
 
 
 class ConnectionLimiter:
-    """Admits or closes new connections. Excess connections never wait: they would hold file descriptors that the node needs."""
+    """Admits new connections or closes them at once. Queueing the excess ones would use up file descriptors that the node needs."""
 
     def __init__(self, limits: ConnectionLimits, limit_hit: Callable[[str], None]) -> None:
         self._limits, self._limit_hit = limits, limit_hit
@@ -64,7 +64,7 @@ class ConnectionLimiter:
     async def serve(
         self, handle: Callable[[trio.SocketStream, ConnectionQuota | None], Awaitable[None]], stream: trio.SocketStream
     ) -> None:
-        """Run `handle` if the connection is within the limits, then close the connection. Local clients get None as their quota."""
+        """Run `handle` with the connection and its rate limits (None for a local client) if it is admitted. Then close it."""
         limits, client, quota = self._limits, client_of(stream), None
         total_label, client_label, rate_label = limits.labels
         is_full = self._open >= limits.total - (0 if client is None else limits.reserved)

@@ -54,7 +54,7 @@ def _disconnected(connections: Collection[Watched]) -> set[Watched]:
 
 
 def _is_at_end(descriptor: int) -> bool:
-    """Return whether the client has hung up, by peeking for EOF. Used where POLLRDHUP is missing, it misses a hang-up if data is unread."""
+    """Return whether the client has hung up, by peeking for EOF. This fallback for POLLRDHUP cannot see EOF behind unread data."""
     borrowed = socket.socket(socket.AF_INET, socket.SOCK_STREAM, 0, descriptor)
     try:
         return not borrowed.recv(1, socket.MSG_PEEK | socket.MSG_DONTWAIT)

@@ -80,7 +80,7 @@ class _Server:
 
 
 def require_free(host: str, port: int, option: str) -> None:
-    """Raise `StartupRefused` if the port cannot be opened, suggesting the CLI flag `option`. Call this before any irreversible step."""
+    """Raise `StartupRefused` if a port cannot be opened, so that startup can fail before it changes anything. `option` is its CLI flag."""
     _bind(host, port, option).close()
 
 

@@ -1,6 +1,6 @@
 """WebSocket connections (RFC 6455). They have the same endpoints, methods and limits as HTTP, plus notifications.
 
-wsproto parses the frames. No extension is negotiated, so a frame is never larger than the bytes received.
+wsproto parses the frames. Compression is never negotiated, so a small frame cannot expand into a large message.
 """
 
 from __future__ import annotations
@@ -67,7 +67,7 @@ class WebSockets:
     """Performs handshakes and serves all WebSocket connections of a server."""
 
     def __init__(self, app: Application, observe: RpcObserver, stopping: Callable[[], Awaitable[None]]) -> None:
-        """`stopping` is an async function that returns when the server stops."""
+        """Create the WebSocket server. `stopping` is an async function that returns when the JSON-RPC server stops."""
         self._app, self._observe, self._stopping = app, observe, stopping
         self._open = 0
         self._totals = Totals()
@@ -255,7 +255,7 @@ class _Socket:
             self._spend(PART_COST)  # a frame that spans many reads
 
     def _is_late(self) -> bool:
-        """Abort the connection and return True if the client has sent too many frames since the server started closing."""
+        """Count a frame if the server is closing the connection. After too many such frames, abort the connection and return True."""
         if self._session.closing is None:
             return False
         self._frames_after_close += 1
