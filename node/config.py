@@ -68,7 +68,10 @@ class NodeConfig(BaseModel):
     """Port for metrics, health, readiness and the explorer."""
     p2p_port: Port = 9000
     shards: Annotated[tuple[Annotated[int, Field(ge=0, le=31)], ...], Field(max_length=32)] | None = None
-    """Shards to host, or None for all. A node also hosts every shard whose committee includes one of its validators."""
+    """Shards to host permanently. A node also hosts every shard whose committee includes one of its validators.
+
+    None means all shards, except on a validator node of a network that samples a committee per shard, where it means none.
+    """
     peers: Annotated[tuple[PeerConfig, ...], Field(max_length=PEERS_MAX)] = ()
     allowed_hosts: Annotated[tuple[Name, ...], Field(max_length=256)] = ()
     """Host names accepted in a request's `Host` header, besides `localhost` and IP addresses. `*` accepts any."""
@@ -79,7 +82,7 @@ class NodeConfig(BaseModel):
     engine: Literal["reference", "fast"] = "fast"
     """The EVM implementation that executes blocks: `reference` or `fast`. Both give identical results."""
     replay_blocks_max: Annotated[int, Field(ge=0, le=2**62)] = 256
-    """Maximum number of blocks to replay when the node starts hosting a shard. If the shard has more, only its state is downloaded."""
+    """Maximum number of blocks to replay when the node starts hosting a shard. For a longer chain, it downloads a recent state instead."""
     log_format: Literal["text", "json"] = "text"
     log_level: Literal["debug", "info", "warning", "error"] = "info"
     log_file: Path | None = None

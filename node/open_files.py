@@ -10,7 +10,7 @@ OPEN_FILES_WANTED = 4096
 _CONNECTIONS = 640
 """Number of file descriptors needed for sockets if the JSON-RPC and peer connection limits are both reached."""
 _OTHER_FILES = 256
-"""Number of file descriptors set aside for databases, pipes, listeners and metrics. If the limit is low, half of it is set aside."""
+"""Number of file descriptors reserved for databases, pipes, listeners and metrics. At most half of the open file limit is reserved."""
 
 
 def raise_open_files_limit() -> None:
@@ -24,7 +24,7 @@ def raise_open_files_limit() -> None:
 
 
 def scale_connections(connections: int) -> int:
-    """Return the limit `connections`, scaled down if the process's limit on open files is too low for all of the node's sockets."""
+    """Return a connection limit, reduced in proportion if the process may not open enough files for all of the node's sockets."""
     soft, _ = resource.getrlimit(resource.RLIMIT_NOFILE)
     if soft == resource.RLIM_INFINITY:
         return connections

@@ -84,9 +84,10 @@ def _load_keys(path: Path, genesis: Genesis) -> dict[int, bls.SecretKey]:
 
 
 def shards_at_start(config: NodeConfig, identity: Identity, store: NodeStore) -> frozenset[int]:
-    """Return the shards to host at startup, and delete the leftover folders of other shards.
+    """Return the shards to host at startup. Usually these are just the permanently hosted shards.
 
-    A shard is hosted if it is permanent, has a local validator on its committee, or was hosted at the last shutdown.
+    If the network samples a committee per shard, a validator node adds the shards that it serves on or hosted at the last shutdown. It also
+    deletes the leftover folders of all other shards.
     """
     genesis, kept = identity.genesis, frozenset(identity.shards)
     parameters, every = genesis.parameters, frozenset(range(genesis.parameters.shard_count))
@@ -138,7 +139,7 @@ def make_pools(heads: Mapping[int, HeadInfo], limits: PoolLimits) -> dict[int, P
 
 
 def replay_blocks_max(config: NodeConfig, genesis: Genesis) -> int | None:
-    """Return the most blocks to replay rather than state-sync a shard. None means no state sync, as on dev chains or under old rules."""
+    """Return the chain length above which a new shard is state-synced instead of replayed, or None if the network has no state sync."""
     has_snapshots = genesis.parameters.rules.has_state_sync and not genesis.parameters.developer_controls
     return config.replay_blocks_max if has_snapshots else None
 

@@ -13,7 +13,7 @@ from primitives.types import Address
 from shard.views import AccountView
 
 ACCOUNTS_CACHED_MAX = 16_384
-"""Maximum number of accounts cached per shard. The cache is cleared when the head changes."""
+"""Maximum number of sender accounts cached per shard. The cache is cleared when it is full, and when a new block becomes final."""
 
 
 class SenderAccounts:
@@ -27,7 +27,7 @@ class SenderAccounts:
     async def at_head(self, senders: Collection[Address]) -> tuple[Mapping[bytes, AccountView], Unavailable | None]:
         """Return the senders' accounts at the shard's latest final block, and an error if some could not be read.
 
-        The head may move during any `await`, so the result is valid only until the caller's next one.
+        Another block may become final during any `await`, so the caller must use the accounts before it awaits again.
         """
         try:
             await read_at_head(self._chain, lambda root: self._read(root, senders))

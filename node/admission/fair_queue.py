@@ -13,9 +13,9 @@ Item = TypeVar("Item")
 class FairQueue(Generic[Item]):
     """Self-clocked fair queue: FIFO within a source; among sources, the one that has received the least work goes next.
 
-    Each source has a virtual clock that advances by the cost of its next item. The lowest clock is served first and becomes the queue's
-    time. A new source starts at that time, so it neither waits behind older backlog nor has credit saved up. New sources advance the time
-    too, so none starves: before a source gets an item of cost c, each other source gets at most one item plus work of cost c.
+    Each source has a virtual clock that advances by the cost of its next item. The source with the lowest clock is served next, and its
+    clock becomes the queue's time. A new source starts at the queue's time, so it neither waits behind older backlog nor gains priority
+    from having been idle. No source starves: before it gets an item of cost c, each other source gets at most one item plus work of cost c.
 
     Source: Golestani, "A self-clocked fair queueing scheme for broadband applications", 1994.
     """

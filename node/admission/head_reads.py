@@ -9,23 +9,23 @@ from node.core.chains.shard_chain import ShardChain
 from primitives.errors import Busy
 
 HEAD_READS_MAX = 16
-"""Maximum number of attempts at a state read that is retried because a new block became final. The read then fails as busy."""
+"""Maximum number of attempts to read a shard's latest state, if new blocks keep becoming final meanwhile. The read then fails as busy."""
 
 Found = TypeVar("Found")
 
 
 async def read_at_head(chain: Callable[[], ShardChain], read: Callable[[bytes], Awaitable[Found | None]]) -> tuple[bytes, Found]:
-    """Run `read` at the shard's final head, retrying if the head moves. Return the head's root and the result.
+    """Run `read` at the shard's latest final block, retrying if that block changes meanwhile. Return the block's root and the result.
 
-    On return that block is still the final head, and the pool reflects all final blocks. Both hold until the caller next awaits.
-    A root identifies one state, so it does not matter whether the head got there by advancing or by a revert.
+    Until the caller next awaits, the returned block stays the latest, and the transaction pool is consistent with it. Comparing roots is
+    enough even after a snapshot revert, because blocks with the same root have the same state.
 
     Args:
         chain: returns the core's current chain object, which a snapshot revert may replace.
         read: reads at the block with a given root. Returns None if the block is unknown because it was just reverted.
 
     Raises:
-        Busy: head_reads_max.
+        Busy: the latest block changed during every attempt (head_reads_max).
         Unavailable: raised by `read`.
     """
     for _ in range(HEAD_READS_MAX):

@@ -20,7 +20,7 @@ class Impersonated:
         self.everyone = False
         """True if every account is impersonated, except the system accounts that the protocol reserves."""
         self.operations: frozenset[bytes] = frozenset()
-        """Hashes of this node's pending transactions that edit accounts. The pool rejects any other from the `DEVELOPER` account."""
+        """Hashes of the latest transactions that this node made to edit accounts. Only these may be sent from the `DEVELOPER` account."""
 
     def __contains__(self, address: bytes) -> bool:
         return address in self._accounts or (self.everyone and not is_protected(address, self._rules))

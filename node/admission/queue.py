@@ -13,7 +13,7 @@ from primitives.errors import Busy
 GOSSIPED_WAITING_MAX = 8192
 """Maximum number of gossiped transactions that await validation per shard. A large one counts as several. Any more are dropped."""
 GOSSIPED_SHARE = 7
-"""Limit on one peer's share of the transaction queue, as a multiple of the space still free. At 7, a lone peer can fill 7/8 of it."""
+"""Maximum queue space for one peer's gossiped transactions, as a multiple of the space still free. At 7, a lone peer can fill 7/8."""
 SUBMITTED_WAITING_MAX = 65_536
 """Maximum number of queued JSON-RPC transactions per shard. Further submissions fail as busy."""
 SUBMITTED_WAITING_BYTES_MAX = 128 * 1024 * 1024
@@ -21,10 +21,10 @@ SUBMITTED_WAITING_BYTES_MAX = 128 * 1024 * 1024
 BATCH_COST_MAX = 128
 """Maximum number of transactions validated as one batch. A large transaction counts as one more for every `BYTES_PER_COST` bytes."""
 BYTES_PER_COST = 4096
-"""In queue limits, a transaction counts as one more for every this many bytes, because large ones take longer to decode and hash."""
+"""Number of bytes that count as one extra transaction in queue and batch limits. Large transactions take longer to decode and hash."""
 
 SOURCE: ContextVar[Hashable] = ContextVar("source", default=None)
-"""The client or peer whose transactions the current task submits. The validation queue uses it to give each an equal share."""
+"""The client or peer on whose behalf the current task submits transactions. Each such source gets an equal share of validation."""
 
 Outcome = bytes | Exception
 """The hash of an admitted transaction, or the error that rejected it."""
@@ -67,7 +67,6 @@ class AdmissionQueue:
     def __init__(self) -> None:
         self._queue: FairQueue[tuple[SubmittedBatch, int]] = FairQueue()
         self._gossiped = self._submitted = self._submitted_bytes = 0
-        """Queue usage: the number of gossiped transactions (large ones count as several), and the number and bytes of JSON-RPC ones."""
         self._filled = trio.Event()
 
     def put_gossiped(self, submitted: SubmittedBatch) -> bool:

@@ -12,7 +12,7 @@ from primitives.types import Address
 from shard.transactions import Transaction, check_stateless, decode_transaction, recover_sender, signing_hash, unsigned
 
 PROCESS_FROM_SIGNATURES = 8
-"""Minimum number of signatures worth sending to the sender recovery process. Fewer take under a millisecond on the event loop."""
+"""Minimum batch size for recovering transaction senders in a separate process. Smaller batches take under 1 ms on the event loop."""
 TURN_BYTES_MAX = 32 * 1024
 """Maximum bytes of transactions to decode before yielding to the event loop. A transaction larger than this is decoded on its own."""
 

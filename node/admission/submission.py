@@ -1,6 +1,6 @@
 """Validates transactions from clients and peers in batches, and hands them to the core.
 
-A shard's next batch accumulates while the current one is processed. Each batch needs at most one executor request, to read the senders'
+A shard's next batch accumulates while the current one is processed. A batch normally needs one executor request, to read the senders'
 accounts, and one call into the core.
 """
 
@@ -31,7 +31,7 @@ RESTORE_BATCH_MAX = 512
 """Number of saved transactions queued at a time when the pools are restored after a restart."""
 
 _Batch = tuple[Sequence[tuple[SubmittedBatch, int]], Mapping[bytes, ValidationJob]]
-"""Transactions being validated together: a (`SubmittedBatch`, index) pair for each, and a map from raw transaction to its job."""
+"""Transactions being validated together: the origin of each as (`SubmittedBatch`, index), and the validation job of each raw one."""
 
 
 class Admission:
@@ -48,7 +48,6 @@ class Admission:
         pooled: Callable[[int, Transaction, Address], None],
         impersonated: Impersonated | None = None,
     ) -> None:
-        """`impersonated` holds the accounts that may send unsigned transactions, if genesis enables developer controls."""
         self._impersonated = impersonated or Impersonated()
         self._core, self._now, self._perform, self._observe, self._penalize = core, now, perform, observe, penalize
         self._pooled = pooled
@@ -173,7 +172,7 @@ class Admission:
     async def _validate_batches(
         self, shard: int, nursery: trio.Nursery, validated: dict[bytes, ValidationJob], send: trio.MemorySendChannel[_Batch]
     ) -> None:
-        """Start a validation job for each queued batch. `validated` maps transactions to their running jobs, so none is validated twice."""
+        """Start a validation job for each queued batch. Skip transactions that are pooled, or that already have a job in `validated`."""
         while True:
             places = await self._waiting[shard].take()
             pool = self._chain(shard).pool
@@ -196,7 +195,7 @@ class Admission:
                 validated.pop(raw, None)
 
     def _score_gossip(self, peer: str | None, outcome: Outcome) -> None:
-        """Penalize the peer that gossiped a transaction, if it could have known that the transaction is invalid."""
+        """Penalize the peer that gossiped an invalid transaction, if the peer could have detected the error itself."""
         match outcome:
             case InvalidTransaction():
                 if outcome.fault is Fault.PEER and peer is not None:

@@ -39,7 +39,7 @@ class NodeBackend:
         now: Callable[[], Now] = clocks, controls: ControlsBackend | None = None, kept: frozenset[int] | None = None,
         joining: Mapping[int, Progress] = MappingProxyType({}), perform: Callable[[list[Effect]], None] = lambda effects: None,
     ) -> None:  # fmt: skip
-        """`kept` lists the shards that the node always hosts, even with no validator on their committees. Default: those hosted now."""
+        """Create the backend. `kept` lists the shards that the node hosts permanently, and defaults to the shards hosted now."""
         self._kept, self._submit = frozenset(core.shards) if kept is None else kept, submit
         self._controls, self._joining, self._perform = controls, joining, perform
         self._now, self._health_monitor = now, HealthMonitor(core, now())
@@ -158,7 +158,6 @@ class NodeBackend:
         )
 
     async def receipt_progress(self, receipt: OutgoingReceipt) -> ReceiptProgress:
-        """Return which beacon block crosslinked a cross-shard receipt's source block, and when the receipt reached this node."""
         prefix = crosslink_key(receipt.source, 0)[:5]
         found = self._store.first_from(crosslink_key(receipt.source, receipt.block_number), prefix)
         if found is None:
@@ -175,7 +174,6 @@ class NodeBackend:
         return self._core.context.timings.final_ms(chain, height)
 
     def queued_at(self, transaction: bytes) -> int | None:
-        """Return when a pending or already mined transaction entered this node's pool, in Unix milliseconds, or None if unknown."""
         context = self._core.context
         found = (chain.pool.get(transaction) for chain in self._core.shards.values())
         waiting = next((pooled.arrived_ms for pooled in found if pooled is not None), None)
@@ -191,7 +189,7 @@ class NodeBackend:
         return None if proof is None else proof.encode()
 
     def is_ready(self) -> bool:
-        """Return whether the node is synced, has peers if it needs any, and has finalized a block on every chain that it always hosts."""
+        """Return whether the node is synced, has peers if it needs any, and has a crosslinked block of every shard that it always hosts."""
         core = self._core
         return (
             core.beacon.tree.head.info.height >= 1

@@ -43,7 +43,7 @@ class CommitteeView:
     """The committee of one chain in one epoch."""
 
     instance_epoch: int
-    """The first epoch of this committee's term. Its membership has not changed since then."""
+    """The epoch in which this committee started to serve. Its membership has not changed since then."""
     members: tuple[tuple[int, int], ...]
     """(validator index, stake in wei) of each member, in committee order."""
 
@@ -74,11 +74,11 @@ class BeaconBackend(Protocol):
         ...
 
     def accounts(self, epoch: int) -> Accounts | None:
-        """Return an epoch's staking ledger (starting balances, coin flows and rewards), or None if this node does not have it."""
+        """Return an epoch's staking report (starting balances, coin flows and rewards), or None if this node does not have it."""
         ...
 
     def answer(self, operation: bytes) -> CallResult | None:
-        """Return the result of the staking or governance request with this id, or None if the beacon chain has not processed it yet."""
+        """Return the result of a staking or governance request by its receipt id, or None if the beacon chain has not processed it yet."""
         ...
 
     def epochs_known(self) -> tuple[int, ...]:

@@ -21,7 +21,6 @@ class BeaconReads:
     """The daemon's implementation of `node.backend.beacon_interface.BeaconBackend`."""
 
     def __init__(self, chain: BeaconChain, read: Callable[[bytes], bytes | None]) -> None:
-        """`read` looks up a key in the node's store."""
         self._chain, self._read = chain, read
         self._cached: dict[int, BeaconBlockView] = {}
         """Decoded blocks by height, evicted in insertion order. Final blocks never change, so entries stay valid."""

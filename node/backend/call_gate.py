@@ -10,7 +10,7 @@ import trio
 from primitives.errors import Busy
 
 GATE_TIMEOUT_SECONDS = 30.0
-"""Timeout on the lock between JSON-RPC calls and snapshots. A call waits this long for a snapshot or revert to end, and vice versa."""
+"""Maximum time that a JSON-RPC call waits for a snapshot or revert to end, or that a snapshot or revert waits for running calls."""
 
 
 class CallGate:

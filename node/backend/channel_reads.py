@@ -18,7 +18,7 @@ class ChannelReads:
         self._core, self._links = core, links
 
     def _summary(self, shard: int) -> Summary:
-        """Return a shard's totals of sent and received messages: at its latest final block if hosted here, else at its latest crosslink."""
+        """Return a shard's message counters at its latest final block if it is hosted here, or else at its latest crosslink."""
         state = self._core.beacon.final_state
         if shard not in self._core.shards:
             return state.summary_of(shard)

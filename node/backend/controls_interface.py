@@ -54,10 +54,10 @@ class ControlsBackend(Protocol):
         ...
 
     async def load(self, shard: int, operations: Sequence[Operation]) -> None:
-        """Modify many accounts of a shard. A nonce is never lowered.
+        """Edit many accounts of a shard, as when loading a state dump. An edit that would lower a nonce is ignored.
 
         Raises:
-            InvalidControl: IMPOSSIBLE: an operation cannot be applied. Earlier ones stay applied.
+            InvalidControl: IMPOSSIBLE: an edit cannot be applied. Edits that were already mined stay applied.
         """
         ...
 
@@ -114,13 +114,13 @@ class ControlsBackend(Protocol):
         ...
 
     async def increase_time(self, seconds: int) -> int:
-        """Advance the clock for block timestamps. Return its offset from system time in seconds, or raise InvalidControl (BAD_TIME)."""
+        """Advance the clock for block timestamps, and return its total offset in seconds. May raise InvalidControl (BAD_TIME)."""
         ...
 
     async def set_next_timestamp(self, shard: int | None, timestamp: int) -> None:
-        """Set the clock to `timestamp` (Unix seconds), and give the shard's next block exactly that timestamp.
+        """Set the clock to `timestamp` (Unix seconds). Unless `shard` is None, that shard's next block gets exactly this timestamp.
 
         Raises:
-            InvalidControl: BAD_TIME: the timestamp is not after that of the latest block, or is too far ahead.
+            InvalidControl: BAD_TIME: the timestamp is not after that of the latest block, or is after the year 9999.
         """
         ...

@@ -1,6 +1,6 @@
 """The daemon's implementation of `node.backend.interface.Feed`.
 
-Listeners run in turn on the event loop and keep their own bounded queues, so a slow subscriber blocks nothing.
+Listeners are called one by one on the event loop. Each keeps its own bounded queue, so a slow subscriber blocks nothing.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ class Feed:
     """
 
     def __init__(self, core: Core, kept: Iterable[int] | None = None) -> None:
-        """`kept` lists the shards that the node hosts permanently (except while they state-sync). It defaults to those hosted now."""
+        """Create the feed. `kept` lists the shards that the node hosts permanently, and defaults to the shards hosted now."""
         self._core = core
         self._kept = frozenset(core.shards if kept is None else kept)
         self._highest = [self._newest(shard).number for shard in range(core.context.parameters.shard_count)]
@@ -33,7 +33,7 @@ class Feed:
         self._listeners.append(listener)
 
     def after_turn(self) -> None:
-        """Notify listeners of each chain whose final head has changed since the last call. Only the chain's newest block is reported."""
+        """Notify listeners of every chain head that changed since the last call. If a chain gained several blocks, report only the last."""
         for number, highest in enumerate(self._highest):
             if number in self._kept and number in self._core.shards:
                 continue

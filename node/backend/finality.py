@@ -33,11 +33,11 @@ class FinalityView:
     signers: tuple[bool, ...]
     """One flag per entry of `members`: True if that member signed."""
     shard: BlockRef | None
-    """The requested shard's latest crosslinked block as of this beacon block. None if the proof is only for a committee change."""
+    """The requested shard's latest crosslinked block in the proven beacon block. None if the proof only shows a committee change."""
     branch: Branch
     """Merkle branch from the shard block's hash to the beacon state root."""
     successor: SetProof | None
-    """Proof of the beacon committee that serves after this block. None if that is still the committee that the light client knows."""
+    """Proof of the committee that serves after the proven beacon block. None if the light client already knows that committee."""
 
 
 class FinalityReads:
@@ -70,7 +70,7 @@ class FinalityReads:
         return FinalityView(header, newest, known, signers, BlockRef(record.height, record.hash), branch, successor)
 
     async def _boundary(self, epoch: int, known: tuple[FrozenMember, ...]) -> FinalityView | None:
-        """Return a proof of the latest committee change whose beacon block a quorum of the `known` committee signed, or None."""
+        """Return a proof of the latest committee change that a quorum of the `known` committee signed, or None if there is none."""
         found: tuple[Certificate, tuple[bool, ...], SetProof] | None = None
         began = epoch
         for _ in range(CHANGES_MAX):
@@ -98,7 +98,7 @@ class FinalityReads:
         return None if stored is None else Certificate.decode(stored)
 
     def _members(self, epoch: int) -> tuple[FrozenMember, ...] | None:
-        """Return the beacon committee whose term started at `epoch`, or None if none did."""
+        """Return the beacon committee that started to serve at `epoch`, or None if no committee started then."""
         if epoch == 0:
             validators = self._core.context.genesis.validators
             return tuple(FrozenMember(i, validator.public_key, validator.stake) for i, validator in enumerate(validators))

@@ -17,10 +17,13 @@ STALL_VIEWS = 8
 While fewer than a third of the leaders are offline, the chance that so many views fail in a row is one in thousands.
 """
 NO_PEERS_TIMEOUT_MS = 10_000
-"""A node that needs peers is unhealthy after this long without any. It is long enough for the slowest dial and handshake."""
+"""Time without any peer after which a node that needs peers counts as unhealthy. It allows for the slowest dial and handshake."""
 
 CLOCK_BEHIND_MS_MAX = 1_000
-"""Maximum time that the local clock may lag the newest block's timestamp. Timestamps are whole seconds, so a smaller lag is noise."""
+"""Maximum time that the local clock may lag the newest block's timestamp before the node counts as unhealthy.
+
+Timestamps are whole seconds, so a smaller lag is noise. If the network's `clock_drift_max_ms` is larger, that value applies instead.
+"""
 
 
 def stall_timeout_ms(parameters: Parameters) -> int:
@@ -30,7 +33,7 @@ def stall_timeout_ms(parameters: Parameters) -> int:
 
 
 def _stall_cause(chain: Chain[Any]) -> str:
-    """Return a message suffix that explains a stall from the votes received, or an empty string if they show no cause."""
+    """Return text to append to a stall report, naming silent validators or late votes. Return "" if neither explains the stall."""
     silent, delta = chain.engine.silent, chain.engine.delta_ms
     if silent:
         return f"; no vote has come from validator {', '.join(map(str, silent))}"
@@ -89,7 +92,7 @@ class HealthMonitor:
     def _late_clock(self, now: Now) -> list[str]:
         """Report a problem if the local clock is behind the newest final block. Skipped on chains where developers can set timestamps.
 
-        Such a block means that other nodes' clocks are ahead of this one, or that this clock was set back after the block was built.
+        A block from the future means that its proposer's clock is ahead, or that the local clock was set back after the block was built.
         """
         if self._core.context.parameters.developer_controls:
             return []

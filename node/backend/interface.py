@@ -86,9 +86,7 @@ class NetworkBackend(Protocol):
     """Access to one node for JSON-RPC. Synchronous methods never block."""
 
     @property
-    def genesis(self) -> Genesis:
-        """The network's genesis."""
-        ...
+    def genesis(self) -> Genesis: ...
 
     @property
     def feed(self) -> Feed:
@@ -113,13 +111,16 @@ class NetworkBackend(Protocol):
         ...
 
     def accuse(self, evidence: Evidence) -> None:
-        """Pool and gossip evidence of conflicting votes. Raise InvalidBlock (BAD_EVIDENCE) if they do not conflict or are badly signed."""
+        """Pool and gossip evidence that a validator cast conflicting votes.
+
+        Raise InvalidBlock (BAD_EVIDENCE) if the votes do not conflict or are badly signed, and Busy above the rate limit.
+        """
         ...
 
     def serves(self, shard: int) -> bool:
         """Return whether JSON-RPC calls for a shard are served locally, rather than forwarded to a peer.
 
-        A permanently hosted shard is served locally. Another shard is only if it is synced and a local validator is on its committee.
+        A shard that is hosted only temporarily is served locally only while it is synced and a local validator is on its committee.
         """
         ...
 
@@ -160,7 +161,10 @@ class NetworkBackend(Protocol):
         ...
 
     def queued_at(self, transaction: bytes) -> int | None:
-        """Return when a transaction that sent cross-shard messages entered this node's pool, in Unix milliseconds, or None."""
+        """Return when a transaction entered this node's pool, in Unix milliseconds, or None if that is not known.
+
+        Once a transaction has left the pool, the time is kept only if the transaction sent cross-shard messages.
+        """
         ...
 
     async def finality(self, shard: int, epoch: int | None) -> FinalityView | None:
@@ -196,11 +200,11 @@ class RpcObserver(Protocol):
     """Receives the JSON-RPC server's metrics. Methods run on the event loop and must not block."""
 
     def request(self, method: str, outcome: str) -> None:
-        """Count a finished call. `method` is a known name or `unknown`; `outcome` is `ok` or the error code."""
+        """Count a finished call. `method` is a known name or `unknown`. `outcome` is `ok`, `peer_error` or the error code."""
         ...
 
     def limit_hit(self, limit: str) -> None:
-        """Count a request that was rejected for exceeding a limit. `limit` is the constant's name in `node.rpc.limits`, in lower case."""
+        """Count a request that exceeded a limit. `limit` is the limit's label in the metrics, such as `batch_calls_max`."""
         ...
 
     def connections(self, open_now: int) -> None:

@@ -78,7 +78,7 @@ class ReceiptProofs:
         return BeaconBlock.decode(stored)
 
     async def _handovers(self, epoch: int) -> list[Handover]:
-        """Return the committee handovers that lead from genesis to the committee that started at `epoch`, in order."""
+        """Return proofs of the beacon committee changes that lead from genesis to the committee that started at `epoch`, in order."""
         parameters = self._core.context.parameters
         found = list[tuple[int, Certificate, SetProof]]()
         prefix = set_proof_key(self._beacon, 0)[:_CHAIN_PREFIX_BYTES]

@@ -34,13 +34,13 @@ COMMAND_TIMEOUT_SECONDS = 120.0
 MINED_BLOCKS_MAX = 1000
 """Maximum number of blocks that one command may mine."""
 TIMESTAMP_MAX = 253_402_300_799
-"""The last second of the year 9999, beyond which clients cannot display dates."""
+"""Maximum block timestamp that a developer may set, in Unix seconds. It is the end of the year 9999, the last that clients can display."""
 TIP_WEI = 10**9
 """Priority fee of the transactions that edit accounts, in wei per gas."""
 FEE_MULTIPLE = 2
 """Fee cap of a transaction that edits an account on a development chain, as a multiple of the next base fee. The tip is added to it."""
 OPERATION_BLOCKS_MAX = 32
-"""Maximum number of blocks to mine until a transaction that edits an account is included. One suffices unless the base fee rises."""
+"""Maximum number of blocks to mine while waiting for a transaction that edits an account. Normally the first block includes it."""
 OPERATIONS_AT_ONCE_MAX = 200
 """Maximum number of account edits sent at once when loading a state dump. A batch must fit in `OPERATION_BLOCKS_MAX` blocks."""
 LOADING_FEE_MULTIPLE = 100
@@ -55,7 +55,6 @@ class Controls:
         self, core: Core, clock: Clock, feed: Feed, tell: Callable[[Event], Awaitable[None]], perform: Callable[[list[Effect]], None],
         shard: Callable[[int], ShardBackend | None], snapshots: SnapshotService, impersonated: Impersonated | None = None,
     ) -> None:  # fmt: skip
-        """`tell` sends an event to the core, `perform` schedules effects, and `shard` returns a shard's backend."""
         self._core, self._clock, self._tell, self._perform, self._shard = core, clock, tell, perform, shard
         self._snapshots = snapshots
         self.impersonated = impersonated or Impersonated()
@@ -139,7 +138,7 @@ class Controls:
         return self._height(chain)
 
     def _begun(self, chain: int) -> int:
-        """Return the height of the newest block that is final or already being built. It is too late for a command to affect that block."""
+        """Return the height of the newest block that is final or already being built. A new command can affect only higher blocks."""
         return max(self._height(chain), self._chain(chain).pacer.started_height)
 
     def _height(self, chain: int) -> int:
@@ -222,7 +221,7 @@ class Controls:
 
     @staticmethod
     async def _done(backend: ShardBackend, first: bytes, last: bytes) -> set[bytes]:
-        """Return the hashes of successful transactions from the block of transaction `first` through the block of transaction `last`."""
+        """Return the hashes of all successful transactions in a range of blocks. The transactions `first` and `last` mark its ends."""
         ends = [await backend.receipt(name) for name in (first, last)]
         numbers = [receipt.transaction.block_number for receipt in ends if receipt is not None]
         found: set[bytes] = set()

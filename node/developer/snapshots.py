@@ -1,11 +1,11 @@
 """Crash-safe copying and restoring of a node's closed databases (docs/decisions/0015-developer-controls.md).
 
-LevelDB's immutable files are hard-linked, so a snapshot costs only the data written since. After a crash, the data folder is either in
-its state before the revert or, once `Snapshots.finish` has run, in its state after it.
+LevelDB's immutable files are hard-linked, so a snapshot costs only the data written since. A revert is atomic: after a crash, either it has
+not happened, or `Snapshots.finish` completes it at the next start. The data folder holds:
 
-- `snapshots/N`: a copy of each store. It has a temporary name while being created or deleted.
-- `revert.new`: the stores to restore, while they are being assembled.
-- `revert`: the complete stores to restore. Renaming to this name commits the revert.
+- `snapshots/N`: a copy of each database. It has a temporary name while being created or deleted.
+- `revert.new`: the databases to restore, while they are being assembled.
+- `revert`: the complete databases to restore. Renaming to this name commits the revert.
 """
 
 from __future__ import annotations
@@ -104,7 +104,7 @@ class Snapshots:
     def finish(self) -> bool:
         """Complete a committed revert and delete temporary files. Return whether there was such a revert.
 
-        Called at startup, before the stores are opened. Safe to repeat after an interruption at any point.
+        It ends every revert, and also runs at startup before the databases are opened. It is safe to repeat after a crash at any point.
         """
         revert = self.folder / "revert"
         happened = revert.is_dir()

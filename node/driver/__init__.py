@@ -1,8 +1,8 @@
 """The I/O side of the core: delivers events to it and performs its effects (docs/contributing/architecture.md#core-and-driver).
 
-The entry point is `node.driver.loop.CoreLoop`. In each turn it passes queued events to the core, writes the resulting records to
-`store`, and then performs the other effects. `block_work` turns effects into executor requests. Beside the loop, `shard_rotation` adds
-and drops shards, `state_sync` downloads a shard's state, and `storage_sync` copies the storage of moving contracts.
+The entry point is `node.driver.loop.CoreLoop`. In each turn (loop iteration) it passes queued events to the core, writes the resulting
+records to `store`, and then performs the other effects. `block_work` turns effects into executor requests. Beside the loop,
+`shard_rotation` adds and drops shards, `state_sync` downloads a shard's state, and `storage_sync` copies the storage of moving contracts.
 
 Invariants:
 

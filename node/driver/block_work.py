@@ -37,9 +37,9 @@ Work = Execute | Build | BuildBoth | Finalize | Truncate | ReadOutgoing
 
 
 BringStorage = Callable[[int, bytes, float], Awaitable[None]]
-"""A function that waits until the storage of contracts that moved to a shard is downloaded. Takes (shard, parent hash, timeout in s)."""
+"""A function (shard, parent block hash, timeout in seconds) that downloads the storage of contracts that moved to that shard."""
 STORAGE_TIMEOUT_SECONDS = 0.5
-"""Maximum time that a block's execution waits for the storage of a contract that moved from another shard. The block is retried later."""
+"""Maximum time to wait for a moved contract's storage to download, when a block cannot execute without it. The block is retried later."""
 
 
 class ExecutorClient(Protocol):
@@ -55,11 +55,10 @@ class BlockWork:
         self, executors: Mapping[int, ExecutorClient], observe: Callable[[str, Mapping[str, str], float], None],
         bring_storage: BringStorage | None = None,
     ) -> None:  # fmt: skip
-        """`bring_storage` waits for the download of contract storage that a block needs. Without it, such a block is retried at once."""
         self._executors, self._observe, self._bring_storage = executors, observe, bring_storage
 
     async def event_of(self, effect: Work, number: int | None = None) -> Event:
-        """Run an effect on its executor and return the resulting event. `number` is an id for cancelling a block's execution."""
+        """Run an effect on its executor and return the resulting event. A block execution can later be cancelled by its id, `number`."""
         match effect:
             case Execute():
                 return await self._execute(effect, number)
@@ -81,7 +80,7 @@ class BlockWork:
                 return await self._read_outgoing(effect)
 
     async def mark_crosslinked(self, effect: MarkCrosslinked) -> None:
-        """Advance the executor's finalized height and prune the outgoing receipts that have been delivered."""
+        """Tell the executor the shard's latest crosslinked height, and have it delete the outgoing receipts that have been delivered."""
         executor = self._executors[effect.shard]
         try:
             await executor.request(work.SetFinalized(effect.height))

@@ -13,13 +13,12 @@ class Clock:
     """A source of monotonic and wall time. Wall time has an adjustable offset; monotonic time, which all timeouts use, has none."""
 
     def __init__(self, stored: bytes | None = None) -> None:
-        """`stored` is the encoded clock offset that was saved before a restart, if any."""
         self.offset_ms = 0
         """Offset added to the system clock to get the node's wall time, in milliseconds. It may be negative."""
         self.restore(stored)
 
     def restore(self, stored: bytes | None) -> None:
-        """Load the offset from a stored record, or reset it to 0 if `stored` is None."""
+        """Load the clock offset from the database value that `record` produced, or reset the offset to 0 if `stored` is None."""
         self.offset_ms = 0 if stored is None else int.from_bytes(stored, "big", signed=True)
 
     def __call__(self) -> Now:

@@ -1,6 +1,6 @@
-"""The core's event loop. Each turn passes a batch of events to the core and performs the resulting effects in order.
+"""The core's event loop. Each iteration passes a batch of events to the core and performs the resulting effects in order.
 
-Durable records are synced before any other effect of their turn. Slow work runs in separate tasks and returns as an event.
+Durable records are synced to disk before the iteration's other effects. Slow work runs in separate tasks and returns as an event.
 """
 
 from __future__ import annotations
@@ -90,10 +90,7 @@ class CoreLoop:
         now: Callable[[], Now] = clocks,
         bring_storage: BringStorage | None = None,
     ) -> None:
-        """`persona` (a misbehaving validator) and `gate` (which tampers with cross-shard receipts) inject faults on development networks.
-
-        `bring_storage` waits until the storage of contracts that moved from another shard is downloaded.
-        """
+        """Create the loop. On development networks, `persona` makes validators misbehave and `gate` tampers with cross-shard receipts."""
         self._now = now
         self._core, self._store, self._network, self._links, self._topics = core, store, network, links, topics
         self._names = {topic: name for name, topic in topics.items()}
@@ -118,7 +115,7 @@ class CoreLoop:
         self._delay_seconds, self._delay_until = seconds, trio.current_time() + for_seconds
 
     def perform_soon(self, effects: list[Effect]) -> None:
-        """Schedule effects that the core returned to a caller other than this loop. The loop performs them in its next iteration."""
+        """Queue effects for the loop's next iteration. Used by components that get effects back from calling the core directly."""
         self._extra.extend(effects)
         try:
             self._send.send_nowait(None)

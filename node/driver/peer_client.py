@@ -22,7 +22,7 @@ class PeerClient:
         self, followers: Callable[[int], Sequence[str]], request: Callable[[net.PeerId, bytes, float], Awaitable[bytes]],
         observe: Callable[[str, Mapping[str, str], float], None], penalize: Callable[[str, Reason], None],
     ) -> None:  # fmt: skip
-        """`followers` returns the peers that host a shard. `request` sends a payload to one peer and returns its response."""
+        """Create the client. `followers` lists the peers that host a shard. `request` sends bytes to a peer and returns its response."""
         self._followers, self._request, self._observe, self._penalize = followers, request, observe, penalize
         self._turn = 0
         self._stalled: set[str] = set()

@@ -1,7 +1,8 @@
 """Starts and stops hosting shards at runtime, as the node's validators join and leave shard committees.
 
-The latest final beacon block decides which shards to host (docs/reference/protocol/beacon.md#epochs-and-committees). A shard is dropped
-once its next committee has taken over. A new shard with a long chain is state-synced (docs/reference/protocol/beacon.md#sync-and-restart).
+The latest final beacon block decides which shards to host (docs/reference/protocol/beacon.md#epochs-and-committees). The node drops a shard
+only once the new committee has had a block crosslinked, which proves that it has the state. A new shard with a long chain is state-synced
+(docs/reference/protocol/beacon.md#sync-and-restart).
 """
 
 from __future__ import annotations
@@ -30,7 +31,7 @@ from shard.pool import Pool
 from shard.results import HeadInfo
 
 POOL_TIMEOUT_SECONDS = 60.0
-"""Timeout for fetching a newly hosted shard's pending transactions from peers. A slow fetch would block the shard's removal."""
+"""Timeout for fetching a newly hosted shard's pending transactions from peers. The node cannot drop the shard until the fetch ends."""
 
 _LOG = logging.getLogger("shardnet.node")
 
@@ -53,16 +54,16 @@ class ShardRotation:
         state_sync: StateSync, *, kept: frozenset[int], replay_blocks_max: int | None, make_link: Callable[[int], Executor],
         make_pool: Callable[[], Pool], folder_of: Callable[[int], Path],
     ) -> None:  # fmt: skip
-        """`listeners` are notified when a shard is added, and before a dropped shard's executor stops. `links` is updated in place.
+        """Create the component that adds and drops shards. It updates `links` in place, and notifies `listeners` of each change.
 
-        The shards in `kept` are always hosted. A shard with more than `replay_blocks_max` blocks is state-synced, unless that is None.
+        The shards in `kept` are always hosted. A new shard is state-synced if it has more than `replay_blocks_max` blocks (None: no limit).
         """
         self._core, self._links, self._loop, self._now, self._listeners, self._state_sync = core, links, loop, now, listeners, state_sync
         self._kept, self._replay_blocks_max = kept, replay_blocks_max
         self._make_link, self._make_pool, self._folder_of = make_link, make_pool, folder_of
         self._turned = trio.Event()
         self._changing: set[int] = set()
-        """Shards that the node is in the middle of starting or ceasing to host."""
+        """Shards that the node is currently adding, dropping or resyncing."""
         self._joining: dict[int, trio.CancelScope] = {}
         """The cancel scope of each running state sync, by shard. Cancelling a sync also deletes the shard's data."""
         self._lost: set[int] = set()
@@ -111,7 +112,7 @@ class ShardRotation:
     async def _change(self, shard: int, change: Callable[[], Awaitable[None]]) -> None:
         """Run `change`, which adds, drops or resyncs a shard. No other change to that shard can start meanwhile.
 
-        If the shard's executor exits, its data stays on disk, and the shard is added again at the next beacon block.
+        If the executor fails during the change, the shard's data stays on disk. A shard that is still needed is added again later.
         """
         self._changing.add(shard)
         try:
@@ -134,7 +135,7 @@ class ShardRotation:
         await self._host(shard, head)
 
     async def _resync(self, shard: int) -> None:
-        """Switch a hosted shard to state sync, because this node has only its genesis block and the chain is too long to replay."""
+        """Download a hosted shard's state from peers. Used when the node has only the genesis block and the chain is too long to replay."""
         await self._release(shard, is_resync=True)
         await self._host(shard, await self._links[shard].request(Head()))
 
@@ -171,7 +172,7 @@ class ShardRotation:
         await self._next_turn()
 
     async def _remove(self, shard: int) -> None:
-        """Stop a shard's executor and delete its folder. If the shard's state has diverged, set the folder aside instead."""
+        """Stop a shard's executor and delete its folder. If its state differs from the crosslinked state, only rename the folder."""
         link = self._links.pop(shard, None)
         if link is not None:
             await link.stop()

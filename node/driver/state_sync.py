@@ -31,7 +31,10 @@ from primitives.types import ZERO_ROOT
 from shard.results import HeadInfo, JoinStep
 
 BLOCKS_BEHIND_MAX = 128
-"""Maximum number of blocks that a downloaded state may lag the shard's head. If it lags more, the sync repeats for a newer block."""
+"""Maximum number of blocks that a downloaded state may be behind the shard's latest crosslinked block.
+
+If the state is older, the sync repeats for a newer block. After `ROUNDS_MAX` downloads, it accepts a state of any age.
+"""
 ROUNDS_MAX = 4
 POOL_PAGES_MAX = 256
 LOG_SHARE = 0.1
@@ -41,7 +44,7 @@ _LOG = logging.getLogger("shardnet.node")
 
 
 class _NotServedError(Exception):
-    """No peer serves this block's state any more, or the block is forged."""
+    """A state sync must restart, because no peer serves the target block's state or the block names an unexpected committee."""
 
 
 @dataclass(slots=True)
@@ -62,7 +65,6 @@ class StateSync:
         self, core: Core, peers: PeerClient, observe: Callable[[str, Mapping[str, str], float], None],
         penalize: Callable[[str, Reason], None], admit: Callable[[Admit], None],
     ) -> None:  # fmt: skip
-        """`admit` receives the pooled transactions fetched from peers."""
         self._core, self._peers, self._observe, self._penalize, self._admit = core, peers, observe, penalize, admit
         self.progress: dict[int, Progress] = {}
 
@@ -98,7 +100,7 @@ class StateSync:
         return state.shards[shard].height, state.shards[shard].hash
 
     async def _begin(self, shard: int, link: Executor) -> tuple[int, Summary]:
-        """Start a state sync at the parent of the latest crosslinked block. Return the crosslinked height and the parent's value totals.
+        """Start a state sync at the parent of the latest crosslinked block. Return the crosslinked height and the parent's `Summary`.
 
         Syncing stops one block short so that the node executes the crosslinked block itself, and thereby learns its transactions.
         """
@@ -156,7 +158,7 @@ class StateSync:
         progress.nodes, progress.share = step.nodes, step.share
 
     async def _fetch_receipts(self, shard: int, link: Executor, summary: Summary) -> None:
-        """Download the shard's undelivered outgoing receipts now, because the peers that have them may soon stop hosting the shard."""
+        """Download the cross-shard receipts that the shard sent and that are still undelivered, before the peers that have them drop it."""
         form = self._core.context.parameters.receipt_form
         for destination, sent in enumerate(summary.outgoing):
             state = self._core.beacon.final_state

@@ -28,9 +28,9 @@ from shard.results import CopyState, CopyStep, Leaving
 COPIES_MAX = 8
 """Maximum number of concurrent storage downloads per shard, for contracts that move there from another shard."""
 EARLY_COPIES_MAX = 4
-"""Limit on concurrent storage downloads per shard that applies when prefetching for a contract that has not moved here yet.
+"""Maximum number of concurrent storage downloads per shard that prefetching may fill, for contracts that have not moved here yet.
 
-A peer can announce contract moves that never happen. So the slots above this limit are reserved for contracts that have arrived.
+A peer can announce contract moves that never happen. So the remaining slots up to `COPIES_MAX` are reserved for completed moves.
 """
 UNPROVEN_BYTES_MAX = 256 * 1024 * 1024
 """Maximum bytes of contract storage to prefetch on a peer's unverified claim that a contract will move to a shard hosted here.
@@ -38,18 +38,18 @@ UNPROVEN_BYTES_MAX = 256 * 1024 * 1024
 Once this budget is spent, such a contract's storage is downloaded only after the contract has moved.
 """
 UNPROVEN_BYTES_PER_DAY = 32 * 1024 * 1024
-"""Daily refill of the byte budget for prefetching contract storage on a peer's unverified claim that the contract will move here.
+"""Number of bytes added daily to the budget for prefetching the storage of contracts that, according to a peer, will move here.
 
-The bytes are not refunded when the contract does arrive, because the peer may still have lied about its storage.
+Spent bytes are not refunded when the contract does arrive, because the peer may still have lied about the contract's storage.
 """
 RECOPY_BLOCKS = 8
-"""Minimum age, in blocks, for a prefetched copy of a contract's storage to be refreshed before the contract moves to another shard."""
+"""Minimum number of blocks between two prefetches of the storage of a contract that is about to move to another shard."""
 LAST_BLOCKS = 2
-"""A prefetched copy of a contract's storage is refreshed when the contract is at most this many blocks from moving to another shard."""
+"""Number of blocks before a contract moves to another shard within which its prefetched storage is downloaded again to refresh it."""
 POLL_PEERS_BLOCKS = 8
-"""Number of beacon blocks between polls that ask peers which contracts will soon leave the shards that this node does not host."""
+"""Interval, in beacon blocks, for asking peers which contracts are about to move away from shards that this node does not host."""
 REMEMBERED_MAX = 1024
-"""Capacity of two caches about contracts that move between shards: storage already prefetched, and storage that the executor refused."""
+"""Maximum number of entries in each of two records of moving contracts: those already prefetched, and those the executor refused."""
 
 _DAY_SECONDS = 86_400
 _LOG = logging.getLogger("shardnet.node")
@@ -64,12 +64,12 @@ class StorageSync:
         self, core: Core, links: Mapping[int, Executor], peers: PeerClient, observe: Callable[[str, Mapping[str, str], float], None],
         penalize: Callable[[str, Reason], None], ask_leaving: Callable[[int], Awaitable[tuple[Leaving, ...]]],
     ) -> None:  # fmt: skip
-        """`ask_leaving(shard)` asks a peer which contracts are about to leave that shard. It returns none if no peer responds."""
+        """Create the downloader. `ask_leaving(shard)` asks a peer which contracts will soon leave a shard, and returns () on failure."""
         self._core, self._links, self._peers, self._observe, self._penalize = core, links, peers, observe, penalize
         self._ask_leaving = ask_leaving
         self._turned = trio.Event()
         self._under_way: dict[tuple[int, RequiredStorage], trio.Event] = {}
-        """An event for each running storage download, keyed by (destination shard, contract). It is set when the download ends."""
+        """An event for each running download, keyed by (destination shard, storage to download). It is set when the download ends."""
         self._copied: dict[tuple[int, bytes], int] = {}
         """Block height at the last prefetch of each contract's storage, keyed by (destination shard, contract)."""
         self._refused: dict[tuple[int, RequiredStorage], None] = {}
@@ -150,7 +150,7 @@ class StorageSync:
         self._refilled_at = max(self._refilled_at, trio.current_time()) + size * _DAY_SECONDS / UNPROVEN_BYTES_PER_DAY
 
     def _has_begun(self, shard: int) -> bool:
-        """Return whether this node has any block of a shard after genesis. Until then, a state sync may need the database to be empty."""
+        """Return whether this node has a shard's blocks beyond genesis. If not, the database must stay empty for a later state sync."""
         return any(chain.number == shard and chain.tree.head.info.height for chain in self._core.chains)
 
     def _begin(self, shard: int, wanted: RequiredStorage, copies_max: int = COPIES_MAX, *, is_proven: bool = True) -> trio.Event | None:

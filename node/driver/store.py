@@ -18,9 +18,10 @@ REMEDY = "a node without validators may remove it and sync again; validators mus
 
 
 class NodeStore:
-    """Key-value store for the core's records. A write is visible to reads at once, and on disk when `write` returns.
+    """Key-value store for the core's records. `read` and `scan` see a record as soon as its write starts.
 
-    Opening raises StartupRefused if the folder is in use or belongs to another network. Reads raise Busy between `hold` and `resume`.
+    Opening raises StartupRefused if the folder is in use or belongs to another network. Reads raise Busy while a snapshot or revert has
+    closed the database.
     """
 
     def __init__(self, database: Database, genesis_root: Root, where: str) -> None:
@@ -45,7 +46,7 @@ class NodeStore:
         return self._database.get(key)
 
     def scan(self, prefix: bytes) -> Mapping[bytes, bytes]:
-        """Return the records whose key starts with `prefix`, in ascending key order."""
+        """Return the records whose key starts with `prefix`, in ascending key order. New keys that are still being written come last."""
         self._check_held()
         found = dict(self._database.iterate(prefix, prefix_end(prefix)))
         for key, value in self._unwritten.items():
@@ -57,7 +58,7 @@ class NodeStore:
         return found
 
     def first_from(self, start: bytes, prefix: bytes) -> tuple[bytes, bytes] | None:
-        """Return the first (key, value) at or after `start` whose key starts with `prefix`, or None."""
+        """Return the first (key, value) at or after `start` whose key starts with `prefix`, or None. It may miss a write in progress."""
         self._check_held()
         return next(iter(self._database.iterate(start, prefix_end(prefix))), None)
 

@@ -15,7 +15,7 @@ EMPTY_RESPONSES_MAX = 12
 """Maximum number of empty responses in a row. After more, a download concludes that no peer has the data and gives up."""
 
 Parts = tuple[tuple[int, bytes], ...]
-"""The (kind, hash) pairs of the trie nodes or code that one request fetches."""
+"""The trie nodes and contract code that one request fetches, as (kind of data, hash) pairs."""
 Fetch = Callable[[Parts], Awaitable[tuple[str, bytes]]]
 """A function that fetches trie nodes and code by hash. It returns the peer and the encoded data, which is empty if no peer has it."""
 

@@ -1,7 +1,7 @@
 """The executor process, run as `python -m node.executors.child`. It exchanges frames over standard input and output.
 
 The main thread routes each request to its lane, a bounded queue with one worker thread. The process exits when its input closes or its
-parent dies. A bug also ends it, and the node restarts it, except that a bug in a client's request fails only that request.
+parent dies. An unexpected exception in a client's request fails only that request. Any other ends the process, and the node restarts it.
 """
 
 from __future__ import annotations
@@ -64,9 +64,9 @@ class _Worker:
         self._service = service
         self._output = output
         self._waiting: dict[int, tuple[wire.RequestFrame, int]] = {}
-        """Queued requests by id, oldest first. Each is paired with the number of times the database had been closed when it arrived.
+        """Queued requests by id, oldest first. Each is stored with the number of snapshots and reverts that had happened when it arrived.
 
-        If that number has grown by the time a slow client read runs, a snapshot or revert came in between, and the read is aborted.
+        A slow client read is aborted if another snapshot or revert happens before it runs.
         """
         self._current: int | None = None
         self._changed = threading.Condition()

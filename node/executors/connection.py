@@ -56,9 +56,9 @@ class Connection:
         self._buffer = bytearray()
         self._outbox, self._to_send = trio.open_memory_channel[_Pending | None](OUTBOX_FRAMES_MAX)
         self._withdrawals = bytearray()
-        """Encoded cancellations that are not yet sent to the executor process.
+        """Encoded request cancellations that have not been sent to the executor process yet.
 
-        They are written just before the next queued request. To send them without a request, queue None instead.
+        They are written just before the next request. If there is no request to send, a None in `_outbox` wakes the writer.
         """
         self._ids = count(wire.OPENING_ID + 1)
         self._pending: dict[int, _Pending] = {}
@@ -105,7 +105,7 @@ class Connection:
             nursery.cancel_scope.cancel()
 
     async def request(self, request: Request[Result]) -> Result:
-        """Send a request to the executor process and return its result. If the caller is cancelled, a read is too, but a write completes.
+        """Send a request to the executor process and return its result. Cancelling the caller cancels a read, but not a write.
 
         Raises:
             ExecutorLost: the child exited before responding.

@@ -25,11 +25,11 @@ class DatabaseGuard:
 
     @contextmanager
     def one(self, generation: int | None = None) -> Iterator[None]:
-        """Hold the shared lock for one operation, waiting while the database is closed. `generation` is an earlier value of `times_ended`.
+        """Hold the shared lock for one operation, first waiting while the database is closed for a snapshot or revert.
 
         Raises:
             Busy: the database stayed closed for too long (use_seconds_max).
-            Interrupted: the database has been closed since the caller read `generation` (executor_stopping).
+            Interrupted: the database was closed again after the caller read `times_ended` as `generation` (executor_stopping).
         """
         with self._changed:
             if not self._changed.wait_for(lambda: not self.is_ended or self._is_over(generation), ACCESS_TIMEOUT_SECONDS):

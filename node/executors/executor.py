@@ -41,7 +41,10 @@ class Executor(ABC):
         """
 
     async def hold(self) -> None:
-        """Close the database so that its files can be copied or replaced. Client calls are aborted; other requests wait for `resume`."""
+        """Close the database so that its files can be copied or replaced.
+
+        Slow client reads and cancellable block executions are aborted. Other requests wait for `resume`.
+        """
         await self.request(Hold())
 
     async def resume(self) -> HeadInfo:

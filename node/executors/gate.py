@@ -15,7 +15,7 @@ CALL_DEADLINE_MS = 5000
 EXECUTION_WITHDRAWN = "execution_withdrawn"
 """Error code for a block execution that was cancelled, because the block is no longer needed or the executor is stopping."""
 READ_PAUSE_MS_MAX = 100
-"""Maximum pause between two chunks of a large database read. Such a read pauses to let a block be built or executed first."""
+"""Maximum time that a large database read pauses between two chunks, to let a block be built or executed first."""
 
 
 class Gate:
@@ -44,7 +44,7 @@ class Gate:
             self._open.wait(READ_PAUSE_MS_MAX / 1000)
 
     def meter(self) -> Meter:
-        """Return a callback for a client call to invoke periodically. It blocks while a block is being built or executed.
+        """Return a callback that a slow client call invokes periodically. The callback waits while a block is being built or executed.
 
         It raises Interrupted on timeout (call_deadline_ms), cancellation (call_withdrawn) or after `end` (executor_stopping).
         """
@@ -63,7 +63,7 @@ class Gate:
         return check
 
     def execution_meter(self, number: int) -> Meter:
-        """Return a callback that a block execution invokes periodically. It raises Interrupted once execution id `number` is cancelled."""
+        """Return a callback that the block execution with id `number` invokes periodically. It raises Interrupted after cancellation."""
 
         def check() -> None:
             if number <= self._executions_withdrawn or self._ended:

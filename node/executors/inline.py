@@ -20,12 +20,14 @@ from shard.results import HeadInfo
 
 
 class InlineExecutor(Executor):
-    """An executor that runs requests in the node's own threads. Requests of one category (`Lane`) run one at a time, in arrival order."""
+    """An executor that runs requests in the node's own threads. Requests of one category (`Lane`) run one at a time, in arrival order.
+
+    It takes ownership of the given database, and closes it in `stop`.
+    """
 
     def __init__(
         self, genesis: Genesis, shard: int, database: Database, *, call_deadline_ms: int = CALL_DEADLINE_MS, engine: str = DEFAULT_ENGINE
     ) -> None:
-        """`database` is the shard's database. `stop` closes it."""
         self._genesis = genesis
         self._shard = shard
         self._database = database

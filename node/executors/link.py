@@ -21,7 +21,7 @@ from shard.engine.engines import DEFAULT_ENGINE
 from shard.results import HeadInfo
 
 START_TIMEOUT_SECONDS = 120.0
-"""Timeout for an executor process to become ready. Building a large genesis state is slow."""
+"""Timeout for an executor process to become ready. It is long because building a large genesis state is slow."""
 STOP_TIMEOUT_SECONDS = 4.0
 """Time for an executor process to exit cleanly before it is killed."""
 RESTART_TIMEOUT_SECONDS = 30.0
@@ -41,14 +41,13 @@ class ExecutorLink(Executor):
     def __init__(
         self, genesis: Genesis, shard: int, path: Path, *, call_deadline_ms: int = CALL_DEADLINE_MS, engine: str = DEFAULT_ENGINE
     ) -> None:
-        """`path` is the folder of the shard's database."""
         self._shard, self._name = shard, f"the executor of shard {shard}"
         self._opening = wire.Opening(genesis.model_dump_json().encode(), shard, str(path), call_deadline_ms, engine, os.getpid())
         self._connection: Connection | None = None
         self._up = trio.Event()
         self._may_open = trio.Event()
+        """Set unless a snapshot or revert has closed the database. The executor process is restarted only while it is set."""
         self._may_open.set()
-        """An event that is set unless a snapshot or revert has closed the database. A restart of the executor process waits for it."""
         self._stopping = False
         self._scope: trio.CancelScope | None = None
         self._ended = trio.Event()
@@ -81,7 +80,7 @@ class ExecutorLink(Executor):
         await self._ended.wait()
 
     async def hold(self) -> None:
-        """Close the shard's database until `resume` is called. This also succeeds if the process has exited, which closes it anyway."""
+        """Close the shard's database until `resume` is called. If the process has exited, keep it from restarting until then."""
         self._may_open = trio.Event()
         with suppress(ExecutorLost):
             await super().hold()
@@ -122,7 +121,7 @@ class ExecutorLink(Executor):
             self._ended.set()
 
     async def _keep_running(self, connection: Connection) -> None:
-        """Serve the connection, restarting the process whenever it exits, until `stop` is called."""
+        """Relay requests to the executor process, and restart the process whenever it exits, until `stop` is called."""
         backoff = BACKOFF_SECONDS_MIN
         while True:
             started = trio.current_time()

@@ -49,10 +49,10 @@ class Service:
         return self._guard.times_ended
 
     def perform(self, request: Request[Result], generation: int) -> Result:
-        """Run a request and return its result. `generation` is the number of times the database had been closed when the request arrived.
+        """Run a request and return its result. `generation` is the value that `times_held` had when the request arrived.
 
-        A slow client read is aborted if a snapshot or revert has closed the database since then, even if the read was still queued. Such a
-        read may refer to state that no longer exists, and running it would only delay newer reads.
+        A slow client read is aborted if a snapshot or revert happened after it arrived, even if it was still queued. Such a read may refer
+        to state that no longer exists, and running it would only delay newer reads.
 
         Raises:
             InvalidBlock, InvalidTransaction, InvalidQuery, Interrupted: see the request type.
@@ -98,7 +98,7 @@ class Service:
         self._gate.withdraw()
 
     def end_calls(self) -> None:
-        """Abort the running client call and all future ones."""
+        """Abort all slow client calls and cancellable block executions, including future ones. Called at shutdown."""
         self._gate.end()
 
     def close(self) -> None:

@@ -27,7 +27,7 @@ from primitives.errors import (
 from shard.views import Big, big, small
 
 FRAME_BYTES_MAX = 128 * 1024 * 1024
-"""Maximum size of a frame body. It exceeds the genesis file's size limit, because the first frame carries that file."""
+"""Maximum size of a frame sent to or from an executor process. It must fit the largest genesis file, which the first frame carries."""
 LENGTH_BYTES = 4
 
 
@@ -74,7 +74,7 @@ class ResponseFrame(msgspec.Struct, frozen=True, array_like=True):
 
 WITHDRAW = "withdraw"
 OPENING_ID = 0
-"""Request id reserved for the startup handshake. The executor process uses it to respond to the frame that carries its settings."""
+"""Request id of the executor process's response to its startup settings. No ordinary request uses this id."""
 
 encode = msgspec.msgpack.Encoder().encode
 decode_opening = msgspec.msgpack.Decoder(Opening).decode

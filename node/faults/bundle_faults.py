@@ -25,8 +25,8 @@ HELD_BUNDLES_MAX = 64
 CORRUPTED_SENT_MAX = 3
 """Maximum number of corrupted receipt batches that one injected fault sends to peers. Further ones are withheld.
 
-A peer gives this node ten penalty points per corrupted batch, and disconnects it at fifty (`p2p.scoring`). The limit prevents that
-disconnect, whose effects would continue after the fault has ended.
+Peers penalize this node for each corrupted batch (`p2p.scoring`). Without the limit they would disconnect it, and the disruption would
+outlast the fault.
 """
 NONCE_MAX = 2**63 - 1
 _RECEIPT_ID = re.compile("0x[0-9a-f]{64}")
@@ -42,7 +42,7 @@ class FaultKind(StrEnum):
     DUPLICATE = "duplicate"
     """Deliver the batch of cross-shard receipts twice."""
     REORDER = "reorder"
-    """Deliver the batch of cross-shard receipts after the next batch."""
+    """Deliver the batch of cross-shard receipts after the next batch, or when the fault ends if no other batch comes."""
     DELAY = "delay"
     """Deliver the batch of cross-shard receipts after a delay, or when the fault ends if that is sooner."""
     CORRUPT = "corrupt"
@@ -70,7 +70,7 @@ class BundleFault(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     """Duration of the fault in seconds. 0 ends an active fault."""
     first_nonce: Annotated[int, msgspec.Meta(ge=0, le=NONCE_MAX)] = 0
     last_nonce: Annotated[int, msgspec.Meta(ge=0, le=NONCE_MAX)] = NONCE_MAX
-    """Inclusive end of the range of receipt nonces that the fault targets. It affects every batch that contains a nonce in the range."""
+    """The highest receipt nonce that the fault targets. A batch is affected if it has any nonce from `first_nonce` to this one."""
     receipt: str = ""
     """Id of the receipt to target, as 0x and 64 lower-case hex digits. Only a batch that contains it is affected. Empty targets all."""
     delay_ms: Annotated[int, msgspec.Meta(ge=0, le=FAULT_DELAY_MS_MAX)] = 0
@@ -113,7 +113,7 @@ class ActiveFault:
     until: float
     """Expiry time in seconds, on the caller's monotonic clock."""
     margin_seconds: float = 0.0
-    """Grace period in seconds, included in `until`. The fault expires this long after its requested duration if no command ends it."""
+    """Number of seconds that the fault outlasts its requested duration, unless a command ends it first. Already included in `until`."""
     met: dict[FaultSite, int] = field(default_factory=dict)
     """Number of receipt batches that the fault has affected, counted separately for each interception point (`FaultSite`)."""
     told: int = 0
@@ -142,7 +142,7 @@ class BundleFaults:
     def begin(self, fault: BundleFault, now: float, margin_seconds: float = 0.0) -> bool:
         """Start a fault, replacing any of the same kind on the same channel. Return False if too many faults are active.
 
-        A duration of 0 only ends the existing fault. Unless ended that way, a fault lasts `margin_seconds` beyond its duration.
+        A fault with duration 0 only ends the existing one. Without such a command, a fault expires `margin_seconds` after its duration.
         """
         for old in [one for one in self._active if _key(one.fault) == _key(fault)]:
             self._end(old, now)
@@ -186,7 +186,7 @@ class BundleFaults:
     def answer(self, bundle: Bundle, now: float) -> tuple[Bundle | None, float]:
         """Apply faults to a batch of receipts that a peer requested. Return (the batch to send or None, the delay in seconds).
 
-        HOLD drops the batch instead of keeping it, since the peer will ask again. DUPLICATE and REORDER cannot apply to a single response.
+        A HOLD fault drops the batch, since the peer will ask again. DUPLICATE and REORDER faults have no effect on a single response.
         """
         active = self._find(bundle, now)
         if active is None or active.fault.kind in (FaultKind.DUPLICATE, FaultKind.REORDER):

@@ -40,9 +40,9 @@ class ChaosCommand(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     """Extra delay for all outgoing gossip, in milliseconds. None leaves the delay unchanged."""
     delay_seconds: Annotated[float, msgspec.Meta(ge=0, le=SECONDS_MAX)] = 0.0
     bundles: Annotated[tuple[BundleFault, ...], msgspec.Meta(max_length=FAULTS_MAX)] = ()
-    """Faults to inject into cross-shard receipts. A command that has any does nothing else: its ban and delay fields are ignored."""
+    """Faults to inject into cross-shard receipts. If there are any, the command's fields for bans and gossip delay are ignored."""
     margin_seconds: Annotated[float, msgspec.Meta(ge=0, le=MARGIN_SECONDS_MAX)] = 0.0
-    """Grace period in seconds. A second command normally ends the faults; without one, they expire this long after their duration."""
+    """Number of seconds that the faults outlast their duration. They expire then if the sender never sends the command that ends them."""
 
 
 class Refuser(Protocol):

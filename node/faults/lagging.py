@@ -14,7 +14,7 @@ DELAYED_GOSSIP_BYTES_MAX = 32 * 1024 * 1024
 
 
 class DelayedGossip:
-    """Holds back incoming gossip for fault injection, and delivers each message after its delay. Outgoing gossip is delayed elsewhere."""
+    """Holds back incoming gossip for fault injection, and delivers each message after its delay."""
 
     def __init__(self, hear: Callable[[GossipReceived], None], observe: Callable[[str, Mapping[str, str], float], None]) -> None:
         self._hear, self._observe = hear, observe

@@ -15,7 +15,7 @@ def remove(folder: Path) -> None:
 
 
 def set_aside(folder: Path) -> None:
-    """Rename, rather than delete, the folder of a shard whose state differs from the crosslinked state. It may be the last good copy."""
+    """Rename the folder of a shard whose state differs from the crosslinked state. Deleting it might destroy the last good copy."""
     _move(folder, LOST)
 
 

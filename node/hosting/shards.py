@@ -20,8 +20,8 @@ def hosted_shards(genesis: Genesis, listed: Collection[int] | None, *, has_valid
     """Return the shards that a node hosts permanently. Raise InvalidConfig if a listed shard does not exist.
 
     A node without validators hosts the `listed` shards, or all if that is None. A node with validators hosts all shards, unless the network
-    samples a separate committee for each shard. In that case only the listed shards are permanent, and `node.driver.shard_rotation` adds
-    others while a local validator is on their committee.
+    samples a committee per shard and has no development controls. In that case only the listed shards are permanent, and
+    `node.driver.shard_rotation` adds others while a local validator is on their committee.
     """
     count = genesis.parameters.shard_count
     for shard in listed or ():

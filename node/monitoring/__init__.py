@@ -1,12 +1,12 @@
 """Observability for operators: metrics, logs, health and the explorer.
 
-The core, the driver and the network report observations to `node.monitoring.metrics.NodeMetrics.observe`, which updates a metric and
-logs the event. Gauges are read from the core at each scrape. `http_metrics` serves metrics, health, readiness and the `explorer`.
-`logs` formats and writes all log lines, and `problems` logs changes in health.
+The core, the driver and the network report events to `node.monitoring.metrics.NodeMetrics.observe`, which updates a metric and logs the
+event. Gauges are read from the core at each scrape. `http_metrics` serves metrics, health, readiness and the `explorer`. `logs` formats and
+writes all log lines, and `problems` logs changes in health.
 
 Invariants:
 
 - Logging never blocks the node: lines that do not fit in the queue are dropped and counted.
-- Every observation has a metric, or is listed as a state that a gauge already covers.
+- Every reported event updates a metric, unless a gauge already reports the same value.
 - Each node has its own registry, so several nodes can share a process.
 """

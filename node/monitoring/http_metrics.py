@@ -25,7 +25,7 @@ from primitives.errors import StartupRefused
 CONNECTIONS_MAX = 32
 """Maximum number of open connections to the metrics port. Further ones are closed at once (`metrics_connections_max`)."""
 CLIENT_CONNECTIONS_MAX = 12
-"""Maximum number of connections from one remote address or IPv6 /64. Two browsers fit within it (`metrics_client_connections_max`)."""
+"""Maximum number of connections from one remote address or IPv6 /64, enough for two browsers (`metrics_client_connections_max`)."""
 BACKLOG_MAX = 32
 """Listen backlog: the number of connections that the kernel queues until the server accepts them."""
 HEAD_BYTES_MAX = 8 * 1024
@@ -40,11 +40,11 @@ CALLS_RATE = Rate(20, 300)
 The burst is large because loading one explorer page takes about 40 requests.
 """
 REFUSALS_RATE = Rate(5, 50)
-"""A client that provokes HTTP 429 responses faster than this (per second, burst) is disconnected (`metrics_refusals_rate`)."""
+"""Maximum rate of HTTP 429 responses to one client, as (per second, burst). Above it, the client is cut off (`metrics_refusals_rate`)."""
 LOCAL_CONNECTIONS = 8
 """Number of the `CONNECTIONS_MAX` connection slots that are reserved for local clients."""
 IDLE_TIMEOUT_SECONDS = 60.0
-"""A connection is closed if it stays idle for this long between two requests."""
+"""Maximum time that a connection may stay idle between two requests before it is closed."""
 WRITE_TIMEOUT_SECONDS = 10.0
 _TEXT = "text/plain; version=0.0.4; charset=utf-8"
 

@@ -30,7 +30,7 @@ BATCH_LINES_MAX = 256
 TEXT_CHARACTERS_MAX = 64 * 1024
 """Maximum length of a log message, a field value or a traceback. Longer text is truncated."""
 OUTPUT_LINE_BYTES_MAX = 4 * 1024
-"""Maximum length of a line captured from standard output or error. Longer output is split into several log lines."""
+"""Number of bytes of captured standard output or error after which an unfinished line is logged without waiting for its end."""
 EXIT_BUG = 70
 CLOSE_TIMEOUT_SECONDS = 1.0
 """Time to wait for queued log lines to be written at shutdown."""
@@ -41,9 +41,9 @@ _QUIET = ("libp2p", "multiaddr", "noiseprotocol", "async_service", "anyio", "eth
 _RESERVED_KEYS = frozenset({"time", "level", "logger", "event", "exception"})
 """Keys that the formatter itself writes in a JSON log line. An event field with one of these names gets the prefix `field_`."""
 _EXACT_INTEGER_LIMIT = 10**15
-"""Integers of this size or more are logged as strings, because some JSON parsers would round them."""
+"""Smallest integer that JSON logs write as a string instead of a number, because some JSON parsers round large numbers."""
 _SHORT_LIST_CHARACTERS_MAX = 1002
-"""Length limit for a list in a JSON log line. A longer list is also written under the `message` key, as earlier releases did."""
+"""Maximum printed length of a list field before a JSON log line also gets a `message` key, where earlier releases put long lists."""
 _ESCAPED_LINE_BREAKS = {ord(character): repr(character)[1:-1] for character in "\n\r\v\f\x1c\x1d\x1e\x85\u2028\u2029"}
 _TEXT_LABELS = frozenset({"error", "genesis_root", "hash", "host", "message", "path", "peer", "peer_id", "reason", "why"})
 """Metric labels that are logged as strings even if they consist of digits."""
@@ -105,9 +105,9 @@ def _is_exact_integer(value: object) -> bool:
 
 
 def _needs_message(value: object) -> bool:
-    """Return whether a JSON log line with this field value must also carry the full text under its `message` key.
+    """Return whether a JSON log line with this field value also needs a `message` key that holds the whole line as text.
 
-    This applies to long lists and to text that contains spaces. Earlier releases logged those only under `message`, so parsers look there.
+    Earlier releases logged long lists and text with spaces only under `message`, so existing log parsers look for them there.
     """
     if isinstance(value, str):
         return " " in value or "\n" in value
@@ -141,7 +141,7 @@ class RotatingFile:
     """A log file that rotates to `.1`, `.2` and so on before it exceeds its size limit. Raises OSError if it cannot be opened."""
 
     def __init__(self, path: Path, bytes_max: int, files_max: int) -> None:
-        """`bytes_max` limits each file. `files_max` counts the current file too; older ones are deleted."""
+        """Open the log file. `bytes_max` limits each file, and `files_max` is the number of files kept, including the current one."""
         self._path, self._bytes_max, self._files_max = path, bytes_max, files_max
         path.parent.mkdir(parents=True, exist_ok=True)
         self._open()
@@ -193,7 +193,7 @@ class QueuedLines(logging.Handler):
         super().__init__()
         self.setFormatter(formatter)
         self.on_drop: Callable[[str], None] = lambda limit: None
-        """Callback for counting dropped log lines. It gets the name of the exceeded limit, once per line, and from any thread."""
+        """Callback that counts dropped log lines in the metrics. Any thread may call it, once per line, with the name of the limit."""
         self._sink = sink
         self._queue: queue.Queue[str | None] = queue.Queue(QUEUE_LINES_MAX)
         self._dropped = 0
@@ -293,9 +293,9 @@ def _log_output(line: bytes) -> None:
 
 @contextmanager
 def logging_to(level: str, log_format: str, file: Path | None, bytes_max: int, files_max: int) -> Iterator[QueuedLines]:
-    """Set up logging for the duration of the context. An unexpected exception is logged, and exits with `EXIT_BUG`.
+    """Set up logging for the duration of the context. On an unexpected exception, log it and exit the process with `EXIT_BUG`.
 
-    `file` is None for standard error. It rotates at `bytes_max`, keeping `files_max` files. Raise OSError if it cannot be opened.
+    Logs go to `file`, or to standard error if that is None. Raise OSError if the file cannot be opened.
     """
     with ExitStack() as stack:
         rotating = None if file is None else RotatingFile(file, bytes_max, files_max)
@@ -331,7 +331,7 @@ def log_observation(name: str, labels: Mapping[str, str]) -> None:
 
 
 def _label_value(key: str, text: str) -> int | str:
-    """Convert a metric label to a log field. A decimal string becomes an integer; in other text, white space becomes underscores."""
+    """Convert a metric label to a log field. Decimal strings become integers, except in `_TEXT_LABELS`. Spaces become underscores."""
     digits = text.removeprefix("-")
     if key not in _TEXT_LABELS and digits.isdecimal() and len(digits) < 100 and str(int(text)) == text:
         return int(text)

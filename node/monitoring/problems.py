@@ -20,9 +20,8 @@ _DURATION = re.compile(r"\d+ s\b")
 async def log_problems(health: Callable[[], list[str]]) -> None:
     """Log each health problem when it starts, once a minute while it lasts, and when it ends."""
     logged: dict[str, float] = {}
-    """The time when each ongoing health problem was last logged, keyed by the stable part of its text."""
+    """The time when each ongoing health problem was last logged, keyed by its `_kind`."""
     last: dict[str, str] = {}
-    """The latest text of each ongoing health problem, keyed by the stable part of that text."""
     while True:
         await trio.sleep(POLL_SECONDS)
         now, found = trio.current_time(), {_kind(problem): problem for problem in health()}
@@ -37,5 +36,5 @@ async def log_problems(health: Callable[[], list[str]]) -> None:
 
 
 def _kind(problem: str) -> str:
-    """Return a stable key for a problem: its text without durations and without anything after a semicolon."""
+    """Return a key that identifies a health problem while its details change: its text up to any semicolon, without durations."""
     return _DURATION.sub("", problem).partition(";")[0]

@@ -1,10 +1,10 @@
 """Peer exchange rules: which addresses to share, and which received ones to dial (docs/reference/protocol/beacon.md#sync-and-restart).
 
-A node announces only its port, and its peers take the IP address from the connection. So a node cannot make others dial a third party, and
-does not need to know its own public address.
+A node announces only its port, and its peers take the IP address from the connection. So a node cannot announce a third party's address as
+its own, and does not need to know its own public address.
 
-Peers penalize a node that shares invalid addresses, so it validates them before sharing. A remote peer cannot make this node dial loopback
-or private addresses.
+Peers penalize a node that shares invalid addresses, so it validates them before sharing. A peer on a public address cannot make this node
+dial private addresses, and only a peer on the same machine can make it dial loopback.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ from primitives.errors import EncodingReason, InvalidEncoding
 
 PORT_MAX = 65_535
 LEARNED_PEER_TIMEOUT_SECONDS = 120.0
-"""A discovered peer is forgotten after it has been unreachable for this long, which makes room for another."""
+"""Maximum time that a discovered peer may stay unreachable. It is then forgotten, which makes room for another."""
 
 
 _IpAddress = ipaddress.IPv4Address | ipaddress.IPv6Address
@@ -59,7 +59,7 @@ class AddressBook:
     """The known listening addresses of peers: configured, announced and discovered."""
 
     def __init__(self, network: Connections, kept: Iterable[PeerAddress], check_peer_id: Callable[[str], PeerId]) -> None:
-        """`kept` lists the configured peers. `check_peer_id` raises InvalidEncoding for an invalid peer id."""
+        """Create the address book with the configured peers, `kept`. `check_peer_id` must raise InvalidEncoding for an invalid peer id."""
         self._network, self._check_peer_id = network, check_peer_id
         self._ports = {address.peer_id: address.port for address in kept}
         self._announced: dict[PeerId, int] = {}

@@ -20,7 +20,7 @@ PEERS_SOUGHT = 8
 ROUND_SECONDS = 1.0
 """Pause between two rounds of peer discovery. Each round asks a few connected peers for addresses."""
 ASK_AGAIN_SECONDS = 10.0
-"""Minimum time before the same peer is asked for addresses again. That happens only while the node has too few connections."""
+"""Minimum time between two requests for addresses to the same peer. Peers are asked again only while the node has too few of them."""
 ASKED_PER_ROUND_MAX = 4
 REQUEST_TIMEOUT_SECONDS = 6.0
 

@@ -40,7 +40,7 @@ HISTORIES_TRIED_MAX = 8
 RESPONSE_TIMEOUT_SECONDS = 10.0
 """Timeout for a peer's response to a forwarded JSON-RPC batch.
 
-It is the peer's own time limit for a batch, plus five seconds, because an `eth_call` that starts just before that limit may still finish.
+The peer starts no more calls after its time limit for a batch. Five seconds are added for an `eth_call` that is still running then.
 """
 MESSAGE_CHARACTERS_MAX = 4096
 """Maximum length of a JSON-RPC error message from a peer. Longer messages are truncated."""
@@ -93,9 +93,9 @@ class Forwarder:
         self._in_flight = 0
         self._per_peer: Counter[PeerId] = Counter()
         self._last: dict[int, PeerId] = {}
-        """The peer that last served a forwarded call, by shard. It is tried first, so that consecutive calls see consistent state."""
+        """The peer that last served a forwarded call, by shard. It is preferred, so that consecutive calls see consistent state."""
         self._oldest: dict[int, PeerId] = {}
-        """The peer known to keep the longest history, by shard. It is tried first when another peer has pruned the data for a call."""
+        """The peer that last supplied data that another peer had pruned, by shard. It is asked first the next time that data is missing."""
 
     async def call(self, shard: int, name: str, calls: Sequence[Sequence[object]]) -> list[object]:
         results: list[object] = []
@@ -201,7 +201,7 @@ class Forwarder:
 
 
 def _lacks(result: object) -> bool:
-    """Return whether a result is an error specific to one peer: it has pruned the data, or its release lacks the method."""
+    """Return whether a result is an error that another peer might not give: pruned data, or a method that the peer's release lacks."""
     return isinstance(result, RpcError) and result.code in (PRUNED, METHOD_NOT_FOUND)
 
 

@@ -52,7 +52,7 @@ class Server:
         hear: Callable[[str, Certificate], None] = lambda peer, certificate: None,
         gate: BundleGate | None = None,
     ) -> None:
-        """`book` serves peer addresses and `answer_rpc` serves forwarded JSON-RPC calls.
+        """Create the server. `book` supplies peer addresses, and `answer_rpc` serves forwarded JSON-RPC calls.
 
         `hear` receives the certificates that peers send directly. `gate` injects faults into responses with cross-shard receipts.
         """

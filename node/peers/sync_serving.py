@@ -42,7 +42,7 @@ class SyncServer:
 
 
 def _pooled(pool: Pool, after: bytes) -> bytes:
-    """Encode the pooled transactions that arrived after the one with hash `after`. If it has left the pool, start from the oldest."""
+    """Encode the next page of pooled transactions, after the one with hash `after`. If that one is not pooled, start at the oldest."""
     last = pool.get(after)
     arrival = -1 if last is None else last.arrival
     following = (pooled.transaction.raw for pooled in pool.by_arrival() if pooled.arrival > arrival)

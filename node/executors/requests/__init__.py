@@ -1,7 +1,7 @@
 """The operations of a shard executor, one request type each.
 
-`base` defines the lanes. `work` has the node's own requests, `reads` the quick client reads, and `calls` the slow ones.
-To add an operation, add its type here and its handler in `node.executors.handlers`.
+`base` defines the request queues. `work` has the node's own requests, `reads` the quick client reads, and `calls` the slow ones. To add an
+operation, add its type here and its handler in `node.executors.handlers`.
 """
 
 from __future__ import annotations

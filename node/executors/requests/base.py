@@ -28,13 +28,13 @@ class Lane(StrEnum):
 
 
 CLIENTS = frozenset({Lane.READ, Lane.CALL})
-"""The executor queues that serve JSON-RPC clients. An unexpected exception there fails only one request, instead of the executor."""
+"""The executor queues that serve JSON-RPC clients. An unexpected exception in one of them fails the request, not the whole process."""
 QUEUE_MAX = {Lane.BLOCK: 256, Lane.OWN: 256, Lane.READ: 256, Lane.CONTROL: 4, Lane.CALL: 8}
 """Capacity of each of an executor's request queues, not counting the running request. Further requests fail as busy."""
 
 
 def queue_limit(lane: Lane) -> str:
-    """Return the name under which errors and metrics report that this request queue is full."""
+    """Return the name of a request queue's capacity limit, as shown in errors and metrics, such as `read_queue_max`."""
     return f"{lane}_queue_max"
 
 
@@ -76,9 +76,9 @@ class ClientRead(Request[Result_co], frozen=True):
 
 
 class BackendRead(Request[Result_co], frozen=True):
-    """A quick executor read that JSON-RPC handlers must make through `node.backend`, rather than directly.
+    """A quick executor read that JSON-RPC handlers make only through a dedicated method of `node.backend`.
 
-    The backend splits large reads into batches, and hides results from blocks above `latest`.
+    Those methods split large reads into batches, and hide results from blocks above `latest`.
     """
 
     lane = Lane.READ

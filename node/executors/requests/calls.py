@@ -46,7 +46,7 @@ class ReceiptPath(ClientCall[OutgoingPath | None], frozen=True):
 
     receipt_id: bytes
     count: int
-    """The channel's total number of sent receipts at the crosslink being proved. Only ids of receipts with a lower nonce are returned."""
+    """Number of receipts that the channel had sent when the receipt was crosslinked. The returned ids stop before this nonce."""
 
 
 class Call(ClientCall[CallOutcome], frozen=True):

@@ -10,7 +10,7 @@ from shard.views import AccountView, BalancePage, Big, BlockSelector, BlockView,
 
 
 class Load(ClientRead[ShardLoad], frozen=True):
-    """Request for a report on the shard's usage in final blocks: totals, the busiest contracts, and which contracts interact most."""
+    """Request for a report on the shard's load: gas used, transaction counts, the busiest contracts, and which contracts interact most."""
 
 
 class RecordedLoad(ClientRead[RecordedPage], frozen=True):

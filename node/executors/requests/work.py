@@ -54,7 +54,7 @@ class Execute(BlockWork[BlockResult], frozen=True):
     """SSZ of `primitives.blocks.ShardReference`."""
     coinbase: bytes
     available: Receipts | None
-    """The verified cross-shard receipts sent to this shard. Those that the block delivers must match them. None skips that check."""
+    """The verified cross-shard receipts that the block may deliver. None skips checking the block's deliveries against them."""
     number: int | None
     """Id for cancelling this execution with `WithdrawExecutions`. Later executions have higher ids. None if it cannot be cancelled."""
 
@@ -149,8 +149,7 @@ class OutgoingBundle(OwnRead[bytes | None], frozen=True):
 class Ancestry(OwnRead[tuple[tuple[bytes, ...], bytes]], frozen=True):
     """Request for the data that starts a peer's state sync: the headers of a final block and its ancestors, newest first.
 
-    The result also has the encoded `Summary` (totals of value sent and received) of the block's parent. Both are empty for an unknown
-    block.
+    The result also has the parent block's encoded `Summary` (its cross-shard counters). Both parts are empty for an unknown block.
     """
 
     block_hash: bytes
@@ -165,10 +164,10 @@ class StateParts(OwnRead[bytes], frozen=True):
 
 
 class StorageUnderWay(OwnRead[MovingStorage], frozen=True):
-    """Request for the contracts that are moving to or from this shard, and whose storage therefore has to be copied."""
+    """Request for the contracts whose storage must be copied, because they have moved to this shard or are about to leave it."""
 
     block_hash: bytes | None
-    """The block to read at, or None for the latest final block."""
+    """The block to read at, or None for the latest final block. Contracts that are about to leave are listed only with None."""
 
 
 class CopyStorage(BlockWork[CopyStep], frozen=True):
@@ -184,7 +183,7 @@ class CopyStorage(BlockWork[CopyStep], frozen=True):
     nodes: bytes
     requests: int
     begins: bool
-    """True for the first request of a storage download. The executor then discards an earlier attempt's list of pending trie nodes."""
+    """True for the first request of a storage download. It makes the executor forget which trie nodes an earlier attempt still needed."""
 
 
 class BeginJoining(BlockWork[None], frozen=True):
@@ -211,7 +210,7 @@ class EndJoining(BlockWork[HeadInfo | None], frozen=True):
 
 
 class KeepOutgoing(BlockWork[None], frozen=True):
-    """Request to store outgoing cross-shard receipts downloaded from peers. A state sync skips the blocks that would have created them."""
+    """Request to store a shard's outgoing cross-shard receipts from a peer. After a state sync, the node has no other copy of them."""
 
     page: bytes
     """The receipts to store, as an SSZ-encoded `primitives.receipts.Bundle`."""

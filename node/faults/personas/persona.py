@@ -18,7 +18,7 @@ from p2p.topics import Topic
 from primitives.votes import Vote, VoteKind, vote_signing_root
 
 LEAKED_SHARE = 0.3
-"""Probability that a misbehaving validator sends a message to half of the nodes instead of withholding it. Simulator only."""
+"""Probability that a validator that withholds votes or blocks sends one to half of the nodes anyway. Used only in the simulator."""
 _Item = TypeVar("_Item")
 
 
@@ -46,7 +46,7 @@ class Send:
 
 
 Action = Effect | Send | BuildBoth
-"""An action that a misbehaving validator has the node perform: a normal core effect, a delayed or partial send, or a double build."""
+"""Something that a misbehaving validator makes its node do: a normal effect, a delayed or selective broadcast, or building two blocks."""
 
 
 class Persona:

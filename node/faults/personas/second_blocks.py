@@ -33,7 +33,7 @@ class Second:
     block: bytes
     root: Root
     parent: Certificate
-    """The consensus certificate for this block's parent."""
+    """The consensus certificate of the block that the conflicting block builds on."""
 
 
 class SecondBlocks:

@@ -21,27 +21,28 @@ from primitives.types import Root
 from primitives.votes import Certificate, Instance, Proposal, Vote, VoteKind
 
 SUBSTITUTES_MAX = 2048
-"""Maximum number of swapped proposals that a misbehaving validator remembers. It needs them to vote for the block that it really sent."""
+"""Maximum number of bad proposals that a misbehaving validator remembers, so that it can vote for the block that it really sent."""
 INSTANCES_MAX = 128
-"""Maximum number of consensus instances (one per chain and committee) that a misbehaving validator tracks to avoid double votes."""
+"""Maximum number of consensus instances (runs of one committee on one chain) that a misbehaving validator tracks to avoid double votes."""
 
 
 class Substitute(Persona):
-    """Base class for misbehaving validators that swap the block that their honest core built for another, and vote for that other block.
+    """Base class for misbehaving validators that propose and vote for a bad block instead of the one that their honest core built.
 
-    The record of swaps is lost on restart. The core then resends its vote for the honest block, which would be a slashable double vote. To
-    avoid that, notarize votes are withheld in each consensus instance up to and including the first view that the node votes in after
-    startup.
+    A restart loses the record of which blocks were replaced. The core then resends its vote for the honest block, which would be a
+    slashable double vote. To avoid that, the validator withholds its notarize votes after startup, until each committee that it serves on
+    has moved past the first view that it votes in.
     """
 
     def __init__(self, core: Core, chance: RandomSource, *, can_choose: bool = False) -> None:
         super().__init__(core, chance, can_choose=can_choose)
         self._roots: OrderedDict[tuple[Instance, int], Root | None] = OrderedDict()
-        """Root of the block that was proposed instead of the honest one, by (consensus instance, view). None if nothing was sent."""
+        """Root of the bad block that replaced the honest proposal, by (consensus instance, view). None if no proposal was sent at all."""
         self._before: OrderedDict[Instance, int] = OrderedDict()
-        """For each consensus instance, the last view whose swapped proposal may have been forgotten, for example in a restart.
+        """For each consensus instance, the last view in which this validator may have proposed a bad block that it no longer remembers.
 
-        Up to that view, a notarize vote could be a double vote, so it is withheld unless the swap for its view is still known.
+        A vote for the honest block of such a view would be a double vote. So notarize votes up to this view are withheld, unless `_roots`
+        still has the view's bad block.
         """
 
     def substitute(self, proposal: Proposal) -> Proposal | None:

@@ -23,7 +23,7 @@ Headers = tuple[tuple[str, str], ...]
 
 @dataclass(frozen=True, slots=True)
 class HttpResponse:
-    """An HTTP response. The server adds the content type and length headers. With status 304 it sends the body's length but no body."""
+    """An HTTP response from the metrics port. `headers` excludes the content type and length, which the server adds."""
 
     status: int
     content_type: str
