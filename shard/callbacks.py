@@ -53,7 +53,7 @@ def closed_words(call_id: bytes) -> dict[int, int]:
 
 
 def result_count_words(read: ReadWord, sender: bytes) -> dict[int, int]:
-    """Return the Outbox storage write that counts one more call result for `sender`. The counter exists from rules version 2."""
+    """Return the Outbox storage write that increments the number of call results that `sender` has received (rules version 2 and later)."""
     slot = int.from_bytes(keccak256(OUTBOX_CONTRACT.slots["callers"].to_bytes(32, "big") + sender.rjust(32, b"\0")), "big")
     return {slot: read(OUTBOX, slot) + (1 << 64)}
 

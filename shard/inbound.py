@@ -16,9 +16,9 @@ from primitives.parameters import Parameters
 from primitives.receipts import CALL_KINDS, RECEIPT_FIXED_BYTES, ChannelTotals, CrossShardReceipt, ReceiptForm, ReceiptKind
 
 CREDIT_GAS = 21_000
-"""Gas that a cross-shard receipt uses in a block if it runs no code: a transfer, an unknown kind, or a skipped call or callback."""
+"""Gas charged to a block for delivering a cross-shard receipt that runs no code, such as a coin transfer or a skipped call."""
 MOVE_GAS = 100_000
-"""Gas that a contract arriving from another shard uses in a block, capped at `receipt_gas_max`. Its delivery takes up to 10 ms."""
+"""Gas charged to a block for receiving a contract that moves in from another shard, which takes up to 10 ms. `receipt_gas_max` caps it."""
 PRICE_FLOOR_QUOTIENT = 8
 """A cross-shard call or callback does not run if its gas price is below the base fee divided by this number."""
 
@@ -37,17 +37,17 @@ def is_call(receipt: CrossShardReceipt) -> bool:
 
 
 def counted_gas(receipt: CrossShardReceipt, receipt_gas_max: int) -> int:
-    """Return how much of a block's gas for inbound receipts `receipt` takes up. This is known before execution."""
+    """Return the gas that a cross-shard receipt reserves in a block: its capped gas limit if it may run code, and else `CREDIT_GAS`."""
     if not is_call(receipt):
         return CREDIT_GAS
     return min(max(receipt.gas_limit, CREDIT_GAS), receipt_gas_max)
 
 
 def is_covered(taken: ChannelTotals, receipt: CrossShardReceipt, recorded: ChannelTotals) -> bool:
-    """Return whether `receipt` and those already `taken` stay within the total wei that the beacon chain recorded for their channel.
+    """Return whether delivering `receipt` stays within the total wei that the beacon chain `recorded` as sent by its source shard.
 
-    The channel's hash accumulator commits to the receipts but not to their sum, so a malicious source shard can record less than they
-    carry. A receipt beyond the recorded total is never delivered. Otherwise the beacon chain would reject this shard's later crosslinks.
+    `taken` has the totals of the source's receipts delivered so far. A malicious source can record less wei than its receipts carry. A
+    receipt that exceeds the recorded total is never delivered, because the beacon chain would then reject this shard's crosslinks.
     """
     return _covers(recorded, taken.count + 1, taken.value + receipt.amount + receipt.fee)
 
@@ -63,7 +63,7 @@ class InboundBudget:
     receipt_gas_max: int
     gas: int
     call_gas: int
-    """Gas still available to inbound receipts that run code, such as calls. They use up the overall `gas` budget too."""
+    """Gas still available to inbound receipts that run code, such as calls. Their gas is also deducted from the overall `gas` field."""
     size: int
     """Bytes still available in the block for inbound receipts."""
     has_moves: bool = False
@@ -110,9 +110,9 @@ def choose_inbound(
 
     Args:
         height: the block's height.
-        taken: by source, the totals delivered up to the parent block.
-        recorded: by source, the totals that the referenced beacon block records as sent to this shard.
-        available: by source, the receipts that this node has. They must be contiguous and proven against a recorded accumulator.
+        taken: for each source chain, the count, value and running hash of the receipts delivered up to the parent block.
+        recorded: for each source chain, the same totals for the receipts sent to this shard, according to the referenced beacon block.
+        available: for each source chain, the receipts that this node has. They must be contiguous and verified against the beacon chain.
         parameters: the network's parameters, which set the gas and byte limits.
     """
     missing = 0
@@ -160,8 +160,8 @@ def check_inbound(
     """Check that a block's inbound cross-shard receipts are genuine and in the required order. Final blocks need no such check.
 
     `missing` has a bit for each source chain whose next receipt the proposer lacked. Such a source is skipped after its last receipt in
-    this block. A receipt is genuine if it is in `available`, or if hashing it and the block's later receipts from its source gives the
-    accumulator that the beacon chain recorded. `shard` is the block's chain, and the other arguments are those of `choose_inbound`.
+    this block. A receipt is genuine if it is in `available`, or if the block's receipts from its source lead to the running hash that the
+    beacon chain recorded. `shard` is the block's chain, and the other arguments are those of `choose_inbound`.
 
     Returns:
         An empty dict if the block is valid. Otherwise this node lacks receipts that it needs to decide, and the dict has the first such
@@ -216,7 +216,7 @@ class _Progress:
         return cls([totals.count for totals in taken], [totals.value for totals in taken])
 
     def take(self, receipt: CrossShardReceipt, recorded: ChannelTotals, budget: InboundBudget) -> bool:
-        """Add a receipt to the delivered totals. Return False instead if it exceeds `budget` or its source's `recorded` totals."""
+        """Count a receipt as delivered. Return False instead if it exceeds `budget` or the wei that the beacon chain recorded as sent."""
         source = receipt.source
         count, value = self.nonces[source] + 1, self.values[source] + receipt.amount + receipt.fee
         if not _covers(recorded, count, value) or not budget.take(receipt):
@@ -254,7 +254,7 @@ def _in_order(
 def _beyond(
     taken: Sequence[ChannelTotals], required: Sequence[CrossShardReceipt], parameters: Parameters
 ) -> tuple[_Progress, InboundBudget]:
-    """Return the delivered totals and the budget left for a block's optional receipts. The separate gas limit for calls is lifted."""
+    """Return the receipt counts and the budget that remain after a block's mandatory receipts. Optional calls may use all remaining gas."""
     progress, budget = _Progress.of(taken), InboundBudget.of(parameters)
     for receipt in required:
         budget.take(receipt)

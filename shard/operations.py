@@ -33,7 +33,7 @@ NONCE_MAX = 2**64 - 2
 BUILT_IN_MAX = 0x11
 """Highest address of a precompiled contract in Prague (EIP-2537)."""
 PROTECTED = frozenset({OUTBOX, INBOX, BEACON_ROOTS, BLOCK_HASHES, SYSTEM_ADDRESS, DEVELOPER})
-"""System accounts that a developer can neither change nor impersonate. Doing so could break the protocol or the coin supply."""
+"""System accounts that developer controls such as setBalance must not touch, because that could break the protocol or the coin supply."""
 
 PROTECTED_SINCE_2 = frozenset({STAKING, MOVER, ACCOUNTS})
 """System accounts added in version 2 of the rules, which a developer can neither change nor impersonate."""
@@ -54,13 +54,13 @@ class BlockField(IntEnum):
 
     GAS_LIMIT = 1
     COINBASE = 2
-    """The fee recipient. Like a gas limit override, this override lasts until it is changed. All others last for one block."""
+    """The fee recipient. An override of it, or of the gas limit, stays until it is changed. Other overrides last for one block."""
     BASE_FEE = 3
     PREV_RANDAO = 4
 
 
 ONCE = (BlockField.BASE_FEE, BlockField.PREV_RANDAO)
-"""Header fields whose developer overrides last for one block. After a block of only developer operations, they apply again."""
+"""Header fields whose overrides last for one block. If that block has only developer operations, they carry over to the next one."""
 _FORMS = {
     OperationKind.BALANCE: ("address", "uint256"),
     OperationKind.NONCE: ("address", "uint64"),

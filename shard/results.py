@@ -28,7 +28,7 @@ class BuildContext(msgspec.Struct, frozen=True):
     timestamp: int
     """Scheduled Unix time of the block, in seconds. If the parent's timestamp is later, the header uses that instead."""
     available: dict[int, tuple[bytes, ...]]
-    """Undelivered cross-shard receipts that this node has, SSZ-encoded, by source chain. Each list starts at the next one due."""
+    """Undelivered cross-shard receipts that this node has, SSZ-encoded, by source chain. Each list starts at the next nonce to deliver."""
     work_ms_max: int | None = None
     """CPU time limit for the block's transactions, or None. It ensures that other validators can execute the block in time."""
 
@@ -37,7 +37,7 @@ class BuildContext(msgspec.Struct, frozen=True):
         cls, reference: ShardReference, coinbase: bytes, epoch: int, view: int, proposer: int, timestamp: int,
         available: Mapping[int, tuple[CrossShardReceipt, ...]],
     ) -> BuildContext:  # fmt: skip
-        """Create a context from a decoded reference and decoded receipts."""
+        """Create a `BuildContext`, encoding the beacon block data (`reference`) and the cross-shard receipts (`available`) as SSZ."""
         encoded = {source: tuple([receipt.encode() for receipt in receipts]) for source, receipts in available.items()}
         return cls(reference.encode(), coinbase, epoch, view, proposer, timestamp, encoded)
 
@@ -63,7 +63,7 @@ class BlockResult(msgspec.Struct, frozen=True):
     transaction_hashes: tuple[bytes, ...]
     """Hashes of the block's user transactions, in order."""
     senders: dict[bytes, tuple[int, Big]]
-    """New (nonce, balance) of each externally owned account, if the block raised its nonce or lowered its balance."""
+    """New (nonce, balance) by address, for the block's senders and other accounts whose pooled transactions may now be invalid."""
     execution_ms: int
     supply: Big
     """Sum of all balances after the block, in wei: the genesis supply plus every block's balance change."""
@@ -85,7 +85,7 @@ class FillProgress(msgspec.Struct, frozen=True):
     """Number of queued transactions that have not been tried yet."""
     is_full: bool
     worked_ms: float
-    """CPU time spent on the block's user transactions so far."""
+    """CPU time spent so far on the block's user transactions and optional cross-shard receipts."""
     rejected: tuple[RejectedTransaction, ...]
     too_slow: tuple[bytes, ...]
     """Hashes of the transactions that exceeded the per-transaction timeout."""
@@ -127,15 +127,15 @@ class FinalizedBlock(msgspec.Struct, frozen=True):
     sent: dict[int, tuple[int, int]]
     """Nonce range [first, end) of the cross-shard receipts that the block sent, by destination."""
     programs_forgotten: int = 0
-    """Number of contracts evicted from the fast engine's cache of translated code since the previous canonical block was reported."""
+    """Number of contracts that the fast EVM evicted from its compiled-code cache since the previous `FinalizedBlock`."""
     senders_recovered: int = 0
-    """Number of transaction senders that the executor recovered from signatures since the previous canonical block was reported."""
+    """Number of transaction senders that the executor recovered from signatures since the previous `FinalizedBlock`."""
     gas: tuple[int, int, int] = (0, 0, 0)
     """The block's gas use in three parts: user transactions, incoming cross-shard transfers, and incoming cross-shard calls."""
     crossing: tuple[int, int] = (0, 0)
-    """Two transaction counts: those that sent any cross-shard message, and those in which a contract called another shard."""
+    """Numbers of user transactions that (sent any cross-shard message, made a contract call a contract on another shard)."""
     load_dropped: tuple[int, int] = (0, 0)
-    """Load statistics lost to size limits, as (number of evicted table entries, number of transactions omitted from the block's list)."""
+    """Gas and call statistics lost to size limits in this block: (contracts, pairs and users evicted, transactions not itemized)."""
     moves: tuple[EndedMove, ...] = ()
 
 
@@ -160,7 +160,7 @@ class JoinStep(msgspec.Struct, frozen=True):
     share: float
     """Fraction of all accounts that has been downloaded."""
     is_done: bool
-    """True once the whole state is downloaded and its balances are summed."""
+    """True once the whole state is downloaded."""
 
 
 class CopyState(StrEnum):
@@ -170,7 +170,7 @@ class CopyState(StrEnum):
     DONE = "done"
     """The contract's code and storage are fully downloaded."""
     REFUSED = "refused"
-    """The contract's code or storage is too large or invalid, so the contract can never be activated on this shard."""
+    """The contract's code or storage is too large or invalid, so the contract can never run on this shard."""
 
 
 class CopyStep(msgspec.Struct, frozen=True):
@@ -183,7 +183,7 @@ class CopyStep(msgspec.Struct, frozen=True):
 
     @property
     def is_done(self) -> bool:
-        """True once the download has finished or been rejected."""
+        """True once the download has finished, or was aborted because the data is invalid or too large."""
         return self.state is not CopyState.UNDER_WAY
 
 

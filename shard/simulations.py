@@ -8,7 +8,7 @@ from shard.views import AccessList, AccountOverride, Big, CallOutcome, LogView, 
 
 
 class CallToSimulate(msgspec.Struct, frozen=True):
-    """An unsigned transaction to simulate. A field is None if the request omitted it."""
+    """An unsigned transaction to simulate. `to`, `nonce` and `gas` are None if the request omitted them."""
 
     sender: bytes
     to: bytes | None
@@ -29,7 +29,7 @@ class BlockToSimulate(msgspec.Struct, frozen=True):
     number: int
     timestamp: int
     coinbase: bytes | None = None
-    """Fee recipient of the simulated block. None keeps the previous block's value, as it does for `gas_limit`."""
+    """Fee recipient of the simulated block. None keeps the previous block's fee recipient."""
     gas_limit: int | None = None
     base_fee: Big | None = None
     """Base fee in wei per gas. If None, it follows EIP-1559 when the request sets `validation`, and is 0 otherwise."""

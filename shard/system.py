@@ -43,7 +43,7 @@ _COUNT_BITS = 64
 _MASK64 = 2**64 - 1
 _SENT_DATA = ("uint8", "address", "address", "uint256", "uint64", "uint256", "address", "bytes")
 _SENT_HEAD_BYTES = 32 * (len(_SENT_DATA) + 1)
-"""Size of the fixed part of the data of Outbox's Sent event. It precedes the message payload, and includes its offset and length."""
+"""Number of bytes before the message payload in the data of Outbox's Sent event: the fixed fields, and the payload's offset and length."""
 
 
 def genesis_contracts(parameters: Parameters, shard: int) -> tuple[GenesisAccount, ...]:
@@ -104,7 +104,7 @@ def _replay(parameters: Parameters) -> tuple[GenesisAccount, ...]:
 
 
 def without_order(settlement: bytes) -> bytes:
-    """Return `Staking.settleOrder` call data with its first argument zeroed. The call then sends no requests to the beacon chain."""
+    """Return `Staking.settleOrder` call data with its first argument zeroed, so that no new staking requests go to the beacon chain."""
     return settlement[:4] + bytes(32) + settlement[36:]
 
 
@@ -147,7 +147,7 @@ def read_terms(read: ReadWord, shard_count: int) -> tuple[ChannelTerms, ...]:
 
 
 def advance_call(totals: Mapping[int, ChannelTotals]) -> bytes:
-    """Return the call data of `Inbox.advance`, which stores the count, value and accumulator of the receipts delivered from each source."""
+    """Return the call data of `Inbox.advance`, which stores the count, value and running hash of each source's delivered receipts."""
     sources = sorted(totals)
     return INBOX_CONTRACT.encode_call(
         "advance",
@@ -163,12 +163,12 @@ def end_call(burned: int, fees: int) -> bytes:
 
 
 def refund_call(source: int, to: bytes) -> bytes:
-    """Return the call data of `Outbox.refund`."""
+    """Return the call data of `Outbox.refund`, which sends wei back to the address `to` on the shard `source`."""
     return OUTBOX_CONTRACT.encode_call("refund", source, to)
 
 
 def read_channel(read: ReadWord, contract: bytes, chain: int) -> ChannelTotals:
-    """Return the totals of the channel to `chain` if `contract` is OUTBOX, or from `chain` if it is INBOX."""
+    """Return the count, value and running hash of the receipts sent to `chain` (`contract` is OUTBOX) or received from it (INBOX)."""
     slots = (OUTBOX_CONTRACT if contract == OUTBOX else INBOX_CONTRACT).slots
     totals = read(contract, slots["totals"] + chain)
     accumulator = read(contract, slots["accumulators"] + chain)
@@ -176,7 +176,7 @@ def read_channel(read: ReadWord, contract: bytes, chain: int) -> ChannelTotals:
 
 
 def read_summary(read: ReadWord, shard_count: int) -> Summary:
-    """Read the shard's Summary (channel totals, burned wei and fees) from the storage of Outbox and Inbox."""
+    """Read the shard's `Summary` from the storage of Outbox and Inbox: receipts sent and received per chain, burned wei and fees."""
     slots = OUTBOX_CONTRACT.slots
     return Summary(
         burned=read(OUTBOX, slots["burned"]),
@@ -192,12 +192,12 @@ def sent_value(read: ReadWord, shard_count: int) -> int:
 
 
 def result_call(shard: int, to: bytes, callback_gas: int, refund_to: bytes, data: bytes) -> bytes:
-    """Return the call data of `Outbox.result`."""
+    """Return the call data of `Outbox.result`, which sends the result of a cross-shard call back to its caller."""
     return OUTBOX_CONTRACT.encode_call("result", shard, to, callback_gas, refund_to, data)
 
 
 def refund_receipt(read: ReadWord, shard: int, receipt: CrossShardReceipt, amount: int) -> CrossShardReceipt:
-    """Build the credit that refunds `amount` wei of a delivered receipt to its source shard."""
+    """Build the cross-shard transfer that refunds `amount` wei of a delivered receipt to the shard that sent it."""
     nonce = read_channel(read, OUTBOX, receipt.source).count
     return CrossShardReceipt(
         source=shard, destination=receipt.source, nonce=nonce, kind=ReceiptKind.CREDIT, sender=OUTBOX, to=receipt.refund_to,

@@ -48,13 +48,13 @@ class LogView(msgspec.Struct, frozen=True):
 
 
 class TransactionView(msgspec.Struct, frozen=True):
-    """A user transaction (types 0 to 4) or a delivered cross-shard receipt in a canonical block."""
+    """A user transaction (type 0, 1, 2 or 4) or a delivered cross-shard receipt in a canonical block."""
 
     hash: bytes
     raw: bytes
     """The encoded transaction. For a delivered cross-shard receipt, a type byte followed by the receipt's ABI encoding."""
     sender: bytes
-    """The `from` address: the signer, or a cross-shard transfer's sender. A cross-shard call uses an alias of its sender's address."""
+    """The `from` address: the signer, or the sender of a cross-shard transfer. For a cross-shard call, an alias derived from the caller."""
     block_number: int
     block_hash: bytes
     index: int
@@ -162,7 +162,7 @@ class SignedAuthorization(msgspec.Struct, frozen=True):
 
 
 class CallRequest(msgspec.Struct, frozen=True):
-    """A message call to simulate. A field is None if the request omitted it."""
+    """A message call to simulate. `to` and `gas` are None if the request omitted them."""
 
     sender: bytes
     to: bytes | None
@@ -270,7 +270,7 @@ class BalancePage(msgspec.Struct, frozen=True):
 
 
 class OutgoingPath(msgspec.Struct, frozen=True):
-    """Proof that a cross-shard receipt was sent. With it, a verifier can recompute the running hash of all receipts to that chain."""
+    """Proof that a cross-shard receipt was sent. It lets a verifier recompute the running hash of all receipts to the same destination."""
 
     receipt: bytes
     """The SSZ-encoded CrossShardReceipt."""

@@ -19,7 +19,7 @@ SYSTEM_ADDRESS = Address(bytes.fromhex("fffffffffffffffffffffffffffffffffffffffe
 OUTBOX = Address(0x5A01.to_bytes(20, "big"))
 INBOX = Address(0x5A02.to_bytes(20, "big"))
 DEVELOPER = Address(0x5A03.to_bytes(20, "big"))
-"""Account that sends developer operations, such as setBalance, to itself (shard/operations.py). It has no code."""
+"""Address of the developer account. Development networks run operations such as setBalance as transactions from it to itself."""
 REPLAY = Address(0x5A05.to_bytes(20, "big"))
 """Address of the Replay system account, which re-executes a challenged rollup block."""
 REPLAY_OPCODE = 0x0D
@@ -28,9 +28,9 @@ MOVER = Address(0x5A06.to_bytes(20, "big"))
 ACCOUNTS = Address(0x5A07.to_bytes(20, "big"))
 """Address of a privileged system account. The Mover contract calls it to change other accounts' code, storage and balance."""
 CLOSED = 1 << 255
-"""Flag that closes a destination chain. While it is set, Outbox rejects `transfer`, `send` and `sendWithCallback` to that chain."""
+"""Bit in Outbox's storage word for a destination chain. While it is set, Outbox rejects users' transfers and calls to that chain."""
 RETURN_CLOSED = 1 << 254
-"""Flag that marks a destination chain as unable to send results back. While it is set, Outbox rejects `sendWithCallback` to it."""
+"""Bit in Outbox's storage word for a destination chain that cannot send call results back. Outbox then rejects calls with a callback."""
 
 BEACON_ROOTS = Address(bytes.fromhex("000f3df6d732807ef1319fb7b8bb8522d0beac02"))
 BEACON_ROOTS_CODE = bytes.fromhex(

@@ -38,7 +38,7 @@ class Artefact:
         compiled = json.loads((Path(__file__).parent / f"{name}.json").read_text())
         self.abi: tuple[dict[str, Any], ...] = tuple(compiled["abi"])
         self.bytecode = bytes.fromhex(compiled.get("bytecode", "").removeprefix("0x"))
-        """Creation code. Empty for system contracts, which are never deployed."""
+        """Creation code. Empty for system contracts, which are part of genesis and need no deployment."""
         self.code = bytes.fromhex(compiled.get("runtime_code", "").removeprefix("0x"))
         """Runtime code. Only the artefacts of system contracts include it."""
         self.slots: dict[str, int] = compiled.get("slots", {})
@@ -86,7 +86,6 @@ class Artefact:
         return name in self.methods
 
     def topic(self, name: str) -> bytes:
-        """Return the first log topic of event `name`."""
         return self.topics[name]
 
 

@@ -138,8 +138,8 @@ class LevelDatabase:
     def _end_batch(self) -> None:
         """Make LevelDB rotate its write-ahead log now if the log is full, and sync the old log.
 
-        LevelDB rotates when a write finds the log full, and syncs only the current log. A synced batch in the new log could therefore
-        survive a crash that loses earlier batches. An empty batch triggers the rotation early, so that the old log can be synced.
+        LevelDB starts a new log when a write finds the old one full, but it syncs only the newest log. A crash could therefore keep a
+        synced batch and lose earlier ones. Writing an empty batch triggers the rotation early, so that this method can sync the old log.
         """
         assert self._log is not None, "an open database has a log"
         log = os.fstat(self._log)

@@ -7,8 +7,8 @@ one, the unreadable one was written completely and damaged later.
 A log is a sequence of 32 KiB blocks. A record has a checksum (4 bytes), a length (2), a type (1) and the payload. It never crosses a block
 boundary, and fewer than 7 bytes at the end of a block stay unused.
 
-Payloads contain users' call data, which can imitate log records. So a payload is never parsed as records, and each byte is checksummed only
-a few times.
+Payloads contain users' call data, which can imitate log records. So a payload is never parsed as records. Each byte is checksummed only a
+few times, so crafted data cannot make validation slow.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ HEADER_BYTES = 7
 TYPES = range(1, 5)
 """Valid type codes of a LevelDB log record: a full record, or the first, middle or last fragment of one."""
 _SHORT_RECORD = re.compile(rb"(?s)(?=.{4}[\x00-\x0c]\x00[\x01-\x04])")
-"""Regex that matches the header of a tiny LevelDB log record (at most 12 bytes). An empty write batch produces such a record."""
+"""Regex for the header of a LevelDB log record with at most 12 bytes of payload. An empty write batch produces such a record."""
 
 
 def _table() -> tuple[int, ...]:
@@ -77,7 +77,7 @@ def _has_wrong_length(log: bytes, start: int) -> bool:
 
 
 def _records(log: bytes) -> tuple[list[int], int]:
-    """Follow the length fields through the log. Return the offsets of the records, and the offset at which they stop."""
+    """Follow the length fields through the log. Return the start offset of each record, and the offset where parsing stopped."""
     starts, start = [], 0
     while start < len(log):
         room = BLOCK_BYTES - start % BLOCK_BYTES

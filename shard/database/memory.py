@@ -41,7 +41,7 @@ class MemoryDatabase:
                     self._values[key] = value
 
     def copy(self) -> dict[bytes, bytes]:
-        """Return a copy of all items, as a crash at this moment would leave them."""
+        """Return a copy of all keys and values as a dict."""
         with self._lock:
             return dict(self._values)
 

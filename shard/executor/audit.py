@@ -12,7 +12,7 @@ PAGE_ACCOUNTS_MAX = 2000
 
 
 class Auditor:
-    """Sums a shard's balances page by page. The cost of a page does not depend on where it starts."""
+    """Sums a shard's account balances, one page of accounts at a time. Later pages are no slower to read than the first."""
 
     def __init__(self, executor: ShardExecutor, reader: ShardReader) -> None:
         self._executor = executor

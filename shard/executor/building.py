@@ -18,29 +18,29 @@ from shard.transactions.model import TRANSACTION_GAS
 SSZ_OFFSET_BYTES = 4
 """Size of the offset that SSZ stores for each variable-size element of a list."""
 TRANSACTION_TIMEOUT_MS = 125
-"""Minimum wall-clock timeout for one transaction during block building. Half of `build_budget_ms` is used if that is longer."""
+"""Minimum wall-clock timeout for one transaction during block building. The actual timeout is max(this, `build_budget_ms` / 2)."""
 CPU_SHARE_DIVISOR = 2
-"""Divides the transaction timeout to give the CPU time at which a timed-out transaction is banned as too slow.
+"""A timed-out transaction is banned as too slow only if its CPU time was at least the timeout divided by this number.
 
 A transaction that used less CPU time timed out only because the machine was busy.
 """
 CPU_READ_INTERVAL_MS = 1
 """Minimum interval between readings of the thread's CPU clock. Each reading is a system call, too slow to make per transaction."""
 LIGHT_GAS = 100_000
-"""Transactions with at most this gas limit are assumed never to time out. Even the slowest code runs out of gas well before."""
+"""Highest gas limit at which a transaction is assumed never to time out. Even the slowest code uses up this much gas before the timeout."""
 OVERRUNS_MAX = 2
 """Number of transaction timeouts that a block tolerates. After that, it skips transactions with gas limits above `LIGHT_GAS`.
 
 A timed-out transaction pays no fee, so without this limit anybody could waste the build time for free.
 """
 OPENING_BYTES = 36
-"""Length of the call data of `Mover.open`, which activates a moved contract. Extra bytes are ignored when comparing such calls."""
+"""Length in bytes of a call to `Mover.open`: selector and move id. Only this prefix is compared to recognize repeated calls to Mover."""
 TOO_SLOW_MESSAGE = "execution too slow for this network"
 
 _TRANSIENT_REASONS = {
     TransactionReason.NONCE_TOO_HIGH, TransactionReason.FEE_BELOW_BASE, TransactionReason.STORAGE_MISSING, TransactionReason.REPLAY_TAKEN,
 }  # fmt: skip
-"""Reasons for rejecting a transaction that may no longer apply in a later block. Such a transaction stays in the pool."""
+"""Temporary reasons for rejecting a transaction. It may be valid in a later block, so it stays in the pool."""
 
 
 class OpenBlock:
@@ -80,7 +80,7 @@ class OpenBlock:
         self.transactions: list[bytes] = []
         """The signed transactions included so far, in order."""
         self.worked_ms = 0.0
-        """CPU time spent on the block's user transactions, excluding those that timed out."""
+        """CPU time spent on the block's user transactions and optional cross-shard receipts. Timed-out transactions do not count."""
         self._rejected: list[RejectedTransaction] = []
         self._too_slow: list[bytes] = []
         self._gas_end, self._bytes_left, self._work_ms_max = gas_end, block_bytes, work_ms_max
@@ -89,12 +89,12 @@ class OpenBlock:
         self._deadline = 0.0
         """Monotonic time at which the current transaction times out."""
         self._cpu_before, self._cpu_read_at = 0.0, 0.0
-        """The latest reading of the CPU clock, and the monotonic time when it was taken. It predates the current transaction."""
+        """The CPU clock's latest reading, taken before the current transaction began, and the monotonic time of that reading."""
         self._queue: deque[tuple[bytes, bytes]] = deque()
         self._heavy: list[tuple[int, bytes, bytes]] = []
         """Transactions postponed to the end of the block because of their high gas limit, as (gas limit, signed bytes, sender)."""
         self._gas_max: int | None = None
-        """Highest gas limit that a transaction may have to run now. It is set after a transaction times out. None means no limit."""
+        """Transactions with a gas limit above this are postponed or skipped. It is None (no limit) until a transaction times out."""
         self._overruns = 0
         self._end = 0.0
         """Monotonic time when block building must stop. It is infinite except in the final `work` call before sealing."""
@@ -118,7 +118,7 @@ class OpenBlock:
         return self.execution.gas_used + TRANSACTION_GAS > self._gas_end
 
     def offer(self, candidates: Sequence[tuple[bytes, bytes]]) -> None:
-        """Queue (signed bytes, sender) pairs, in the order in which to try them."""
+        """Queue candidate transactions as (signed bytes, sender) pairs. They are tried in the given order."""
         self._queue.extend(candidates)
 
     def take_rejected(self) -> tuple[tuple[RejectedTransaction, ...], tuple[bytes, ...]]:
@@ -131,8 +131,8 @@ class OpenBlock:
     def work(self, budget_ms: float, *, leave: int = 0, is_last: bool = False) -> None:
         """Execute queued transactions until only `leave` of them remain, the block is full or `budget_ms` has passed.
 
-        A transaction that is running when the budget ends may normally finish. It is interrupted only if this is the block's final call
-        (`is_last`) and an earlier transaction of the block has timed out.
+        A transaction that is running when the budget ends may normally finish. It is interrupted only if `is_last` is set, meaning that the
+        block is sealed next, and an earlier transaction of the block has timed out.
         """
         now = self._monotonic()
         began, end = self._cpu_time(), now + budget_ms / 1000
@@ -205,7 +205,7 @@ class OpenBlock:
     def _check_time(self) -> None:
         """Raise `Interrupted` if the current transaction has timed out.
 
-        If it is re-executing a challenged rollup block, extend the deadline instead: gas already limits how long that takes.
+        A transaction that is re-executing a challenged rollup block gets more time instead, because gas already bounds that work.
         """
         now = self._monotonic()
         if now >= self._deadline:

@@ -1,4 +1,4 @@
-"""Expensive read requests: calls, gas estimates, access lists and fee history. Each takes a meter, which can raise `Interrupted`."""
+"""Expensive read requests: calls, gas estimates, access lists and fee history. Each takes a `meter` callback that can interrupt it."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ CALL_STIPEND = 2300
 
 
 class CallSimulator:
-    """Simulates calls on the state after a canonical block, in that block's own environment, as geth does."""
+    """Simulates calls on the state after a canonical block. As in geth, a call sees that block's number, timestamp and base fee."""
 
     def __init__(self, executor: ShardExecutor, reader: ShardReader) -> None:
         self._executor = executor
@@ -107,8 +107,8 @@ class CallSimulator:
     def prepare(self, selector: BlockSelector, request: CallRequest) -> tuple[ShardHeader, BlockContext, CallRequest]:
         """Return a canonical block's header, the context for a call on top of it, and the request with its gas limit filled in.
 
-        As in geth, the call sees that block's own environment, plus the caller's overrides. Its gas is capped at the block's real gas
-        limit, even if that is overridden. Raises `InvalidQuery` (UNKNOWN_BLOCK).
+        As in geth, the call sees the selected block's header fields, plus the caller's overrides. The call's gas is capped at the block's
+        real gas limit, even if the request overrides that limit. Raises `InvalidQuery` (UNKNOWN_BLOCK).
         """
         block = self._reader.resolve(selector)
         if block is None:
@@ -162,7 +162,6 @@ def _weighted(paid: list[tuple[int, int]], percentiles: tuple[float, ...]) -> li
 
 
 def _overridden(context: BlockContext, override: BlockOverride) -> BlockContext:
-    """Return `context` with a request's block overrides applied."""
     named = {
         "number": override.number, "timestamp": override.timestamp, "gas_limit": override.gas_limit, "coinbase": override.coinbase,
         "base_fee": None if override.base_fee is None else small(override.base_fee),

@@ -1,4 +1,4 @@
-"""Detection of the contract moves that end in a canonical block."""
+"""Finds the contract moves between shards that were completed or cancelled in a canonical block."""
 
 from __future__ import annotations
 
@@ -21,9 +21,9 @@ _ENDS = LogMatcher(LogFilter(addresses=(MOVER,), topics=((OPENED, CANCELLED),)))
 
 
 def with_moves(finalized: FinalizedBlock, store: BlockStore, engine: Engine, shard: int) -> FinalizedBlock:
-    """Return `finalized` with the contract moves that end in that block.
+    """Return `finalized` with its `moves` field set to the contract moves between shards that the block completed or cancelled.
 
-    Each move is counted on one shard only: where the contract reopens, or on the source shard if the move is cancelled.
+    Only one shard reports each move: the shard where the contract becomes callable again, or the source shard if the move is cancelled.
     """
     block = store.block(finalized.hash)
     assert block is not None, "it has just become canonical"

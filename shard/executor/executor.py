@@ -39,19 +39,19 @@ BLOCKS_PAGE_MAX = 128
 """Limit on the number of blocks that one call of `ShardExecutor.blocks` returns."""
 BLOCKS_PAGE_BYTES_MAX = 16 * 1024 * 1024
 MANY_CANDIDATES = 512
-"""Batch size at which `ShardExecutor.fill` executes only half of the transactions. The other half is executed in idle time."""
+"""If `ShardExecutor.fill` gets at least this many transactions, it executes only half of them and leaves the rest for idle time."""
 AHEAD_MS = 5
-"""Time budget of one `ShardExecutor.work_ahead` call. It is short, so that executing queued transactions delays no other request."""
+"""Time budget in ms of one `ShardExecutor.work_ahead` call. It is short, so that this idle-time work barely delays other requests."""
 AHEAD_MS_MAX = 250
-"""How long the executor may keep executing queued transactions in idle time after a `ShardExecutor.fill` call.
+"""Maximum time in ms after a `ShardExecutor.fill` call during which the executor runs queued transactions while idle.
 
-If no further call comes in that time, the node may have abandoned the block.
+If the node sends no further request for the block within this time, it may have abandoned the block.
 """
 
 
 @dataclass(slots=True)
 class Draft:
-    """The block that this executor is building, with everything needed to seal it."""
+    """The block that this executor is building, with all data needed to finish it and create its header."""
 
     parent: BlockResult
     parent_header: ShardHeader
@@ -97,7 +97,7 @@ class ShardExecutor:
         self.engine = engine
         self.store, self.senders = BlockStore(database), SenderCache()
         self.is_whole = partial(is_whole, database)
-        """Returns whether this node has fully downloaded a contract that is moving here, given its storage root and code hash."""
+        """Predicate on (storage root, code hash): whether this node has fully downloaded a contract arriving from another shard."""
         self._openings = OpeningThrottle(self.is_whole)
         self._monotonic, self._cpu_time = monotonic, worked or monotonic
         parameters = self.parameters
@@ -135,13 +135,13 @@ class ShardExecutor:
         return HeadInfo(self.latest.result, self.finalized_number, genesis.result.header, self._genesis.supply)
 
     def supply_after(self, summary: Summary) -> int | None:
-        """Return the wei that the shard holds according to a block's `summary`. Return None if the network's rules do not check supply."""
+        """Return the wei that the shard holds according to a block's `Summary`, or None if the network's rules do not check supply."""
         return supply_after(small(self._genesis.supply), summary, self.parameters)
 
     def begin_at(self, blocks: Sequence[StoredBlock]) -> None:
-        """Make `blocks[0]`, whose state was synced from peers, the head of a chain that has only its genesis block.
+        """Start the chain at a block whose state was downloaded from peers. The chain must have only its genesis block so far.
 
-        The other entries of `blocks` are its ancestors, newest first, with headers but no transactions.
+        `blocks[0]` becomes the head. The other entries are its ancestors, newest first, with headers but no transactions.
         """
         assert self.latest.result.number == 0, "only a shard without blocks begins anew"
         self.store.put_base(blocks)
@@ -201,7 +201,7 @@ class ShardExecutor:
         return BuiltBlock(body, result, *block.take_rejected(), received_more=len(draft.inbound) - draft.required)
 
     def work_ahead(self) -> bool:
-        """Use a moment of idle time to execute the open block's queued transactions. Return False if there was nothing to do."""
+        """Execute queued transactions of the block being built for up to `AHEAD_MS`. Return False if there was nothing to do."""
         draft = self._draft
         if draft is None or not draft.block.waiting or draft.block.is_full or self._monotonic() >= self._ahead_until:
             return False
@@ -217,7 +217,7 @@ class ShardExecutor:
         draft.spent_seconds += self._monotonic() - started
 
     def _draft_of(self, parent_hash: bytes, context: BuildContext) -> Draft:
-        """Return the open block if it has this parent and context. Otherwise start a new one and deliver its inbound receipts."""
+        """Return the block being built if it has this parent and context. Otherwise start a new one and deliver its inbound receipts."""
         draft = self._draft
         if draft is not None and draft.parent.hash == parent_hash and draft.context == context:
             return draft
@@ -248,7 +248,7 @@ class ShardExecutor:
     def _deliver_more(
         self, execution: BlockExecution, receipts: Iterator[CrossShardReceipt], work_ms_max: int | None
     ) -> Iterator[CrossShardReceipt]:
-        """Deliver and yield optional cross-shard receipts until half the build time is used. An unfinished delivery is reverted."""
+        """Deliver and yield optional cross-shard receipts for up to half the block's time budget. Revert one that runs out of time."""
         budget_ms = self.parameters.build_budget_ms if work_ms_max is None else work_ms_max
         deadline = self._monotonic() + budget_ms / 2 / 1000
 
@@ -278,8 +278,8 @@ class ShardExecutor:
             block: the SSZ-encoded ShardBlock.
             reference: data of the beacon block that the header refers to.
             coinbase: the proposer's registered address.
-            available: proven inbound receipts by source, from the parent's cursor on. None skips the inbound check, for a block that the
-                caller has checked or knows to be final (docs/reference/protocol/consensus.md#simplex).
+            available: verified inbound receipts by source chain, from the first undelivered one on. None skips the inbound check, for a
+                block that the caller has checked or knows to be final (docs/reference/protocol/consensus.md#simplex).
             meter: can interrupt the execution. None runs it to the end.
 
         Raises:
@@ -409,7 +409,7 @@ class ShardExecutor:
         return Bundle(self.shard, destination, first_nonce, found[0].accumulator_before, tuple(sent.decoded() for sent in found))
 
     def prune_outgoing(self, destination: int, below_nonce: int) -> None:
-        """Drop the receipts that `destination` has delivered (nonces under `below_nonce`) from its queue. Lookups by id still work."""
+        """Delete the queued cross-shard receipts to `destination` with nonces under `below_nonce`. They can still be looked up by id."""
         self.store.prune_channel(destination, below_nonce)
 
     def close(self) -> None:

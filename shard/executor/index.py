@@ -15,9 +15,9 @@ from shard.executor.schema import StoredTransaction
 
 DIGEST_BYTES = 12
 PARTY = 0x70
-"""Type tag of index entries that map an address to transactions where it is sender, recipient, new contract or log emitter."""
+"""Key prefix byte of the index that lists an address's transactions, as sender, recipient, created contract or log emitter."""
 EMITTER = 0x65
-"""Type tag of index entries that map an address to transactions where it emitted a log. Tags 0 to 3 are for log topics."""
+"""Key prefix byte of the index that lists the transactions in which an address emitted a log. Log topics use the bytes 0 to 3."""
 _HEIGHT_BYTES, _PLACE_BYTES = 8, 4
 _TABLES = [b"X" + bytes((kind,)) for kind in range(256)]
 _digest = hashlib.blake2b
@@ -71,9 +71,9 @@ def places(
 ) -> list[tuple[int, tuple[int, ...]]]:
     """Return (height, transaction indices) of the transactions that may match all constraints, from height `first` to `last`.
 
-    Each constraint is an index kind and a set of accepted values, and there must be at least one constraint. Their index entries are read
-    in turns until one constraint has no more. Only the matches of that rarest constraint are checked against the others. So filtering by a
-    very common topic and a rare address costs about as much as the address alone.
+    Each constraint is an index kind and a set of accepted addresses or topics. At least one is required. The constraints' index entries are
+    read round-robin until the rarest constraint runs out. Only its matches are then checked against the others. So filtering by a very
+    common topic and a rare address costs about as much as the address alone.
     """
     readers = [_Reader(database, kind, values, first, last, meter) for kind, values in constraints]
     rarest = next(reader for reader in itertools.cycle(readers) if reader.read_part())

@@ -13,7 +13,7 @@ from shard.placement.record import RecordedPage
 from shard.results import FinalizedBlock
 
 RECOUNTED_BLOCKS = 256
-"""After a restart or rollback, a shard's gas and call statistics are rebuilt from this many recent blocks."""
+"""Number of recent blocks from which a shard's gas and call statistics are rebuilt after a restart or rollback."""
 PAGE_BLOCKS_MAX, PAGE_BYTES_MAX = 256, 512 * 1024
 """Maximum number of blocks and of bytes in one page of per-block load statistics. The last block may exceed the byte limit."""
 
@@ -32,7 +32,7 @@ class LoadCounter:
                 self._measure.see(height, load)
 
     def finalized(self, block: StoredBlock) -> FinalizedBlock:
-        """Count a newly canonical block, and return its `FinalizedBlock` with the load figures filled in."""
+        """Add a newly canonical block to the load statistics. Return its `FinalizedBlock`, including its gas and call counts."""
         event, load = finalized_of(block), self._store.load(block.result.hash)
         if load is None:
             # An earlier release executed this block.

@@ -33,11 +33,11 @@ LOG_BLOCKS_MAX = 10_000
 INDEXED_BLOCKS_MAX = 100_000
 """Limit on the block range of a log query that filters by address or topic."""
 UNINDEXED_BLOCKS_MAX = 16
-"""Log queries over at most this many blocks scan bloom filters. For so few blocks, that is faster than using the index."""
+"""Maximum block range for which a log query scans bloom filters instead of using the log index. For so few blocks, that is faster."""
 LOG_RESULTS_MAX = 10_000
 """Maximum number of logs that a multi-block query may return. Single-block queries are exempt, as they cannot be split further."""
 LOG_BYTES_MAX = 8 * 1024 * 1024
-"""Maximum bytes of log data and topics that a multi-block query may return. Even a block of 60 million gas emits less."""
+"""Maximum bytes of log data and topics that a multi-block query may return. It exceeds what one block of 60 million gas can emit."""
 
 
 class ShardReader:
@@ -147,7 +147,7 @@ class ShardReader:
         return tuple(found)
 
     def block_logs(self, block_hash: bytes) -> tuple[LogView, ...]:
-        """Return all logs of an executed block, even a non-canonical one. Subscribers need those of blocks that were rolled back."""
+        """Return all logs of an executed block, even a non-canonical one, so that subscribers can be told which logs a rollback removed."""
         block = self._store.block(block_hash)
         if block is None:
             return ()
@@ -308,7 +308,7 @@ def _log_views(place: BlockLocation, index: int, transaction: StoredTransaction)
 
 
 def receipt_view(block: StoredBlock, index: int, transaction: StoredTransaction) -> ReceiptView:
-    """Build the `ReceiptView` of the stored transaction at `index` in `block`."""
+    """Return the `ReceiptView` of the stored transaction at `index` in `block`."""
     return ReceiptView(
         transaction=_transaction_view(block, index, transaction),
         status=transaction.status,

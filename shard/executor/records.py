@@ -77,7 +77,7 @@ def _senders(executed: ExecutedBlock, users: tuple[TransactionOutcome, ...]) -> 
 
 
 def _target(outcome: TransactionOutcome) -> bytes:
-    """Return the account that a developer operation changed, so that the pool can be updated. Empty for other transactions."""
+    """Return the address that a developer operation such as setBalance changed, or empty bytes for any other transaction."""
     operation = decode_operation(read_transaction(outcome.raw).data) if is_operation(outcome.sender, outcome.to) else None
     return b"" if operation is None else operation.address
 

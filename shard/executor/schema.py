@@ -33,7 +33,7 @@ GENESIS_KEY = b"Mgenesis"
 LATEST_KEY = b"Mlatest"
 FINALIZED_KEY = b"Mfinalized"
 BEGINS_KEY = b"Mbegins"
-"""Database key that stores the height of the oldest full block. It is set on nodes that synced from a snapshot."""
+"""Database key for the height of the oldest block that is stored with its transactions. Only nodes that synced from a snapshot have it."""
 LOAD_TABLE = b"L"
 STATE_TABLE = b"s"
 CODE_TABLE = b"c"
@@ -134,12 +134,12 @@ def transactions_range(block_hash: bytes) -> tuple[bytes, bytes]:
 
 
 def location(block_hash: bytes, index: int) -> bytes:
-    """Encode a block hash and an index as a value of the transaction (I) and outgoing receipt (P) lookup tables."""
+    """Encode (block hash, index) for storage. The database maps transaction hashes and outgoing receipt ids to such values."""
     return block_hash + index.to_bytes(4, "big")
 
 
 def parse_location(value: bytes) -> tuple[bytes, int]:
-    """Decode a value of the transaction (I) or outgoing receipt (P) lookup table into (block hash, index)."""
+    """Decode the stored position of a transaction or outgoing receipt into (block hash, index)."""
     return value[:32], int.from_bytes(value[32:], "big")
 
 
@@ -149,17 +149,17 @@ def channel_key(destination: int, nonce: int) -> bytes:
 
 
 def place_value(hash: bytes, timestamp: int, bloom: bytes) -> bytes:
-    """Encode a value of the canonical chain table (N). `bloom` may be empty."""
+    """Encode a canonical block's hash, timestamp and logs bloom for storage under its height. `bloom` may be empty."""
     return hash + timestamp.to_bytes(8, "big") + bloom
 
 
 def parse_place(number: int, value: bytes) -> tuple[BlockLocation, bytes]:
-    """Decode a value of the canonical chain table (N) into the block's location and its bloom filter."""
+    """Decode the value stored under a canonical block's height into its number, hash and timestamp, and its logs bloom."""
     return BlockLocation(number, value[:32], int.from_bytes(value[32:40], "big")), value[40:]
 
 
 class StateReader:
-    """The `NodeReader` through which an engine reads a shard database's state table."""
+    """Reads trie nodes and contract code from a shard's database for the EVM engine. It implements `NodeReader`."""
 
     def __init__(self, database: Database) -> None:
         self._database = database

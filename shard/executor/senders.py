@@ -9,10 +9,10 @@ from functools import cached_property
 from shard.transactions import Transaction, recover_sender
 
 SENDERS_MAX = 65_536
-"""Number of entries in the FIFO cache of transaction senders, about 200 bytes each. The transaction pool has the same capacity."""
+"""Capacity of the FIFO cache of transaction senders, at about 200 bytes per entry. It equals the transaction pool's default capacity."""
 RECOVERY_THREADS = 2
 RECOVERY_THREADS_FROM_TRANSACTIONS = 16
-"""Senders are recovered in parallel threads if there are at least this many signatures. For fewer, threads do not pay off."""
+"""Minimum number of signatures for which senders are recovered in parallel threads. For fewer, threads do not pay off."""
 
 
 class SenderCache:

@@ -25,13 +25,13 @@ from shard.placement.record import BlockLoad
 from shard.results import BlockResult, FinalizedBlock
 
 FORK_RETENTION_HEIGHTS = 64
-"""Non-canonical blocks are pruned once they are this many blocks below the canonical head."""
+"""Number of blocks below the canonical head for which non-canonical blocks are kept. Older ones are pruned."""
 LOAD_RETENTION_HEIGHTS = 1_024
-"""Number of recent canonical blocks whose gas and call statistics are kept. They span at least 17 epochs and take at most 140 MB."""
+"""Number of recent canonical blocks whose gas and call statistics are kept: 17 epochs of the default length, in at most 140 MB."""
 RECENT_BLOCKS_MAX = 16
 """Capacity of the cache of decoded block records."""
 NEW_BLOCKS_MAX = 2
-"""Number of newly executed blocks whose decoded transactions stay cached. Making a block canonical needs them again soon."""
+"""Number of recently executed blocks whose decoded transactions are cached. They are needed for indexing when the block becomes final."""
 
 _encode = msgspec.msgpack.Encoder().encode
 _block = msgspec.msgpack.Decoder(StoredBlock).decode
@@ -83,9 +83,9 @@ class BlockStore:
         self.database.write_batch(items, sync=True)
 
     def put_base(self, blocks: Sequence[StoredBlock]) -> None:
-        """Durably start the chain at `blocks[0]`, whose state is already stored.
+        """Durably start the chain at `blocks[0]`, whose state was downloaded from peers and is already stored.
 
-        The other entries are its ancestors' headers, newest first.
+        The other entries are its ancestors, newest first, with headers but no transactions.
         """
         newest = blocks[0].result
         items: list[Item] = [(schema.LATEST_KEY, newest.hash), (schema.BEGINS_KEY, (newest.number + 1).to_bytes(8, "big"))]
@@ -97,7 +97,7 @@ class BlockStore:
         self.begins = newest.number + 1
 
     def put_channel(self, page: Bundle, form: ReceiptForm) -> None:
-        """Store outgoing receipts that still await delivery. A node that synced from a snapshot lacks the blocks that sent them."""
+        """Store undelivered outgoing receipts fetched from a peer. After a snapshot sync, this node lacks the blocks that sent them."""
         accumulator, items = page.accumulator_before, []
         for receipt in page.receipts:
             identity = receipt.identity(form)
@@ -202,7 +202,7 @@ class BlockStore:
         return found
 
     def prune_channel(self, destination: int, below: int) -> None:
-        """Drop the receipts that `destination` has delivered (nonces under `below`) from its queue. Lookups by id still work."""
+        """Delete the queued cross-shard receipts to `destination` with nonces under `below`. They can still be looked up by id."""
         keys = [key for key, _ in self.database.iterate(schema.channel_key(destination, 0), schema.channel_key(destination, below))]
         if keys:
             self.database.write_batch([(key, None) for key in keys], sync=False)
@@ -210,7 +210,7 @@ class BlockStore:
     def latest(self) -> StoredBlock:
         """Return the newest canonical block.
 
-        Raise `StartupRefused` if its record is missing. With earlier releases, a power cut could cause that.
+        Raise `StartupRefused` if its record is missing, which a power cut could cause in a database written by an older release.
         """
         block_hash = self.database.get(schema.LATEST_KEY)
         assert block_hash is not None, "a store has a newest block from its first batch on"

@@ -34,7 +34,7 @@ class HeaderTerms:
     """Base fee in wei per gas."""
     coinbase: bytes
     reference: ShardReference
-    """Data of the referenced beacon block. Its `mix` becomes the header's prev_randao."""
+    """Data of the beacon block that the header refers to. Its RANDAO `mix` becomes the header's prev_randao."""
 
     @classmethod
     def usual(cls, parameters: Parameters, parent: ShardHeader, reference: ShardReference, coinbase: bytes) -> HeaderTerms:
@@ -45,7 +45,7 @@ class HeaderTerms:
 def terms_of(
     parameters: Parameters, parent: ShardHeader, reference: ShardReference, coinbase: bytes, read: Callable[[int], int]
 ) -> HeaderTerms:
-    """Return the prescribed header fields for a child of `parent`, including any developer overrides.
+    """Return the gas limit, base fee, coinbase and beacon reference that a child of `parent` must have, including any developer overrides.
 
     `coinbase` is the proposer's registered address. `read` returns a slot of the developer account's storage after the parent. It is called
     only if genesis enables `developer_controls`, because otherwise no override can exist.

@@ -11,22 +11,22 @@ from collections.abc import Callable
 from shard.results import BlockResult
 
 PAUSE_BLOCKS = 16
-"""Number of blocks that a proposer waits before it retries activating a moved contract. It applies if the last try is not final."""
+"""Number of blocks that a proposer waits before it proposes again to make a moved contract callable, if its last try was not finalized."""
 
 
 class OpeningThrottle:
-    """Limits how often this node proposes to activate a contract that moved to this shard. It tracks one block in progress at a time."""
+    """Limits how often this node proposes a `Mover.open` call, which makes a contract that moved to this shard callable."""
 
     def __init__(self, is_whole: Callable[[bytes, bytes], bool]) -> None:
-        """`is_whole(storage_root, code_hash)` returns whether a contract's storage and code are completely stored here."""
+        """Create the throttle. `is_whole(storage_root, code_hash)` returns whether this node has a contract's storage and code."""
         self._is_whole = is_whole
         self._opening: set[bytes] = set()
-        """Storage roots of the moved contracts that are activated in the block under construction."""
+        """Storage roots of the moved contracts that the block under construction makes callable."""
         self._proposed: dict[bytes, BlockResult] = {}
-        """Maps a moved contract's storage root to this node's last proposal that activated it, until that block is final."""
+        """Maps a moved contract's storage root to the last block in which this node proposed to make it callable. Removed on finality."""
 
     def begin(self, height: int) -> Callable[[bytes, bytes], bool]:
-        """Start a new block. Return a function of (storage root, code hash) that says whether the block may activate a moved contract."""
+        """Start a new block. Return a predicate on (storage root, code hash): whether the block may make that moved contract callable."""
         self._opening = set()
         self._proposed = {root: block for root, block in self._proposed.items() if height < block.number + PAUSE_BLOCKS}
 
@@ -39,9 +39,9 @@ class OpeningThrottle:
         return may_open
 
     def seal(self, block: BlockResult) -> None:
-        """Record that `block` was proposed. The moved contracts that it activates are not tried again for `PAUSE_BLOCKS` blocks."""
+        """Record that `block` was proposed. The moved contracts that it makes callable are not tried again for `PAUSE_BLOCKS` blocks."""
         self._proposed |= dict.fromkeys(self._opening, block)
 
     def accept(self, block_hash: bytes) -> None:
-        """Lift the retry delay for the moved contracts that a final block activated. Finality shows that others have their storage."""
+        """End the retry delay for the moved contracts that a final block made callable. Other validators evidently have their storage."""
         self._proposed = {root: block for root, block in self._proposed.items() if block.hash != block_hash}

@@ -15,7 +15,7 @@ from shard.contracts import MOVER, MOVER_CONTRACT
 ReadWord = Callable[[bytes, int], int]
 """A function that returns the storage word at (account, slot)."""
 PENDING_MOVES_MAX = 256
-"""Maximum number of pending contract moves to read from the Mover contract. The newest are read, and older ones have to wait."""
+"""Maximum number of pending contract moves to read from the Mover contract, newest first. Older ones are seen once those finish."""
 GROUP_MAX, ASSETS_MAX = 8, 8
 
 
@@ -28,9 +28,9 @@ class Stage(IntEnum):
     ACCEPTED = 3
     """The target shard has accepted the moving contracts. Their token balances can now be sent to that shard too."""
     ARRIVED = 4
-    """The contracts have reached this shard but cannot be called yet. Once their storage and tokens arrive, `Mover.open` activates them."""
+    """The contracts have reached this shard. `Mover.open` makes them callable once their storage and tokens have arrived too."""
     RETURNED = 5
-    """The target shard did not activate the contracts in time and sent them back. `Mover.open` reactivates them here."""
+    """The contracts were sent back, because they did not become callable on the target shard in time. `Mover.open` restores them here."""
     OPENED = 6
     CANCELLED = 7
 
@@ -43,7 +43,7 @@ class MovedContract(msgspec.Struct, frozen=True):
     code_hash: bytes
     storage_root: bytes
     coins: bytes
-    """The contract's balance in wei, encoded by `shard.views.big`."""
+    """The contract's balance in wei, as a 32-byte big-endian integer."""
 
 
 class Move(msgspec.Struct, frozen=True):
@@ -52,18 +52,18 @@ class Move(msgspec.Struct, frozen=True):
     id: bytes
     stage: Stage
     shard: int
-    """The shard that the contracts are moving to, or the one that they came from, whichever is not this shard."""
+    """The other shard of the move: the target if the contracts are leaving this shard, or the source if they are arriving."""
     due: int
-    """Number of the first block in which the contracts may leave. On the target shard, leaving means being sent back."""
+    """First block number at which the source shard may send the contracts, or at which the target shard may send them back."""
     group: tuple[bytes, ...]
     assets: tuple[bytes, ...]
     """Addresses of the tokens whose balances move along with the contracts. Empty on the target shard, which does not know them."""
     contracts: tuple[MovedContract, ...]
-    """The accounts of the contracts that have arrived on this shard."""
+    """Account data of the moving contracts. It is empty until they have arrived on this shard, or have been sent back to it."""
 
 
 class RequiredStorage(msgspec.Struct, frozen=True):
-    """Identifies the storage and code to download for a moving contract. It can come from peers, so field lengths are validated."""
+    """Identifies the storage and code to download for a contract that moves between shards. Peers send these, so lengths are validated."""
 
     contract: Annotated[bytes, msgspec.Meta(min_length=20, max_length=20)]
     code_hash: Annotated[bytes, msgspec.Meta(min_length=32, max_length=32)]
@@ -73,14 +73,14 @@ class RequiredStorage(msgspec.Struct, frozen=True):
 
 
 def pending_moves(read: ReadWord) -> tuple[Move, ...]:
-    """Return the newest moves that are pending on this shard. `read` reads the storage after some block."""
+    """Return the newest `PENDING_MOVES_MAX` contract moves that are pending on this shard. `read` returns a word of the shard's storage."""
     return tuple(_read_move(read, move_id) for move_id in islice(_ids(read), PENDING_MOVES_MAX))
 
 
 def required_storage(read: ReadWord, *, is_complete: bool = False) -> tuple[RequiredStorage, ...]:
-    """Return the storage roots and code hashes of contracts that moved to this shard but are not activated yet, even if already downloaded.
+    """Return the storage roots and code hashes of the contracts that moved to this shard but are not callable yet, downloaded or not.
 
-    Only the newest `PENDING_MOVES_MAX` moves are read, unless `is_complete` is set. Set it to execute a block, which may activate any move.
+    Only the newest `PENDING_MOVES_MAX` moves are read, unless `is_complete` is set. Set it to execute a block, which may finish any move.
     """
     ids = islice(_ids(read), None if is_complete else PENDING_MOVES_MAX)
     arrived = (_read_move(read, move_id) for move_id in ids if stage_of(read, move_id) == Stage.ARRIVED)
@@ -88,7 +88,7 @@ def required_storage(read: ReadWord, *, is_complete: bool = False) -> tuple[Requ
 
 
 def _ids(read: ReadWord) -> Iterator[bytes]:
-    """Yield the ids of the moves that are pending on this shard, from the end of Mover's list."""
+    """Yield the ids of the contract moves that are pending on this shard, starting with the last one in the Mover contract's list."""
     slots = MOVER_CONTRACT.slots
     for position in reversed(range(read(MOVER, slots["count"]))):
         yield _hash(read(MOVER, _slot(slots["underWay"], position)))
@@ -100,7 +100,7 @@ def stage_of(read: ReadWord, move_id: bytes) -> int:
 
 
 def route_of(read: ReadWord, move_id: bytes, here: int) -> tuple[int, int]:
-    """Return a move's source and target shards. `here` is the shard that `read` reads."""
+    """Return a contract move's (source, target) shards. `here` is the number of the shard whose storage `read` returns."""
     other, sender = read(MOVER, _first(move_id) + 1), read(MOVER, _first(move_id) + 4)
     return (here, other) if sender else (other, here)
 

@@ -42,16 +42,16 @@ class Stub(NamedTuple):
     """Selector of the error with which the stub reverts: `MOVING` or `MOVED`."""
     shard: int
     behind: bytes
-    """The moving contract's original code. It is stored after the placeholder code while the contract may return, else empty."""
+    """The contract's original code, kept after the placeholder code in case the move fails. Empty once the contract cannot come back."""
 
 
 def encode_stub(error: bytes, shard: int, behind: bytes = b"") -> bytes:
-    """Return the bytecode of a stub that reverts with `error` and `shard`, followed by the code in `behind`."""
+    """Return the placeholder bytecode for a moving contract. It reverts with `error` and `shard`. `behind` is appended to it unchanged."""
     return b"".join((_HEAD, error, _MIDDLE, shard.to_bytes(4, "big"), _TAIL, behind))
 
 
 def decode_stub(code: bytes) -> Stub | None:
-    """Decode an account's code as the stub of a moving or moved contract. Return None for any other code."""
+    """Decode the placeholder code of a contract that is moving or has moved to another shard. Return None for any other code."""
     error, shard = code[_SELECTOR_AT : _SELECTOR_AT + 4], code[_SHARD_AT : _SHARD_AT + 4]
     if not code.startswith(_HEAD) or code[:STUB_BYTES] != encode_stub(error, int.from_bytes(shard, "big")):
         return None

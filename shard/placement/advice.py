@@ -16,26 +16,26 @@ from shard.placement.names import address_of, is_users_name, name_of, shard_of, 
 from shard.placement.prices import SWITCH_GAS, Limits
 
 HORIZON = 8
-"""A contract move is suggested only if it saves twice its gas cost within this many epochs."""
+"""Payback period in epochs. Moving a contract to another shard is suggested only if it saves twice its gas cost within this period."""
 OVERLOAD, SHARE_MAX = 3, 1.1
 """A shard is overloaded if it uses more than `SHARE_MAX` times the mean gas of all shards.
 
 When contract moves are compared, each unit of gas above that threshold adds a penalty of `OVERLOAD` gas.
 """
 ROOM = 0.5
-"""A shard that uses less than this fraction of its gas limit never counts as overloaded."""
+"""Fraction of the block gas limit below which a shard never counts as overloaded."""
 SLOT_GAS = 24_200
 """Estimated gas cost of moving one storage slot of a contract to another shard."""
 SLOTS_MIN, USES_PER_SLOT = 40, 3
 """Parameters for guessing a contract's storage size: `SLOTS_MIN` slots, plus one slot for every `USES_PER_SLOT` calls per epoch."""
 MOVES_MAX, GROUP_MAX = 8, 8
-"""Maximum number of contract moves suggested at once, and maximum number of contracts in one move."""
+"""Maximum number of contract moves suggested at once (`MOVES_MAX`), and maximum number of contracts in one move (`GROUP_MAX`)."""
 GROUPS_MAX = 256
 """Maximum number of contract groups that the placement search considers. It keeps those with the costliest cross-shard traffic."""
 EDGE_COUNT_MIN = 5
-"""Two contracts count as related only if they interact at least this often per epoch. Less is treated as coincidence."""
+"""Minimum number of interactions per epoch for two contracts to count as related. Fewer are treated as coincidence."""
 EDGES_MAX, ALONE_MAX = 2_048, 64
-"""The placement search considers only the `EDGES_MAX` costliest contract pairs. It also tries the `ALONE_MAX` busiest contracts alone."""
+"""Maximum number of contract pairs that the placement search considers, and of busy contracts that it tries to move individually."""
 
 Places = dict[bytes, int]
 
@@ -86,7 +86,7 @@ class Graph:
     transactions: int = 0
     crossing: int = 0
     room: float = 0
-    """A shard that uses less than this much gas per epoch never counts as overloaded."""
+    """Gas per epoch below which a shard never counts as overloaded."""
 
     def join(self, a: bytes, b: bytes, price: float, count: int) -> None:
         """Add a cost and a transaction count to the edge between `a` and `b`."""
@@ -127,7 +127,7 @@ def graph_of(loads: Mapping[int, ShardLoad], shards: int, limits: Limits, everyw
 
 
 def bundles(graph: Graph, limit: float) -> list[list[bytes]]:
-    """Group contracts that should share a shard. Pairs that cost most when apart merge first, up to `limit` gas per group."""
+    """Return groups of contracts that should share a shard, each using at most `limit` gas per epoch. The costliest pairs merge first."""
     strength = {name: sum(near.values()) for name, near in graph.near.items()}
     root, weight, size = {name: name for name in graph.gas}, dict(graph.gas), dict.fromkeys(graph.gas, 1)
 
@@ -165,7 +165,7 @@ class _Search:
         self._crossing = graph.crossing
 
     def _cut_cost(self, group: list[bytes]) -> float:
-        """Return the gas per epoch that the group's cross-shard interactions with contracts and users cost."""
+        """Return the gas per epoch that a group of contracts spends on interacting with contracts and users on other shards."""
         near, now = self._graph.near, self._now
         return sum(price for name in group for other, price in near.get(name, {}).items() if now[other] != now[name])
 
@@ -192,7 +192,7 @@ class _Search:
         return found
 
     def _targets(self, group: list[bytes]) -> set[int]:
-        """Return candidate shards for a group: where its partners mostly are, where it uses most gas, and the least loaded one."""
+        """Return candidate shards for a contract group: the one it interacts with most, its main current one, and the least loaded."""
         pull, own, inside = [0.0] * self._graph.shards, [0] * self._graph.shards, set(group)
         for name in group:
             own[self._now[name]] += 1 + self._graph.gas[name]

@@ -10,7 +10,7 @@ from shard.placement.measure import ShardLoad
 from shard.placement.prices import Limits
 
 NEARLY_FULL = 0.9
-"""The advice for a new contract warns if the chosen shard's blocks use this fraction of one of their gas limits."""
+"""Fraction of a block gas limit at which a shard counts as nearly full. Recommending such a shard for a new contract adds a warning."""
 NAMES = {"gas": "gas", "inbound": "receipts from other shards", "calls": "calls from other shards"}
 
 

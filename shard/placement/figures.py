@@ -16,7 +16,7 @@ class Bottleneck(NamedTuple):
     limit: str
     """Which per-block gas limit is tightest: "gas" (overall), "inbound" (all cross-shard receipts) or "calls" (cross-shard calls)."""
     used: float
-    """How much of its tightest gas limit the shard uses, in gas per block on average."""
+    """Average gas per block that the shard uses against its tightest gas limit."""
     most: int
     """The shard's tightest gas limit, in gas per block."""
 
@@ -27,7 +27,7 @@ class Bottleneck(NamedTuple):
 
 
 def gas_of(totals: Totals) -> float:
-    """Return the total gas of user transactions, inbound credits and inbound calls."""
+    """Return the total gas of user transactions, incoming cross-shard transfers and incoming cross-shard calls."""
     return totals.users_gas + totals.credits_gas + totals.calls_gas
 
 

@@ -16,16 +16,16 @@ from shard.placement.prices import SWITCH_GAS, Limits
 from shard.placement.record import BlockLoad, Run
 
 KEEP_TENTHS = 7
-"""Decay of the load statistics: at each new epoch, every count is multiplied by this many tenths."""
+"""Decay factor of the load statistics, in tenths: at each new epoch, every count is multiplied by 0.7."""
 EDGES_MAX, CONTRACTS_MAX, USERS_MAX = 49_152, 16_384, 32_768
 """Maximum numbers of contract pairs, contracts and users that the load statistics track. Together they take at most 16 MB."""
 SHARE_LEFT = 0.75
-"""A full table of load statistics is shrunk to this fraction of its capacity. The entries with the least gas are evicted."""
+"""Fraction of its capacity to which a full table of load statistics is shrunk. The entries with the least gas are evicted."""
 MESSAGES_REMEMBERED = 64
-"""To measure cross-shard latency, a shard keeps the timestamps of this many sent messages and this many delivered ones."""
+"""Number of sent cross-shard messages, and of delivered ones, whose timestamps a shard keeps in order to measure latency."""
 COUNT_END = 2**63
 CONTRACTS_REPORTED, EDGES_REPORTED = 512, 512
-"""A shard's load report lists at most this many contracts, and at most this many pairs of interacting contracts."""
+"""Maximum number of contracts, and of pairs of interacting contracts, that a shard's load report lists."""
 
 _FIELD = 40
 _MASK = (1 << _FIELD) - 1
@@ -58,7 +58,7 @@ class ContractLoad(msgspec.Struct, frozen=True, array_like=True):
 
 
 class Edge(msgspec.Struct, frozen=True, array_like=True):
-    """The traffic between two contracts, or between a shard's users and a contract. `a` and `b` come from `shard.placement.names`."""
+    """The traffic between two contracts, or between a shard's users and a contract. `a` and `b` are each a shard byte plus an address."""
 
     a: bytes
     b: bytes
@@ -77,7 +77,7 @@ class Totals(msgspec.Struct, array_like=True):
     credits_gas: float = 0
     calls_gas: float = 0
     counted: float = 0
-    """Gas reserved by incoming cross-shard calls, based on their gas limits. `inbound_call_gas_max` caps it in each block."""
+    """Gas reserved by incoming cross-shard calls. It is based on their gas limits rather than on the gas that they used."""
     transactions: float = 0
     crossing: float = 0
     split: float = 0
@@ -127,11 +127,11 @@ class LoadMeter:
         self.totals, self.height, self.first = Totals(), 0, 0
         self._epoch: int | None = None
         self._epochs_before, self._epoch_part = 0.0, 0.0
-        """Number of finished epochs (older ones count less), and the elapsed part of this one. Averages divide by their sum."""
+        """Decayed count of finished epochs, and elapsed fraction of the current epoch. Per-epoch averages divide by their sum."""
         self._contracts: dict[bytes, int] = {}
         """Maps a contract's address to its gas, number of calls and number of direct user calls, packed into one integer."""
         self._edges: dict[bytes, int] = {}
-        """Maps a contract pair to three packed counts: gas, calls between the two, and users switching between the two."""
+        """Maps a contract pair to three counts packed into one integer: gas, calls, and times that a user called one and then the other."""
         self._last: dict[int, bytes] = {}
         """The contract that each user called last, keyed by a prefix of the user's address."""
         self._sent: deque[tuple[int, int, int]] = deque(maxlen=MESSAGES_REMEMBERED)

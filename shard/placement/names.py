@@ -13,7 +13,7 @@ def name_of(shard: int, address: bytes) -> bytes:
 
 
 def users_of(shard: int) -> bytes:
-    """Return the pseudo-contract name that stands for all users of a shard."""
+    """Return the placeholder that represents all users of a shard in the contract graph: the shard number and the zero address."""
     return bytes((shard,)) + bytes(20)
 
 

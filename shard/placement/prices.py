@@ -12,7 +12,7 @@ from primitives.parameters import Parameters
 CREDIT_SENT, CREDIT_TAKEN = 50_000, 21_000
 CALL_SENT, CALL_TAKEN, RESULT_TAKEN = 100_000, 21_000, 50_000
 SWITCH_GAS = CREDIT_SENT + CREDIT_TAKEN
-"""Gas cost of one cross-shard transfer. A user pays it to bring coins along before using a contract on another shard."""
+"""Gas cost of one cross-shard transfer. A user who switches to a contract on another shard needs one, to have coins there."""
 
 
 class Limits(NamedTuple):

@@ -12,7 +12,7 @@ from shard.inbound import counted_gas, is_call
 from shard.placement.names import is_system_address
 
 STEPS_MAX = 4_096
-"""Maximum number of transactions, inner calls and messages that a block's statistics list. Further ones only add to the totals."""
+"""Maximum number of transactions, inner calls and messages listed in a block's load record. Any more count only in its overall sums."""
 
 CallStep = tuple[int, int, int, int]
 """Calls between two contracts in one transaction: (caller, callee, number of calls, gas)."""
@@ -54,7 +54,7 @@ class BlockLoad(msgspec.Struct, frozen=True, array_like=True, gc=False):
     """The block's timestamp, in Unix seconds."""
     gas: Gas
     counted: int
-    """Gas reserved by the cross-shard calls that this block delivered, based on their gas limits. `inbound_call_gas_max` caps it."""
+    """Gas reserved by the cross-shard calls that this block delivered. It is based on their gas limits rather than on the gas used."""
     transactions: int
     """Number of user transactions in the block."""
     crossing: int
@@ -64,7 +64,7 @@ class BlockLoad(msgspec.Struct, frozen=True, array_like=True, gc=False):
     addresses: tuple[bytes, ...]
     runs: tuple[Run, ...]
     left_out: int
-    """Number of transactions omitted from `runs` because the record was full (`STEPS_MAX`). The block's totals still include them."""
+    """Number of transactions that are not listed in `runs` because the record reached `STEPS_MAX`. Their gas is still counted."""
 
 
 class RecordedPage(msgspec.Struct, frozen=True, array_like=True):

@@ -18,9 +18,9 @@ from shard.placement.prices import CALL_SENT, CALL_TAKEN, CREDIT_SENT, CREDIT_TA
 from shard.placement.record import BlockLoad, Run
 
 USER = b""
-"""Placeholder for the caller of a recorded call. It means the user who sent the transaction, rather than a contract."""
+"""Special caller value in a recorded call. It stands for the user who sent the transaction, rather than for a contract."""
 USERS_MAX = 65_536
-"""The replay remembers which shard each user was on last, for up to this many users. A forgotten user is treated as new."""
+"""Maximum number of users whose last used shard is remembered during a replay of recorded load. An evicted user is treated as new."""
 
 Call = tuple[bytes, bytes, int, int]
 """A recorded call: (caller or `USER`, callee, number of calls, gas)."""
@@ -38,7 +38,7 @@ class Transaction(NamedTuple):
 
 
 class RecordedLoad(NamedTuple):
-    """The recorded load of all shards over a period."""
+    """The transactions and gas use of all shards over a range of blocks, as input for estimating other contract placements."""
 
     blocks: tuple[int, ...]
     """Number of recorded blocks, by shard."""
@@ -49,7 +49,7 @@ class RecordedLoad(NamedTuple):
     total: int
     """Total number of user transactions."""
     crossing: int
-    """Number of cross-shard transfers between different users. Moving contracts cannot avoid them."""
+    """Number of cross-shard transfers from one user to another. They cross shards wherever the contracts are placed."""
     left_out: int
     """Number of contract transactions missing from `transactions`, because their block's statistics had reached the size limit."""
 

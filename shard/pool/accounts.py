@@ -15,7 +15,7 @@ Price = tuple[int, int]
 """A transaction's max fee and tip, in wei per gas."""
 
 MOVED_MAX = 4096
-"""The pool updates its eviction heap lazily. It forces an update once this many senders' transactions have changed."""
+"""Maximum number of senders whose position in the eviction heap may be out of date. The heap is updated lazily, or at this limit."""
 
 
 class Entry:
@@ -24,7 +24,7 @@ class Entry:
     __slots__ = ("account", "cost", "nonce", "pooled", "price", "queued_since_ms", "run_price")
 
     def __init__(self, pooled: PoolTransaction, account: Account, cost: int) -> None:
-        """`cost` is the most that the transaction can cost its sender, in wei."""
+        """Wrap a pooled transaction of `account`. `cost` is the most that the transaction can cost its sender, in wei."""
         transaction = pooled.transaction
         self.pooled = pooled
         self.account = account
@@ -32,7 +32,7 @@ class Entry:
         self.cost = cost
         self.price: Price = (transaction.max_fee_per_gas, transaction.max_priority_fee_per_gas)
         self.run_price: Price = self.price
-        """Price that decides eviction. It is the lowest price among this transaction and its sender's earlier pooled ones."""
+        """Price used for eviction: the lowest among this transaction and its sender's earlier pooled ones, which must execute first."""
         self.queued_since_ms = pooled.arrived_ms
 
 
@@ -146,7 +146,7 @@ class Ranks:
         self.refresh(account)
 
     def reprice_run(self, account: Account, nonce: int) -> None:
-        """Recompute the eviction prices of a sender's transactions from `nonce` on. Stop at the first price that stays the same."""
+        """Recompute `Entry.run_price`, which orders eviction, for a sender's executable transactions from `nonce` on."""
         for later in range(nonce, account.end):
             entry = account.entries[later]
             price = min(entry.price, account.entries[later - 1].run_price) if later > account.nonce else entry.price

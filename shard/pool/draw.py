@@ -13,7 +13,7 @@ from shard.pool.model import PoolTransaction
 TAKEN_BYTES_MAX = 2 * 1024 * 1024
 """Limit on the total size of the transactions that one `Draw.take` returns. More would not fit in a block."""
 COMPARED_MIN = 1024
-"""A large pool is ranked by tip in stages. Each `Draw.take` call adds at least this many more senders to the ranking."""
+"""Minimum number of senders that each `Draw.take` call adds to its ranking by tip. Ranking a large pool all at once would be slow."""
 
 
 class Draw:
@@ -69,7 +69,7 @@ class Draw:
             count -= 1
 
     def offer(self, account: Account) -> None:
-        """Add a sender's next executable transaction to the selection, after its transactions have changed."""
+        """Make a sender's next executable transaction a candidate for the block. Call this when the sender's transactions have changed."""
         address = account.address
         if address in self._ready_senders or (self._only is not None and address != self._only):
             return

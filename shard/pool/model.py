@@ -19,7 +19,7 @@ class PoolLimits:
     transactions_max: int = 65_536
     transactions_per_sender_max: int = 2_048
     transactions_per_sender_protected: int = 16
-    """Number of executable transactions per sender that are protected. Unprotected ones are evicted first, whatever their fees."""
+    """Number of executable transactions per sender that a full pool evicts last. A sender's further ones go first, whatever their fees."""
     bytes_max: int = 64 * 1024 * 1024
     """Limit on the total encoded size of pooled transactions. Their memory use is several times higher, as they are kept decoded."""
     queued_lifetime_ms: int = 3 * 3_600_000
@@ -50,7 +50,7 @@ class DropReason(Enum):
 
 
 class PoolTransaction(msgspec.Struct, frozen=True, gc=False):
-    """A transaction in the pool."""
+    """A transaction in the pool, with its sender and its time of arrival."""
 
     transaction: Transaction
     sender: Address

@@ -83,7 +83,7 @@ class Pool:
         return PoolContent({a: t for a, t in pending.items() if t}, {a: t for a, t in queued.items() if t})
 
     def draw(self, base_fee: int, nonces: Mapping[Address, int] | None = None, only: Address | None = None) -> Draw:
-        """Start selecting transactions for a block. The `Draw` sees new arrivals until `end_draw` or the next `draw`."""
+        """Start selecting transactions for a block. The returned `Draw` also gets new transactions, until `end_draw` or the next `draw`."""
         self._draw = Draw(self._accounts, self._ranks.head_fees.copy(), base_fee, nonces or {}, only)
         return self._draw
 
@@ -177,7 +177,7 @@ class Pool:
                 raise InvalidTransaction(TransactionReason.REPLACEMENT_UNDERPRICED, "replacement transaction underpriced")
 
     def _make_room(self, entry: Entry, replaced: Entry | None, now_ms: int) -> tuple[bytes, ...]:
-        """Evict worse transactions until `entry` fits, and return their hashes. If that is not enough, restore them and reject `entry`."""
+        """Evict lower-priority transactions until `entry` fits, and return their hashes. If it cannot fit, evict nothing and raise."""
         count, size = (0, -len(replaced.pooled.transaction.raw)) if replaced is not None else (1, 0)
         size += len(entry.pooled.transaction.raw)
         victims: list[Entry] = []
@@ -251,7 +251,7 @@ class Pool:
         return True
 
     def reject_too_slow(self, transaction_hash: bytes, now_ms: int) -> None:
-        """Drop a transaction that exceeded the build budget on its own, and reject it from now on.
+        """Drop a transaction that timed out during block building, and add it to the blocklist so that it is rejected if resent.
 
         See docs/reference/protocol/shards.md#no-transaction-can-stop-a-chain.
         """

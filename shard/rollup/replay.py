@@ -27,19 +27,19 @@ from shard.transactions import check_stateless, decode_transaction, recover_send
 from shard.transactions.rlp import items, outer_list, text
 
 READ_BYTES_MAX = 90_000
-"""Limit on the size of a rollup block plus all the state that it reads. A block that exceeds it is invalid.
+"""Maximum bytes of a rollup block plus all the state that it reads. A block that exceeds this limit is invalid.
 
-Proving that takes a witness of this size plus one more trie node or contract. Such a witness still fits in a challenge transaction.
+A challenger proves a violation by supplying this much state plus one more trie node or contract, which still fits in one transaction.
 """
 WITNESS_BYTES_MAX = 128 * 1024
 NODES_MAX = 4096
 """Maximum number of trie nodes and code entries in the state witness of a rollup challenge."""
 _SYSTEM = (OUTBOX, INBOX, BEACON_ROOTS, BLOCK_HASHES)
-"""System contracts that run with a very high gas limit. Their code is verified before a replay, as a witness could forge it."""
+"""System contracts whose code is verified before a rollup block is re-executed. Forged code would run with their very high gas limit."""
 
 
 class InvalidRollupBlock(ValueError):
-    """A rollup block that was posted to the shard is invalid. Re-executing it gives 32 zero bytes instead of an output hash."""
+    """Raised when a rollup block that was posted to the shard is invalid. `replay` then returns 32 zero bytes instead of an output hash."""
 
 
 class ReplayedBlock(NamedTuple):
@@ -51,10 +51,10 @@ class ReplayedBlock(NamedTuple):
 
 
 class WitnessRecorder:
-    """A `NodeReader` that records the state that a rollup block reads, so that a witness can be built. It enforces `READ_BYTES_MAX`."""
+    """A `NodeReader` that records the trie nodes and code read by a rollup block, for use in a challenge. Enforces `READ_BYTES_MAX`."""
 
     def __init__(self, reader: NodeReader, size: int) -> None:
-        """Wrap `reader`. `size` is the block's own size in bytes, which counts against the limit."""
+        """Wrap `reader`. `size` is the rollup block's own size in bytes, which counts towards `READ_BYTES_MAX`."""
         self.found: dict[bytes, bytes] = {}
         self._reader, self._size = reader, size
 

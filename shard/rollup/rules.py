@@ -17,11 +17,11 @@ from primitives.types import ZERO_ROOT
 from shard.transactions.rlp import items, number, outer_list, text
 
 CONTRACT, ROLLUP = 0, 1
-"""A rollup is modelled as a network of two chains. These are their numbers: the settlement contract's, and the rollup's own."""
+"""Chain numbers of the settlement contract and of the rollup. The two are modelled as shards that exchange cross-shard receipts."""
 BLOCK_BYTES_MAX = 16_384
 """Size limit of one posted rollup block."""
 BASE_FEE_INITIAL = 250_000_000
-"""A rollup's initial base fee in wei per gas. At this fee, a transfer roughly pays for posting its data to a shard at 1 gwei."""
+"""A rollup's initial base fee in wei per gas. A transfer's fee then roughly covers posting it to a shard that charges 1 gwei."""
 CALL_PRICE = 2**128 - 1
 """Gas price in wei for calls from a rollup to its shard. It is unaffordable on purpose, because only transfers are supported."""
 DATA_MAX = 1024
@@ -48,10 +48,12 @@ def genesis_of(parameters: Parameters, accounts: tuple[GenesisAccount, ...]) -> 
 
 
 def reference_of(parent_hash: bytes, queue: ChannelTotals = EMPTY_CHANNEL) -> ShardReference:
-    """Return stand-in beacon block data for the rollup block after `parent_hash`. Rollups have no beacon chain, but the engine needs it.
+    """Return placeholder beacon block data for the rollup block after `parent_hash`.
+
+    The engine needs some, but rollups have no beacon chain.
 
     The data allows transfers to the shard but makes calls unaffordable, because a call would pay an address that its sender may not own.
-    `queue` holds the totals of the deposits that the block may deliver. It does not affect execution.
+    `queue` has the count and running hash of the deposits that the block may deliver. It does not affect execution.
     """
     terms = (ChannelTerms(CALL_PRICE, RETURN_CHANNEL_CLOSED), ChannelTerms(0, 0), ChannelTerms(0, 1))
     return ShardReference(ZERO_ROOT, 0, 0, parent_hash, terms, (queue, EMPTY_CHANNEL, EMPTY_CHANNEL))
@@ -97,11 +99,11 @@ class Output(NamedTuple):
     sent_root: bytes
     """Running hash of all withdrawals that the rollup has sent since genesis."""
     burned: int
-    """Total base fees since genesis, in wei. They are burned on the rollup, and the settlement contract pays them to the sequencer."""
+    """Total base fees burned on the rollup since genesis, in wei. The settlement contract pays the same amount to the sequencer."""
 
     @classmethod
     def of(cls, header: ShardHeader, summary: Summary) -> Output:
-        """Build the output of a block from its header and Summary."""
+        """Build a rollup block's `Output` from its header and its `Summary`, which counts deposits, withdrawals and burned fees."""
         taken, sent = summary.incoming[CONTRACT], summary.outgoing[CONTRACT]
         return cls(header.number, header.timestamp, header.hash(), taken.count, taken.accumulator, sent.accumulator, summary.burned)
 

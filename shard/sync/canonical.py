@@ -18,12 +18,12 @@ WORD_BYTES = 32
 HASHED_BYTES = 32
 """A trie node of at least this size is referenced by its hash. A shorter one is embedded in its parent."""
 ROOT = 0
-"""Position of the root in a trie. A node's position is encoded as 2 * depth in nibbles, plus 1 if its parent is an extension."""
+"""Encoded position of a trie's root node. A position is 2 * the node's depth in nibbles, plus 1 if its parent is an extension node."""
 Item = bytes | list["Item"]
 
 
 def nodes_below(data: bytes, place: int) -> list[tuple[bytes, int]]:
-    """Return (hash, encoded trie position) for each child of a storage trie node, in key order.
+    """Return (hash, encoded trie position) for each node that a storage trie node refers to by hash, in key order.
 
     Raise `InvalidEncoding` if the node is not in canonical form.
     """

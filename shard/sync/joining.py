@@ -19,7 +19,7 @@ from shard.sync.state import StateSync
 from shard.views import big
 
 ACCOUNTS_PER_STEP = 5000
-"""Number of account balances summed per call when computing the shard's supply."""
+"""Number of account balances that one `ShardJoin.end` call adds up, when it computes the shard's supply after a state download."""
 GAS_AND_TIME_LIMIT = 1 << 63
 
 
@@ -67,7 +67,7 @@ class ShardJoin:
         self._state.reset_requests()
 
     def _check_form(self, headers: Sequence[ShardHeader], summary: Summary) -> None:
-        """Check that downloaded headers and `summary` are within bounds. The beacon chain checked only the crosslinked blocks."""
+        """Check that the downloaded headers' gas, timestamps and genesis are plausible, and that `summary` covers every chain."""
         if {len(summary.outgoing), len(summary.incoming)} != {self._executor.parameters.shard_count + 1}:
             raise InvalidBlock(BlockReason.BAD_BODY, "a Summary has as many channels as there are chains")
         for header in headers:
@@ -109,7 +109,10 @@ class ShardJoin:
         return count < ACCOUNTS_PER_STEP
 
     def end(self) -> HeadInfo | None:
-        """Make the target block the shard's durable head and return it. Return None while balances are still being summed: call again."""
+        """Finish the state sync: store the downloaded block as the shard's head, and return the head.
+
+        Each call first sums a batch of account balances. If more remain, it returns None and must be called again.
+        """
         if not self._count():
             return None
         blocks = [self._block(header) for header in self._headers]

@@ -15,7 +15,7 @@ from shard.sync.nodes import Part, split
 from shard.sync.storage import StorageCopy, is_whole
 
 COPIES_MAX = 4 * GROUP_MAX
-"""Number of storage downloads of moving contracts to keep in memory. A repeated download then fetches only what has changed."""
+"""Maximum number of storage downloads of moving contracts kept in memory. A kept one lets the next download skip unchanged trie nodes."""
 
 
 def leaving(executor: ShardExecutor) -> tuple[Leaving, ...]:
@@ -41,7 +41,7 @@ class StorageCopies:
     def __init__(self, executor: ShardExecutor) -> None:
         self._executor = executor
         self._copies: dict[RequiredStorage, StorageCopy] = {}
-        """Storage downloads in LRU order. One contract can have several, one per storage root: roots change, and peers can lie."""
+        """Storage downloads in LRU order. A contract can have several, because its storage root can change or be misreported by peers."""
 
     def under_way(self, block_hash: bytes | None) -> MovingStorage:
         """Return the contracts that had moved to this shard as of `block_hash`, and whose storage this node has not downloaded yet.
@@ -80,7 +80,7 @@ class StorageCopies:
         return copy.step(asked, found, requests)
 
     def _new_copy(self, wanted: RequiredStorage) -> StorageCopy:
-        """Create a storage download. It replaces a finished download of the same contract, and reuses its nodes."""
+        """Create a storage download. If an earlier download of the same contract has finished, take over its verified trie nodes."""
         before = next((one for one, copy in self._copies.items() if one.contract == wanted.contract and copy.is_done), None)
         finished = None if before is None else self._copies.pop(before)
         return StorageCopy(self._executor.store.database, wanted.storage_root, wanted.code_hash, finished)

@@ -14,7 +14,7 @@ from shard.engine.trie import expand
 
 EMPTY_CODE_HASH = keccak256(b"")
 _PLAIN_END = b"\xa0" + EMPTY_TRIE_ROOT + b"\xa0" + EMPTY_CODE_HASH
-"""Final bytes of the trie leaf of an account without code or storage. Such a leaf refers to nothing, so it need not be decoded."""
+"""Byte suffix of the trie leaf of an account without code or storage. Such a leaf has no children to download, so it is not decoded."""
 _LENGTH_BYTES = 3
 NODE_BYTES_MAX = 532
 """Size of the largest trie node, a branch with 16 hashes. Longer data cannot be a trie node, so it is rejected without parsing."""
@@ -76,7 +76,7 @@ def _collect(kind: int, item: Sequence[bytes | list[bytes]], found: list[Part]) 
 
 
 def _refer(kind: int, child: bytes | list[bytes], found: list[Part]) -> None:
-    """Collect a child reference, which is either a hash or a short node embedded in its parent."""
+    """Add a trie node's child to `found` if it is a hash. If it is a short node embedded in its parent, add the hashes inside it."""
     if isinstance(child, bytes):
         found.append(_part(kind, child))
     else:

@@ -8,7 +8,7 @@ from primitives.errors import InvalidEncoding
 from shard.sync.nodes import Part, parts_below
 
 NODES_PER_PAUSE = 512
-"""While serving state to a peer, pause for block execution after reading this many trie nodes. Reading them takes about 10 ms."""
+"""Number of trie nodes read for a syncing peer (about 10 ms of work) before pausing to let block execution run."""
 
 
 def read_parts(

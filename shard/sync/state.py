@@ -43,15 +43,15 @@ class StateSync:
     """The download of one state trie into a database."""
 
     def __init__(self, database: Database, root: bytes, has_older: bool = False) -> None:
-        """Start downloading state `root`. Set `has_older` if an earlier state is fully stored, so that most trie nodes exist."""
+        """Start downloading the state trie `root`. Set `has_older` if the database already has a complete earlier state."""
         self._database, self._has_older = database, has_older
         self._missing: dict[Part, _Missing] = {}
-        """Trie nodes and code still to download. The latest found are requested first, so that few subtrees are incomplete."""
+        """Trie nodes and code still to download. They are requested depth first, so that few subtrees are incomplete at a time."""
         self._open: dict[Part, _Open] = {}
         self._above: dict[Part, list[Part]] = {}
         """Maps each incomplete trie node or missing code to the downloaded parent nodes that wait for it."""
         self._marked: set[bytes] = set()
-        """Hashes that the database marks as contract code. A trie node with such a hash may still lack its children."""
+        """Hashes of entries that were downloaded as contract code. If a trie node has the same bytes, its children may still be missing."""
         self.nodes = 0
         """Number of trie nodes and code entries received from peers so far."""
         self.share = 0.0
@@ -84,8 +84,8 @@ class StateSync:
     def _requested_as(self, part: Part) -> Part:
         """Return the (kind, hash) under which to request a trie node or code.
 
-        If an older state is stored, most subtrees are already here. Account nodes are then requested as code, so that the peer sends each
-        node without its subtree.
+        If an older state is stored, most subtrees are already here. Account nodes are then requested as `Kind.CODE`: code has no children,
+        so the peer sends only the node itself and not its subtree.
         """
         kind, key = part
         return (int(Kind.CODE), key) if self._has_older and kind == Kind.ACCOUNTS else part

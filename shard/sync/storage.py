@@ -21,9 +21,9 @@ from shard.sync.nodes import EMPTY_CODE_HASH, Kind, Part
 CODE_BYTES_MAX = 24_576
 """Maximum size of a contract's code (EIP-170)."""
 STORAGE_NODES_MAX = 6 * 65_536
-"""Maximum number of trie nodes to download for one moving contract.
+"""Maximum number of trie nodes to download for one contract that is moving to this shard.
 
-A trie has about 1.4 nodes per slot, so this is four times what the largest contract that may move needs.
+A trie has about 1.4 nodes per storage slot, so this is four times the node count of the largest contract that is allowed to move.
 """
 NODES_PER_STEP_MAX = 1_024
 """Maximum number of trie nodes that one step of a storage download reads from the local database. They take about 10 ms."""
@@ -46,9 +46,9 @@ class StorageCopy:
         """Trie nodes that an earlier download of this contract verified, so they can be skipped. Maps hash to position in the trie."""
         self._seen: dict[bytes, int] = {}
         self._unread: dict[Part, None] = {}
-        """Trie nodes and code still to look up in the local database. The latest found are looked up first."""
+        """Stack of the trie nodes and code that are still to be looked up in the local database."""
         self._missing: dict[Part, bool] = {}
-        """Maps each trie node or code still to download to whether it is already requested. The latest found are requested first."""
+        """Trie nodes and code still to download, in order of discovery. The value is True while a request for it is outstanding."""
         self._is_refused = self.is_done = False
         self.nodes = 0
         """Number of trie nodes and code blobs received from peers."""
@@ -134,7 +134,7 @@ class StorageCopy:
                 self._open(part, data)
 
     def _open(self, part: Part, data: bytes) -> None:
-        """Queue a trie node's children. Abort the download if the node is malformed, since any peer would send the same bytes."""
+        """Queue a trie node's children for download. Abort if the node is malformed: its hash matched, so no peer has a better one."""
         if part[0] == Kind.CODE:
             self._is_refused |= len(data) > CODE_BYTES_MAX
             return

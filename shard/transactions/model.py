@@ -31,7 +31,7 @@ class Signature(msgspec.Struct, frozen=True, gc=False):
     """A recoverable secp256k1 signature."""
 
     y_parity: int
-    """Parity of the y coordinate: 0 or 1 in a transaction. In an EIP-7702 authorization, any byte value is decoded."""
+    """Parity of the y coordinate: 0 or 1. An EIP-7702 authorization may carry any byte here, and is then skipped as invalid."""
     r: int
     s: int
 
@@ -57,7 +57,7 @@ class Transaction(msgspec.Struct, frozen=True, gc=False):
 
     type: int
     chain_id: int | None
-    """Chain id in the signature. None without EIP-155 protection, which only transactions in `Rules.presigned` may lack."""
+    """Chain id that was signed. None for a pre-EIP-155 transaction, which is valid only if `Rules.presigned` lists it."""
     nonce: int
     gas_limit: int
     max_fee_per_gas: int

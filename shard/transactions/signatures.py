@@ -36,7 +36,9 @@ def _payload_start(raw: bytes, at: int) -> int:
 
 
 def recover_sender(transaction: Transaction) -> Address:
-    """Return the transaction's signer, or the named sender of an impersonated one. This takes about 45 us, mostly without the GIL.
+    """Return the transaction's sender. An impersonated transaction is unsigned and names its sender in the signature field r.
+
+    Recovering a signer takes about 45 us, mostly without the GIL.
 
     Raises:
         InvalidTransaction: BAD_SIGNATURE when no key matches the signature, or the named sender is a system account.

@@ -5,9 +5,9 @@ runs many of those.
 
 `world` orders all events on a simulated clock, and `faults` delays and drops messages. Each `node` drives the real `node.core` over
 in-memory `storage` and `executors`, and sees the world only through `environment`. `workload` and `stakers` play the users. After every
-turn, `checks` tests the invariants on all honest nodes.
+batch of events, `checks` tests the invariants on all honest nodes.
 
-All randomness comes from the seed, and nothing reads a real clock. So the same arguments always give the same digest.
+All randomness comes from the seed, and nothing reads a real clock. So the same arguments always give the same final blocks.
 """
 
 from shardnet.simulator.faults import FAULTS

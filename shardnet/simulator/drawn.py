@@ -10,11 +10,11 @@ from primitives.parameters import Parameters
 from shardnet.simulator.world import NODES_PER_NEWCOMER, QUICK_ECONOMY, SimulationReport, World, newest_parameters, play
 
 REAL_EVERY_SEEDS = 250
-"""A seed that is a multiple of this is simulated with real BLS signatures and the reference EVM. The others use fast stand-ins."""
+"""Seeds that are multiples of this number are simulated with real BLS signatures and the reference EVM. Others use fast fakes."""
 EPOCHS = (60, 60, 12, 8)
 """Epoch lengths to choose from, in beacon blocks. The short ones make a simulation cross an epoch boundary."""
 CHANGES_SHARE = 0.5
-"""Probability that one validator sits out epoch 1 in a random network. It applies only with short epochs and five or more nodes."""
+"""Probability that a random network leaves one validator out of epoch 1, to test committee changes. Needs short epochs and 5+ nodes."""
 SAMPLED_SHARE = 0.8
 """Probability that a random network gives each shard its own sampled committee.
 

@@ -58,7 +58,7 @@ class NetworkModel:
         """Links (from, to) that are ten times slower."""
 
     def delays(self, source: int, target: int) -> list[int]:
-        """Return one delay in ms for each copy of a gossip message that arrives. A lost message has none, and a duplicated one two."""
+        """Return the delay in ms of each copy of a gossip message that arrives: no entry if it is lost, and two if it is duplicated."""
         first = self.delay(source, target)
         again = None
         if not self.is_healed and self._rng.random() < self.faults.duplicates:

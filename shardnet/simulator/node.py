@@ -40,7 +40,7 @@ EXECUTION_MS = (2, 25)
 WITHDRAWAL_MS = 2
 """Simulated time that it takes to cancel a block's execution."""
 LOOP_MS = 20
-"""Network messages are queued, and passed to the core in batches, as in the daemon. This is the time in ms between batches."""
+"""Interval in ms at which queued network messages are passed to the node's core in one batch, as the daemon does."""
 
 
 @dataclass(slots=True, eq=False)
@@ -181,7 +181,8 @@ class SimulatedNode:
     def arm_crash(self, effects_kept: int | None, down_ms: int) -> None:
         """Schedule a crash for the next time that the node's core requests a synced write. The node stays down for `down_ms`.
 
-        If `effects_kept` is None, it crashes before the sync. Otherwise it first applies that many of the accompanying effects.
+        If `effects_kept` is None, the node crashes before the sync. Otherwise it syncs, and crashes after that many of the core's other
+        effects, such as sending a message.
         """
         self._armed_crash = (effects_kept, down_ms)
 
@@ -234,7 +235,7 @@ class SimulatedNode:
             self._take_turn(lambda: self._submit(shard, raw, is_local))
 
     def instruct(self, instruction: Instruction) -> None:
-        """Submit a local validator's instruction for the beacon chain."""
+        """Submit a signed request from this node's validator to the beacon chain, such as an exit or a commission change."""
         self._take_turn(lambda: self.core.submit_instruction(instruction, self._clocks()))
 
     def accuse(self, evidence: Evidence) -> None:
@@ -249,7 +250,7 @@ class SimulatedNode:
         return self.core.submit(shard, head, (submission,), self._clocks())[1]
 
     def _take_turn(self, turn: Callable[[], list[fx.Effect]]) -> None:
-        """Queue a call into the core. It runs once the previous call's writes are synced and its effects are applied."""
+        """Queue a call into the node's core. It runs once the previous call's writes are on disk and its other effects are carried out."""
         self._turns.append(turn)
         if not self._is_busy:
             self._run_turns()
@@ -303,7 +304,7 @@ class SimulatedNode:
             self.later(due - now_ms, self._tick, due)
 
     def _rotate_shards(self) -> None:
-        """Start hosting the shards on which the validator has a seat, and release those that a new committee has taken over."""
+        """Start hosting the shards whose committees include this validator. Stop hosting the others once a new committee has them."""
         state = self.core.beacon.final_state
         if state is self._rotated_at:
             return

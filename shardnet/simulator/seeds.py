@@ -38,7 +38,7 @@ def one(seed: int, nodes: int, shards: int, views: int, faults: str) -> tuple[in
 
 
 class Record:
-    """A progress file for simulating many seeds. The first line has the settings. Each further line has a passed seed and its digest."""
+    """A progress file for simulating many seeds. The first line has the settings, and each further line one seed that passed."""
 
     def __init__(self, path: Path, what: str) -> None:
         """Open or create the file at `path`. Raise `InvalidConfig` if it belongs to another network configuration or commit."""
@@ -63,7 +63,7 @@ class Record:
             file.write(f"{seed} {digest} {seconds:.2f}\n")
 
     def digest(self) -> str:
-        """Return one hash over the digests of all recorded seeds, in seed order."""
+        """Return one hash over the final-chain hashes of all recorded seeds, in seed order."""
         return sha256("".join(f"{seed} {self.digests[seed]}\n" for seed in sorted(self.digests)).encode()).hex()
 
 

@@ -26,7 +26,7 @@ class MacScheme:
     """A fast stand-in for BLS signatures. It verifies with a table of secrets that the whole simulation shares."""
 
     def __init__(self, secrets: Mapping[bytes, bytes], local: Mapping[int, bytes]) -> None:
-        """Create the scheme. `secrets` maps every public key to its secret. `local` maps this node's validators to their public keys."""
+        """Create the fake signer. `secrets` maps every public key to its secret, and `local` this node's validators to public keys."""
         self._secrets = secrets
         self._local = dict(local)
 
@@ -43,7 +43,7 @@ class MacScheme:
         return public_key in self._secrets and self._tag(public_key, message) == signature
 
     def aggregate(self, signatures: tuple[bytes, ...]) -> bytes:
-        """Combine stand-in signatures with XOR."""
+        """Combine fake signatures into one with XOR."""
         if not signatures:
             raise InvalidSignature(SignatureReason.BAD_SIGNATURE, "nothing to aggregate")
         return functools.reduce(operator.xor, [int.from_bytes(signature, "big") for signature in signatures]).to_bytes(96, "big")

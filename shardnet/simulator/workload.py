@@ -20,12 +20,12 @@ _GAS, _MAX_FEE, _TIP = 200_000, 20 * 10**9, 10**9
 _CALL_GAS, STAKING_GAS = 100_000, 300_000
 _CALLBACK_GAS = 30_000
 _FEE_MULTIPLE = 4
-"""A simulated cross-shard call offers a fee of this many times (gas limit * initial base fee). The Outbox contract requires 2."""
+"""Fee of a simulated cross-shard call, as a multiple of gas limit * initial base fee. Outbox requires twice the current base fee."""
 
 
 @dataclass(frozen=True, slots=True)
 class User:
-    """A funded account that sends one transaction per shard."""
+    """A funded account of a simulated user. In a planned simulation, it sends one transaction."""
 
     secret: bytes
     address: bytes
@@ -49,12 +49,12 @@ def genesis_accounts(users: list[User]) -> tuple[GenesisAccount, ...]:
 
 @dataclass(frozen=True, slots=True)
 class Arrival:
-    """The balance that an account is expected to have once a transaction has fully settled."""
+    """The range in which an account's balance must lie once a simulated transaction and its cross-shard effects are complete."""
 
     shard: int
     account: bytes
     least: int
-    """The account must hold at least this many wei once the simulated transaction and its cross-shard effects are complete."""
+    """Minimum balance in wei that the account must have once the simulated transaction and its cross-shard effects are complete."""
     most: int
 
 

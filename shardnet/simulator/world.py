@@ -40,7 +40,7 @@ REQUEST_TIMEOUT_MS = 1500
 VIEW_MS = 1500
 """Approximate duration of a consensus view in ms. It is used to spread transactions and faults evenly over a simulation."""
 FAULTS_FROM_MS = 4000
-"""No node crashes and no link fails before this simulated time, in ms. In a very short simulation, all faults happen right then."""
+"""Earliest simulated time in ms at which nodes crash or links fail. A simulation that is shorter injects all its faults at this time."""
 WALLET_RESEND_MS = 20_000
 """Time after which a simulated wallet resends a transaction that is not final yet."""
 VIEW_TIMEOUT_MS = 60_000
@@ -74,7 +74,7 @@ class SimulationReport:
 
     seed: int
     digest: str
-    """Hash over every node's final block hashes and state roots."""
+    """Hash over each honest node's final block hashes and latest state roots. Equal hashes show that two runs had the same outcome."""
     blocks: dict[int, int]
     """Height of each chain's newest final block when the simulation ended, by chain number."""
     violations: list[str]
@@ -143,7 +143,7 @@ class World:
             accounts=genesis_accounts([*self.users, *self.owners.values()]),
         )
         self.uses_stand_in, self._executors = executors == "stand-in", executors
-        """True if nodes use the fast stand-in executor, which has no EVM. For more speed, gossip is then not serialized either."""
+        """Whether nodes use the fast stand-in executor (no EVM, and gossip is not serialized), and the name of the executor type."""
         self.transition: Transition = TransitionCache() if self.uses_stand_in else process_block
         self._block_cache = BlockCache(self.genesis) if self.uses_stand_in else None
         self._transactions: dict[bytes, tuple[Transaction, bytes]] = {}
@@ -176,7 +176,7 @@ class World:
 
     @functools.cached_property
     def beacon_genesis(self) -> tuple[BeaconBlock, BeaconState]:
-        """The beacon chain's genesis block and state. If `second_epoch` was given, epoch 1 has only those validators."""
+        """The beacon chain's genesis block and state. If the `World` was given `second_epoch`, epoch 1 has only those validators."""
         heads = {shard: self.new_disk(shard).open().head() for shard in range(self.genesis.parameters.shard_count)}
         block, state = build_genesis_state(self.genesis, genesis_of_shards(self.genesis, heads))
         if self._second_epoch is None:
@@ -212,7 +212,7 @@ class World:
         """Process events until `done` is true for all honest nodes at once. Return False on a timeout or a violation."""
         honest = self.honest
         last = honest[0]
-        """The node that last failed the `done` test. To save time, the other nodes are tested only once this one passes."""
+        """The node for which `done` was last false. To save time, the other nodes are tested only once it is true for this one."""
 
         def all_done() -> bool:
             nonlocal last
@@ -393,7 +393,7 @@ def run(
     """Simulate a network until its beacon chain has passed `views` views and all messages are delivered. Return the report.
 
     Faults are active for two thirds of the views. `committees` is "everyone" or "sampled". Sampled committees change every `EPOCH_LENGTH`
-    blocks, and nodes host the shards of their seats. `World` describes the other arguments.
+    blocks, and each node hosts the shards whose committees it is on. `World` describes the other arguments.
 
     Raises:
         InvalidConfig: a persona or node is unknown, or there are too many personas.

@@ -117,7 +117,7 @@ class Agreement:
             self._report(f"node {node.index} executed block {head.info.height} of chain {number} to another result")
 
     def _after_close(self, node: SimulatedNode, chain: int, head: int) -> None:
-        """Check a drop in a node's final height. Only a forced committee change may cause one, back to the last crosslinked block."""
+        """Check that a node's final height dropped only because a forced committee change rolled the shard back to its last crosslink."""
         state = node.core.beacon.final_state
         if chain in self._corrupted:
             return

@@ -21,7 +21,7 @@ class Conduct:
         self._votes: dict[int, dict[tuple[Instance, int, int], list[Vote]]] = {}
         """For each node, the votes that it has received from misbehaving validators since it last started."""
         self._caught: dict[int, set[int]] = {}
-        """For each node, the validators that it has just caught equivocating. They count as guilty once the evidence is on disk."""
+        """For each node, the validators that it just caught equivocating. They move to `guilty` once the node has saved the evidence."""
         self.guilty: set[int] = set()
         """Validators whose equivocation an honest node has seen and persisted."""
 
@@ -59,7 +59,7 @@ class Conduct:
         self._caught.pop(node.index, None)
 
     def after_final(self, node: SimulatedNode) -> None:
-        """Check that no honest validator is slashed in a node's final state, and that the node hosts every shard it claims to have."""
+        """Check that a node's final beacon state slashes no honest validator, and lists the node as ready only for shards it hosts."""
         state = node.core.beacon.final_state
         for index, record in enumerate(state.validators):
             if record.slashed_at and index not in self._personas:

@@ -27,7 +27,7 @@ class Checks:
         self.tampered: set[int] = set()
         """Nodes whose balances a test has falsified on purpose. A supply mismatch on them is no violation."""
         self.corrupted: set[int] = set()
-        """Shards where a test has made a third or more of the committee dishonest. Their blocks are exempt from the checks."""
+        """Shards where a test made a third or more of the committee dishonest. Forks, stalls and misordered receipts are allowed there."""
         self.value = Value(self.report)
         self.agreement = Agreement(self.report, self.value, self.corrupted)
         self.conduct = Conduct(self.report, personas)
@@ -58,7 +58,7 @@ class Checks:
             self.conduct.after_restart(node)
 
     def on_release(self, node: SimulatedNode, shard: int) -> None:
-        """Record that a node stopped hosting a shard. If it hosts the shard again, the checks start over."""
+        """Record that a node stopped hosting a shard. If it hosts the shard again, its blocks are checked again from the start."""
         self.agreement.on_release(node, shard)
 
     def after_events(self, node: SimulatedNode, events: Iterable[fx.Event]) -> None:

@@ -13,9 +13,9 @@ from primitives.votes import Instance
 from shardnet.simulator.node import SimulatedNode
 
 VIEWS_WITHOUT_FINALITY_MAX = 24
-"""Once fault injection has ended, a chain that goes more than this many views without a finalization fails the liveness check."""
+"""Maximum number of consensus views that a chain may go without finalizing a block, once fault injection has ended."""
 SIZE_CHECK_TURNS = 16
-"""Memory limits are checked once per this many batches of events, counted over all nodes."""
+"""Number of event batches, counted over all nodes, between two checks of a node's memory limits."""
 
 
 class Progress:
@@ -24,11 +24,11 @@ class Progress:
     def __init__(self, report: Callable[[str], None], corrupted: Container[int] = ()) -> None:
         self._report, self._corrupted = report, corrupted
         self._from: dict[Instance, int] | None = None
-        """The view that each consensus instance had reached when fault injection ended. None while faults are still active."""
+        """Maps each consensus instance (one chain in one epoch) to the view that it had reached when the faults ended. None until then."""
         self._turns = 0
 
     def heal(self, nodes: Iterable[SimulatedNode]) -> None:
-        """Start the liveness check when fault injection ends, counting from the view that each consensus instance has reached."""
+        """Start the liveness check when fault injection ends. Views without finality are counted from each chain's current view."""
         self._from = {}
         for node in nodes:
             for chain in node.core.chains if node.is_alive else ():

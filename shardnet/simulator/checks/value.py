@@ -19,14 +19,14 @@ class Value:
     def __init__(self, report: Callable[[str], None]) -> None:
         self._report = report
         self._delivered: dict[bytes, dict[tuple[int, int], int]] = {}
-        """Maps each final shard block's hash to the number of receipts delivered so far on each (source, destination) channel."""
+        """Maps a final shard block's hash to the number of cross-shard receipts delivered up to that block, by (source, destination)."""
         self._balanced: set[int] = set()
         """Beacon heights where the supply invariant has already been checked."""
         self._audited: set[bytes] = set()
         """Crosslinked shard blocks whose account balances have been checked against the recorded supply."""
 
     def on_beacon_state(self, node: SimulatedNode, state: BeaconState) -> None:
-        """Check the supply invariant in a node's new final beacon state, and compare the shards' balances with it."""
+        """Check that a node's new final beacon state conserves wei, and that each shard's balances sum to its recorded supply."""
         if state.height not in self._balanced:
             self._balanced.add(state.height)
             if imbalance(state):
@@ -48,7 +48,7 @@ class Value:
                 self._report(f"accounts of shard {shard} hold {held} wei at height {record.height}, by the beacon chain {record.supply}")
 
     def _check_stakes(self, node: SimulatedNode, state: StakedState) -> None:
-        """Check that the staking records add up to the supply totals, and that each validator's delegation shares add up."""
+        """Check that the staking records match the recorded supply, and that each validator's per-shard shares sum to its total."""
         if any(open_ledger(state, node.core.context.parameters).surplus()):
             self._report(f"stakes, requests and results do not add up to their terms at beacon height {state.height}")
         for index, v in enumerate(state.validators):

@@ -1,7 +1,7 @@
 """Shard executors for simulated nodes, behind the protocols in `interface`.
 
-`reference` runs the real executor over an in-memory database. `standin` is much faster, for running many seeds. Its headers, value totals
-and order of receipt delivery are real, but `ledger` models its transactions without an EVM.
+`reference` runs the real executor over an in-memory database. `standin` is much faster, for running many seeds. It produces real headers
+and delivers cross-shard receipts in the real order, but `ledger` models its transactions without an EVM.
 """
 
 from shardnet.simulator.executors.interface import Disk, Executor

@@ -58,7 +58,7 @@ def _root(before: bytes, changed: Mapping[bytes, tuple[int, int]], summary: Summ
 
 @dataclass(slots=True)
 class Ledger:
-    """The pending state changes of one block that the stand-in is executing."""
+    """The pending state changes of one block in the stand-in executor, which models transactions without an EVM."""
 
     shard: int
     before: State
@@ -120,7 +120,7 @@ class Ledger:
             self.refund(receipt, receipt.fee - cost, success=True)
 
     def settle(self, receipt: CrossShardReceipt) -> None:
-        """Apply the result of an outgoing cross-shard call: refund the returned wei, minus the gas cost of any callback."""
+        """Apply the result of a cross-shard call that this shard sent: refund the unspent wei, minus the gas cost of any callback."""
         self.gas_used += CREDIT_GAS
         outcome = Outcome.decode(receipt.data, self.parameters.callback_data_max)
         awaited = self.before.awaited.get(outcome.call_id) if outcome is not None else None

@@ -28,12 +28,12 @@ from shard.views import big
 from shardnet.simulator.executors.ledger import OUTBOX_GAS, Ledger, State, genesis_state
 
 USER_GAS_PER_BLOCK_MAX = 15_000_000
-"""The stand-in executor stops adding user transactions once a block has used this much gas, or is near its gas limit."""
+"""Gas at which the stand-in executor stops adding user transactions to a block. It stops earlier if the block gas limit is lower."""
 
 
 @dataclass(frozen=True, slots=True)
 class Block:
-    """A block that the stand-in has executed, with its post-state."""
+    """A block that the stand-in executor (a fast model without an EVM) has executed, with its post-state."""
 
     result: BlockResult
     body: bytes
@@ -115,7 +115,7 @@ class StandInDisk:
         self.blocks = {first.result.hash: first}
         self.chain = [first.result.hash]
         self.channels: dict[tuple[int, int], tuple[CrossShardReceipt, bytes]] = {}
-        """Sent cross-shard receipts by (destination, nonce). Each is paired with its channel's running hash before that receipt."""
+        """Sent cross-shard receipts by (destination, nonce), each with the running hash of the earlier receipts to that destination."""
         self.finalized = 0
         self._unsynced: list[bytes] = []
 
