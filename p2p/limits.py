@@ -44,20 +44,20 @@ from primitives.receipts import BUNDLE_RECEIPTS_MAX
 
 KIB, MIB = 1024, 1024 * 1024
 AUTHORS_MAX = 1024
-"""Number of recently seen gossip authors to remember, besides our own peers. Any other author counts as new, and is rate-limited."""
+"""Maximum number of recently seen gossip authors to remember. Messages by authors that we do not know have a stricter rate limit."""
 BUCKETS_MAX = 8192
 """Maximum number of token buckets kept for rate limiting. The least recently used is evicted, which resets that peer's limit."""
 ADDRESS_FACTOR = 4
-"""All unconfigured peers at one IP address share a rate limit of this many times one peer's. So extra peer ids gain an attacker little."""
+"""Rate limit shared by all unconfigured peers at one IP address, as a multiple of one peer's. It stops an attacker with many peer ids."""
 
 RELAY_FACTOR = 0.5
-"""Fraction of a topic's rate limit that we may spend on relaying gossip from configured peers. It suffices at the network's peak load."""
+"""Fraction of a topic's rate limit that we may spend on relaying gossip from configured peers. It covers the expected peak load."""
 STRANGERS_RELAY_FACTOR = 0.125
-"""Peers limit how fast we may send on a topic. We use up to this fraction of that limit to relay gossip from unconfigured peers."""
+"""Fraction of a topic's rate limit that we may spend on relaying gossip from peers that are not in our configuration."""
 OWN_FACTOR = 0.375
-"""Peers limit how fast we may send on a topic. We use up to this fraction of that limit for our own messages, and the rest to relay."""
+"""Fraction of a topic's rate limit that we may spend on publishing our own messages. The rest is reserved for relaying."""
 REQUEST_FACTOR = 0.5
-"""We send requests at no more than this fraction of a peer's rate limit, because network delays can bunch them up on arrival."""
+"""Fraction of a peer's rate limit that our requests may use. The margin is for requests that network delays make arrive together."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -77,18 +77,18 @@ class MessageLimit:
     bytes_max: int
     """Size limit of one encoded message."""
     count_max: int
-    """Maximum number of elements in all lists of one message together. For requests, the limit is on the response instead."""
+    """Maximum number of list elements in one message, all lists together. For a request, it describes the response."""
     depth_max: int
     """Deepest nesting of containers and lists in a message."""
     messages: Rate
     bytes: Rate
-    """Rate limit in bytes. A response counts against the limit of its request. One large message may overdraw the token bucket."""
+    """Rate limit in bytes. For a request, the response's bytes count too. A message passes as long as any budget is left."""
     reason: str
     """Text that explains how this limit's rates were derived from the expected traffic."""
     is_blamed: bool = True
-    """True if a peer is penalised for exceeding the rate. False for traffic that the peer cannot control: we only refuse the excess."""
+    """True if a peer is penalised for exceeding the rate. False if others cause the traffic, such as the peer's JSON-RPC users."""
     is_paced: bool = False
-    """True if we throttle our publishing of these messages to `OWN_FACTOR` of the rate limit, because users can cause bursts."""
+    """True if we limit our own publishing to `OWN_FACTOR` of the rate. It is set for messages that users can trigger in bursts."""
 
 
 GOSSIP_LIMITS: Mapping[TopicKind, MessageLimit] = {

@@ -24,9 +24,9 @@ from primitives.ssz import ByteList, Bytes32, Container, Repeated, Uint8, Uint32
 from primitives.votes import BLOCK_BYTES_MAX, COMMITTEE_SIZE_MAX, Certificate, Instance, Proposal, Vote, Wake
 
 GOSSIP_BYTES_MAX = 256 * 1024
-"""Size limit of one gossip payload. Peers fetch larger blocks by root."""
+"""Size limit of one gossip payload. A block that does not fit is announced by its root, and peers then request it."""
 PROPOSAL_INLINE_BYTES_MAX = 200 * 1024
-"""Largest block that a gossiped proposal includes. For a larger one, the proposal's `block` is empty."""
+"""Size limit of a block that is gossiped inside its proposal. A larger block is left out, and peers request it by its root."""
 TRANSACTIONS_PER_BATCH_MAX = 512
 CERTIFICATES_PER_BATCH_MAX = 64
 PROPOSALS_PER_BATCH_MAX = 4
@@ -85,7 +85,7 @@ class ChainStatus(Container):
 
     chain: Uint32
     epoch: Uint64
-    """The epoch in which the chain's current committee took over. It tells that committee's consensus messages from those of others."""
+    """The epoch in which the chain's current committee took over. It identifies that committee."""
     view: Uint64
     height: Uint64
     """Height of the newest finalized block."""
@@ -216,7 +216,7 @@ class RpcAnswer(Container):
 
 @dataclass(frozen=True, slots=True)
 class Finality(Container):
-    """Pushes a chain's newest finalization certificate to a peer that is behind (docs/reference/protocol/consensus.md#simplex)."""
+    """Request that sends a lagging peer a chain's newest finalization certificate (docs/reference/protocol/consensus.md#simplex)."""
 
     encoded_bytes_max: ClassVar[int] = 1024
 
@@ -236,7 +236,7 @@ class ShardHead(Container):
 
 @dataclass(frozen=True, slots=True)
 class OperationBatch(Container):
-    """Gossip message with operations, such as staking instructions, to include in beacon blocks. See `primitives.operations`."""
+    """Gossip message with operations for beacon blocks to include, such as validators' staking requests (`primitives.operations`)."""
 
     encoded_bytes_max: ClassVar[int] = OPERATION_BATCH_BYTES_MAX
 
@@ -245,25 +245,24 @@ class OperationBatch(Container):
 
 @dataclass(frozen=True, slots=True)
 class AncestryOf(Container):
-    """Request for the headers of a final shard block and its ancestors. After state sync, a node needs them to execute that block."""
+    """Request for the headers of a finalized shard block and its ancestors. A node needs them to execute that block after state sync."""
 
     encoded_bytes_max: ClassVar[int] = 64
 
     chain: Uint32
     root: Bytes32
-    """Hash of the block."""
 
 
 @dataclass(frozen=True, slots=True)
 class Ancestry(Container):
-    """Response to `AncestryOf`."""
+    """Response to `AncestryOf`: the headers and cross-shard accounting that a node needs to execute the requested shard block."""
 
     encoded_bytes_max: ClassVar[int] = ANCESTORS_PER_RESPONSE_MAX * (HEADER_BYTES_MAX + 4) + SHARD_HEAD_BYTES_MAX
 
     headers: Annotated[tuple[Annotated[bytes, ByteList(HEADER_BYTES_MAX)], ...], Repeated(ANCESTORS_PER_RESPONSE_MAX)]
     """The requested block's header and its ancestors' headers, newest first."""
     summary: Summary
-    """The shard's running totals of wei sent to other chains, received and burned. They are taken after the requested block's parent."""
+    """Total wei that the shard had sent, received and burned just before the requested block."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -323,7 +322,7 @@ _GOSSIP: dict[TopicKind, type[GossipPayload]] = {
 REQUEST_TYPES: tuple[type[Request], ...] = (
     Status, BlocksByRange, BlocksByRoot, CertificatesByView, BundleByNonce, Peers, RpcCall, Finality, AncestryOf, StateOf, Pooled
 )  # fmt: skip
-"""Request classes, indexed by the first byte of an encoded request. Nodes on version 1 of the rules may not know those after `Finality`."""
+"""Request classes, indexed by the first byte of an encoded request. Nodes of protocol version 1 may lack the classes after `Finality`."""
 _RESPONSES: dict[type[Request], type[Response]] = {
     Status: Status,
     BlocksByRange: Blocks,

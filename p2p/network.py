@@ -15,9 +15,7 @@ from primitives.errors import Reason, ShardnetError, StartupRefused
 GOSSIP_BYTES_MAX: Final = 256 * 1024
 """Size limit of one gossip payload. Anything larger is announced by hash and fetched."""
 REQUEST_BYTES_MAX: Final = 1024 * 1024
-"""Largest encoded request."""
 RESPONSE_BYTES_MAX: Final = 8 * 1024 * 1024
-"""Largest encoded response."""
 REQUESTS_PER_PEER_MAX: Final = 16
 """Maximum number of requests in flight to one peer. The same limit applies separately to requests from that peer."""
 EVENTS_MAX: Final = 4096
@@ -25,17 +23,17 @@ EVENTS_MAX: Final = 4096
 PEER_EVENTS_RESERVED: Final = 512
 """Number of slots in the node's event queue that are reserved for connect and disconnect events. Gossip cannot fill them."""
 STRANGERS_EVENTS_MAX: Final = 1024
-"""Once the node's event queue holds this many events, we drop gossip from peers that are not in our configuration."""
+"""Length of the node's event queue at which we start to drop gossip from peers that are not in our configuration."""
 EVENT_BYTES_MAX: Final = 64 * 1024 * 1024
 """Maximum total size of the gossip payloads in the node's event queue. Further messages are dropped, which a metric records."""
 OUTBOUND_FRAMES_MAX: Final = 1024
-"""Maximum number of frames queued for sending to one peer. Further frames are dropped, which a metric records."""
+"""Maximum number of gossip messages queued for sending to one peer. Further messages are dropped, which a metric records."""
 OUTBOUND_BYTES_MAX: Final = 16 * 1024 * 1024
-"""Maximum number of bytes queued for sending to one peer. Further frames are dropped, which a metric records."""
+"""Maximum total size of the gossip messages queued for one peer. Further messages are dropped, which a metric records."""
 WAITING_MESSAGES_MAX: Final = 256
-"""Maximum number of our own unpublished messages per topic. They wait if the topic has no peers, or if we are sending too fast."""
+"""Maximum number of our own messages per topic that wait for a peer or for the rate limit. Beyond it, the oldest is dropped."""
 PUBLISH_TIMEOUT_SECONDS: Final = 10.0
-"""A gossip message of our own is dropped if it is still waiting to be published after this long."""
+"""Longest time that one of our own gossip messages may wait to be published. After that it is dropped."""
 TOPICS_MAX: Final = 256
 """Maximum number of gossip topics that this node subscribes to. We also record at most this many subscriptions for each peer."""
 TOPIC_CHARACTERS_MAX: Final = 128
@@ -43,7 +41,7 @@ TOPIC_CHARACTERS_MAX: Final = 128
 CONNECTIONS_MAX: Final = 128
 """Limit of open connections, inbound and outbound together."""
 STRANGERS_CONNECTIONS_MIN: Final = 16
-"""Peers that are not in our configuration may always use this many connections, even if configured peers have reserved all slots."""
+"""Minimum number of connections that unconfigured peers may use in total, however many slots are reserved for configured peers."""
 STRANGERS_PER_ADDRESS_MAX: Final = 16
 """Maximum number of peers connected from one IP address, not counting the peers in our configuration."""
 INBOUND_STREAMS_PER_PEER_MAX: Final = 64
@@ -85,7 +83,6 @@ class GossipReceived:
     message: object
     """The payload as decoded by the topic's decoder."""
     size_bytes: int
-    """Size of the encoded payload."""
 
 
 @dataclass(frozen=True)
@@ -148,7 +145,7 @@ class PayloadTooLarge(ShardnetError):
 
 
 class PortInUse(StartupRefused):
-    """Another process listens on the port."""
+    """The node cannot listen on its port, because another process does or because the address is not local."""
 
 
 class InvalidNodeKey(StartupRefused):

@@ -15,7 +15,7 @@ from primitives.errors import Fault, PeerReason, Reason
 POINTS = 10.0
 """Penalty for one rejected message that was the peer's fault."""
 DROP_POINTS = 20.0
-"""Extra penalty points for a peer that we disconnect for misbehaving. They add up, so two more disconnects lead to a ban."""
+"""Extra penalty points that a peer gets each time we disconnect it for misbehaving, so that repeated disconnects lead to a ban."""
 POINTS_OF_REASON: Mapping[Reason, float] = {
     PeerReason.OVER_RATE: 1.0,  # a ban takes a hundred messages over a limit that is already generous
     PeerReason.MALFORMED_FRAME: 50.0,
@@ -51,7 +51,7 @@ class ScoringParameters:
     peers_max: int = 4096
     """Maximum number of peers whose penalty points are stored. When the table is full, the peer with the fewest points is evicted."""
     forgiven_points: float = 0.5
-    """A peer whose penalty has decayed below this value may be removed from the table."""
+    """Penalty below which a peer's score is forgotten, once the table of scores is full."""
 
 
 @dataclass(frozen=True)

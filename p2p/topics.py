@@ -15,13 +15,13 @@ class TopicKind(StrEnum):
     CONSENSUS = "consensus"
     """Topic for one chain's consensus messages, such as proposals, votes and certificates. Its payload is a `ConsensusBatch`."""
     TRANSACTIONS = "transactions"
-    """User transactions of one shard: `TransactionBatch`."""
+    """Topic for the user transactions of one shard. Its payload is a `TransactionBatch`."""
     RECEIPTS = "receipts"
-    """Topic for the cross-shard receipts that are addressed to one chain. Its payload is a `Bundle`."""
+    """Topic for the cross-shard receipts that are addressed to one shard. Its payload is a batch of receipts (`Bundle`)."""
     HEADS = "heads"
     """Topic for finalized shard blocks that the beacon chain should crosslink. Its payload is a `ShardHead`. Not in rules version 1."""
     OPERATIONS = "operations"
-    """Topic for operations, such as staking instructions, to include in beacon blocks (`OperationBatch`). Not in rules version 1."""
+    """Topic for operations that beacon blocks should include, such as validators' staking requests. Not in rules version 1."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -19,14 +19,14 @@ INBOUND_PER_BLOCK_MAX = 4096
 EVIDENCE_PER_BLOCK_MAX = 16
 OPERATIONS_PER_BLOCK_MAX = 64
 OPERATION_BYTES_MAX = 1024
-"""Size limit of a beacon operation that a validator signs and gossips, such as a staking instruction."""
+"""Size limit of an operation that a validator signs and gossips for inclusion in a beacon block, such as a request to withdraw stake."""
 BLOCK_OPERATION_BYTES_MAX = 512 * 1024
 """Size limit of one operation in a beacon block. It is large because one operation can carry a whole batch of a shard's receipts."""
 
 
 @dataclass(frozen=True, slots=True)
 class SummaryChange(Container):
-    """A crosslink's entry with the new running totals of one cross-shard channel. Channels that did not change have no entry."""
+    """Entry in a crosslink: the new count, value and hash of all receipts that the shard has sent to, or received from, one chain."""
 
     chain: Uint32
     totals: ChannelTotals
@@ -42,7 +42,7 @@ class Crosslink(Container):
     burned: Uint256
     fees: Uint256
     outgoing: Annotated[tuple[SummaryChange, ...], Repeated(CHANNELS_MAX)]
-    """Running totals of the receipts sent to each chain, in chain order. Only those changed since the last crosslink are listed."""
+    """Count, value and hash of all receipts sent to each chain, in chain order. Chains unchanged since the last crosslink are omitted."""
     incoming: Annotated[tuple[SummaryChange, ...], Repeated(CHANNELS_MAX)]
     finalization: Certificate
     """Certificate that proves that the shard's committee finalized this block. It also identifies that committee."""
@@ -115,24 +115,24 @@ class ExtraData(Container):
 
 
 CHANNEL_CLOSED = 1
-"""Flag in `ChannelTerms.closed`: the channel accepts no new messages."""
+"""Flag in `ChannelTerms.closed`: the shard may not send new messages to the destination chain."""
 RETURN_CHANNEL_CLOSED = 2
-"""Flag in `ChannelTerms.closed`: the channel back from the destination is closed, so calls that expect a result are not accepted."""
+"""Flag in `ChannelTerms.closed`: the destination cannot send messages back, so calls that expect a result are not accepted."""
 
 
 @dataclass(frozen=True, slots=True)
 class ChannelTerms(Container):
-    """The base fee of a destination chain, and whether it accepts cross-shard messages. A shard needs both to send messages there."""
+    """The conditions for sending cross-shard messages to one destination chain: its base fee, and whether it accepts messages."""
 
     base_fee: Uint256
     """Base fee in wei per gas, as of the destination's newest crosslink."""
     closed: Uint8
-    """Bit mask of `CHANNEL_CLOSED` and `RETURN_CHANNEL_CLOSED`. Zero while both channels are open."""
+    """Bit mask of `CHANNEL_CLOSED` and `RETURN_CHANNEL_CLOSED`. Zero while messages can be sent in both directions."""
 
 
 @dataclass(frozen=True, slots=True)
 class ShardReference(Container):
-    """The inputs that a shard block takes from the beacon block it references. They depend only on that beacon block's state."""
+    """The beacon chain data needed to execute a shard block. It is derived from the beacon block that the shard block references."""
 
     root: Bytes32
     """Root of the beacon block. It becomes the shard header's `parent_beacon_block_root` (EIP-4788)."""
@@ -143,7 +143,7 @@ class ShardReference(Container):
     terms: Annotated[tuple[ChannelTerms, ...], Repeated(CHANNELS_MAX)]
     """The base fee of each destination chain and whether it accepts cross-shard messages, indexed by chain number."""
     inbound: Annotated[tuple[ChannelTotals, ...], Repeated(CHANNELS_MAX)]
-    """For each source chain, totals of the receipts sent to this shard. The shard may deliver only receipts that these totals include."""
+    """Count, value and hash of the crosslinked receipts from each chain to this shard. Only those receipts may be delivered."""
 
 
 def sources_of(missing: int) -> tuple[int, ...]:

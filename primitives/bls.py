@@ -47,7 +47,7 @@ class SecretKey:
         return bytes(BlstP2Element.hash_to_group(message, SIGNATURE_DOMAIN).scalar_mul(self._scalar).compress())
 
     def prove_possession(self) -> bytes:
-        """Return a 96-byte proof that the owner knows this key. Without it, a rogue key could cancel others in an aggregate."""
+        """Return a 96-byte proof of possession of this key. Such proofs prevent rogue-key attacks on aggregate signatures."""
         return bytes(BlstP2Element.hash_to_group(self.public_key, POSSESSION_DOMAIN).scalar_mul(self._scalar).compress())
 
     def __repr__(self) -> str:

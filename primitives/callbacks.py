@@ -9,7 +9,7 @@ from primitives.receipts import CrossShardReceipt, ReceiptKind
 from primitives.types import Root
 
 CALLBACK_GAS_BYTES = 8
-"""The data of a `CALL_WITH_CALLBACK` receipt starts with the callback's gas limit, encoded in this many bytes."""
+"""Size of the prefix that holds the callback's gas limit in the data of a `CALL_WITH_CALLBACK` receipt."""
 OUTCOME_HEAD_BYTES = 33
 """Size of the fixed prefix in the data of a `RESULT` receipt: the call's 32-byte id, then 1 for success or 0 for failure."""
 
@@ -36,7 +36,7 @@ class Outcome:
         return cls(Root(data[:32]), bool(data[32]), data[OUTCOME_HEAD_BYTES:])
 
     def digest(self) -> Root:
-        """Return the hash of this outcome. If the caller's callback fails, the Outbox contract stores this hash."""
+        """Return the hash of the encoded outcome. The Outbox system contract stores it if the caller's callback fails."""
         return keccak256(self.encode())
 
 

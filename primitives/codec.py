@@ -33,9 +33,8 @@ class Codec:
     decode: Callable[[bytes], Any]
     """Function that decodes bytes or raises `InvalidEncoding`. It may accept non-canonical bytes; `Container.decode` checks for those."""
     root: Callable[[Any], bytes]
-    """Function that returns a value's hash tree root."""
     is_basic: bool = False
-    """True for SSZ basic types (integers and booleans). In a list, several such values are packed into one 32-byte Merkle chunk."""
+    """True for an integer type. Unlike other values, the integers in an SSZ list are packed together into 32-byte Merkle chunks."""
 
 
 def malformed(message: str) -> InvalidEncoding:
@@ -224,7 +223,7 @@ class _Leaf:
 
     path: str
     layout: str
-    """Format code for the `struct` module."""
+    """This entry's format code for the `struct` module, such as `Q` or `32s`."""
     size: int
     is_bytes: bool
     """True for a byte string. Its length needs a separate check, because the `struct` module pads or truncates silently."""

@@ -13,9 +13,9 @@ COIN = 10**18
 GRANT_WEI = 100 * COIN
 """Amount in wei that the faucet sends for each request."""
 TEST_ACCOUNT_COINS = 10_000
-"""Initial balance of each test account on every shard."""
+"""Initial balance of each test account on every shard, in coins."""
 FAUCET_COINS = 1_000_000_000
-"""Initial balance of the faucet on every shard."""
+"""Initial balance of the faucet on every shard, in coins."""
 
 
 class DevAccount(NamedTuple):
@@ -41,4 +41,4 @@ TEST_ACCOUNTS = (
 FAUCET_ACCOUNT = DevAccount(
     "0xBcd4042DE499D14e55001CcbB24a551F3b954096", "0xf214f2b2cd398c806f84e317254e0f0b801d0643303237d97a22a48e01628897"
 )
-"""The faucet uses the eleventh account of the test mnemonic."""
+"""The account from which the faucet pays. It is the eleventh account of the test mnemonic."""

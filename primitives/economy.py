@@ -16,9 +16,9 @@ STAKING = Address(0x5A04.to_bytes(20, "big"))
 """Address of the staking contract on every shard. It is the only sender whose cross-shard messages the beacon chain accepts."""
 
 COINS_LIMIT = 1 << 96
-"""The total supply in wei must stay below this value, because staking messages to the beacon chain encode amounts in 96 bits."""
+"""Upper bound of the total supply in wei. Staking messages to the beacon chain encode amounts in 96 bits, so larger ones would not fit."""
 BANK_WEI = 10**30
-"""Initial balance (10^12 coins) of the developer account on each shard, if `developer_controls` is on. The supply excludes it."""
+"""Wei per shard in the account that funds development controls, such as setting a balance. It does not count towards the supply."""
 ORDER_BYTES_MAX = 4096
 """Maximum number of bytes that one message from a shard's staking contract takes up in a beacon block."""
 
@@ -39,7 +39,7 @@ class Policy(BaseModel):
     issuance_max_bp: Annotated[int, Field(ge=0, le=2000)] = 1000
     """New coins issued per year, in basis points of the supply, when nothing is staked. The rate falls as more coins are staked."""
     issuance_min_bp: Annotated[int, Field(ge=0, le=2000)] = 200
-    """Lowest yearly issuance, in basis points of the supply. The rate falls linearly to this as staking reaches `issuance_target_bp`."""
+    """Lowest yearly issuance, in basis points of the supply. It applies once the staked share reaches `issuance_target_bp`."""
     issuance_target_bp: Annotated[int, Field(ge=1000, le=9000)] = 5000
     proposer_bp: Annotated[int, Field(ge=0, le=5000)] = 1250
     """Share of all staking rewards, in basis points, that beacon block proposers earn for including other validators' votes."""
@@ -68,7 +68,7 @@ class EconomyRules(BaseModel):
     unbonding: Epochs = 8
     """Number of epochs between a request to withdraw stake and its payout. Meanwhile the stake earns nothing and can still be slashed."""
     churn_bp: Annotated[int, Field(ge=1, le=BP)] = 1000
-    """Limit on the withdrawn stake that is paid out in one epoch, in basis points of the total stake."""
+    """Maximum stake paid out to withdrawers per epoch, in basis points of the total stake. The limit is never below `bond_min`."""
     delegation_min: Annotated[int, Field(ge=COIN // 1000, lt=2**96)] = COIN
     """Smallest amount that can be delegated to a validator, in wei.
 
@@ -79,18 +79,18 @@ class EconomyRules(BaseModel):
     call_fee: Wei = COIN // 10
     """Fee in wei that a validator's owner pays per staking request, such as a top-up. It is due even if the request is rejected."""
     reweigh: Epochs = 6
-    """Validators' voting weights can grow only once in this many epochs. Only then can new validators qualify for shard committees."""
+    """Interval in epochs at which validators' voting weights may grow and new validators may become eligible for shard committees."""
     growth: Annotated[int, Field(ge=1, le=1000)] = 8
     """Limits how fast new stake gains power. Every `reweigh` epochs, the total voting weight grows by at most 1/`growth` of itself.
 
     The same fraction limits the growth of the number of validators that are eligible for shard committees.
     """
     weight_max_bp: Annotated[int, Field(ge=2500, le=BP)] = 3000
-    """A validator's voting weight stops growing at this share of the total, in basis points. The cap applies with 4 or more validators."""
+    """Share of the total voting weight, in basis points, at which one validator's weight stops growing. Ignored below 4 validators."""
     idle: Annotated[int, Field(ge=1, le=255)] = 4
-    """A validator counts as idle after this many epochs in which it cast under a quarter of its consensus votes.
+    """Number of epochs in which a validator may cast under a quarter of its consensus votes before it counts as idle.
 
-    An idle validator loses its voting weight, both in consensus and in governance.
+    An idle validator's voting weight drops to 1 wei. The count restarts after an epoch in which it casts at least half of its votes.
     """
     voting: Epochs = 8
     """Length of the voting period of a governance proposal, in epochs."""

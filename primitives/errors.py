@@ -79,7 +79,7 @@ class StartupRefused(UserError):
 
 
 class StorageFailed(UserError):
-    """A database write failed, because the disk is full or broken. The node exits, as it may not send a vote that it has not stored."""
+    """A database write failed, because the disk is full or broken. The node exits, since voting is unsafe if it cannot store its votes."""
 
 
 class Reason(Enum):
@@ -129,7 +129,7 @@ class PeerReason(Reason):
     OVER_RATE = ("over_rate", Fault.PEER)
     """The peer sent more messages or bytes of one kind than `p2p.limits` allows."""
     MALFORMED_FRAME = ("malformed_frame", Fault.PEER)
-    """The peer sent bytes on a gossip stream that are not a valid frame."""
+    """The peer sent bytes on a gossip or request stream that are not a valid frame."""
     FORGED_MESSAGE = ("forged_message", Fault.PEER)
     """The peer delivered a gossip message without a valid signature of its author."""
 
@@ -146,7 +146,7 @@ class InvalidSignature(Rejection):
 
 
 class ConsensusReason(Reason):
-    """Reasons for rejecting a vote, certificate, proposal or wake message (docs/reference/protocol/consensus.md#simplex)."""
+    """Reasons for rejecting a consensus message, such as a vote or a proposal (docs/reference/protocol/consensus.md#simplex)."""
 
     OTHER_INSTANCE = ("other_instance", Fault.UNKNOWN)
     FUTURE_INSTANCE = ("future_instance", Fault.SELF)
@@ -201,7 +201,7 @@ class BlockReason(Reason):
     NOT_EXECUTABLE = ("not_executable", Fault.UNKNOWN)
     """The executor crashed repeatedly while executing the block."""
     STORAGE_MISSING = ("storage_missing", Fault.SELF)
-    """The block activates a contract moved from another shard, whose storage this node has not received yet. The node retries later."""
+    """The block completes a contract's move to this shard, but this node is still downloading the contract's storage. It retries later."""
 
 
 class InvalidBlock(Rejection):
@@ -209,7 +209,7 @@ class InvalidBlock(Rejection):
 
 
 class ReceiptsReason(Reason):
-    """Reasons for rejecting a bundle of cross-shard receipts (docs/reference/protocol/receipts.md#cross-shard-receipts)."""
+    """Reasons for rejecting a batch of cross-shard receipts (docs/reference/protocol/receipts.md#cross-shard-receipts)."""
 
     EMPTY = ("empty", Fault.PEER)
     WRONG_CHANNEL = ("wrong_channel", Fault.PEER)
@@ -218,7 +218,7 @@ class ReceiptsReason(Reason):
 
 
 class InvalidReceipts(Rejection):
-    """A rejected bundle of cross-shard receipts; see `ReceiptsReason`."""
+    """A rejected batch of cross-shard receipts; see `ReceiptsReason`."""
 
 
 class ProofReason(Reason):
@@ -232,7 +232,6 @@ class ProofReason(Reason):
     BAD_CERTIFICATE = ("bad_certificate", Fault.PEER)
     BAD_HANDOVER = ("bad_handover", Fault.PEER)
     TOO_LARGE = ("too_large", Fault.SELF)
-    """The proof being built would exceed the size limit."""
 
 
 class InvalidProof(Rejection):
@@ -266,9 +265,9 @@ class TransactionReason(Reason):
     TOO_LARGE = ("too_large", Fault.PEER)
     TOO_SLOW = ("too_slow", Fault.UNKNOWN)
     STORAGE_MISSING = ("storage_missing", Fault.SELF)
-    """The transaction activates a contract moved from another shard, but this node has not received the contract's storage yet."""
+    """The transaction completes a contract's move to this shard, but this node is still downloading the contract's storage."""
     REPLAY_TAKEN = ("replay_taken", Fault.UNKNOWN)
-    """A shard block may hold only one transaction that re-executes a rollup block. This would be the second."""
+    """The transaction re-executes a disputed rollup block, but the shard block already has such a transaction. Only one is allowed."""
 
 
 class InvalidTransaction(Rejection):
@@ -301,7 +300,7 @@ class ControlReason(Reason):
     NOT_GRANTED = ("not_granted", Fault.PEER)
     """The genesis file does not enable development controls. They are meant only for networks with a single node."""
     NOT_ALONE = ("not_alone", Fault.PEER)
-    """Development controls need one node that runs all of the network's validators, and this node does not."""
+    """This node does not run all of the network's validators, which development controls such as snapshots require."""
     BAD_TIME = ("bad_time", Fault.PEER)
     """The requested time is before the newest block or too far in the future."""
     TOO_MANY_BLOCKS = ("too_many_blocks", Fault.PEER)
@@ -315,11 +314,11 @@ class ControlReason(Reason):
 
 
 class InvalidControl(Rejection):
-    """A refused development control; see `ControlReason`. The message is one sentence for the user."""
+    """A refused request to control a development chain, such as to take a snapshot or set the time; see `ControlReason`."""
 
 
 class Interrupted(ShardnetError):
-    """Work was stopped because it reached the limit named in `limit`."""
+    """An operation of this node was aborted because it reached a time or size limit. `limit` is the name of that limit."""
 
     def __init__(self, limit: str, message: str = "") -> None:
         super().__init__(message or limit)

@@ -34,7 +34,7 @@ from primitives.types import Root
 VALIDATORS_MAX = 1024
 ACCOUNTS_MAX = 100_000
 SUPPLY_LIMIT = 1 << 95
-"""With staking, the initial supply in wei must stay below this value, because staking messages encode amounts in 96 bits."""
+"""Upper bound of the initial supply in wei on networks with staking. It is half of what the 96-bit amounts in staking messages can hold."""
 GENESIS_FILE_BYTES_MAX = 64 * 1024 * 1024
 
 
@@ -87,11 +87,11 @@ class GenesisValidator(_Model):
     owner: AddressField | None = None
     """Account that owns the validator's stake. If None, `fee_address` owns it. Version 1 of the rules has no owners."""
     owner_shard: Annotated[int, Field(ge=0)] = 0
-    """Shard on which the owner's account lives."""
+    """Shard of the account that owns the validator's stake."""
 
     @model_serializer(mode="wrap")
     def _as_released(self, write: SerializerFunctionWrapHandler) -> dict[str, Any]:
-        """Serialise without the optional fields that are unset. Writing them would change the genesis root of older genesis files."""
+        """Serialise the validator, omitting unset owner fields. Older genesis files lack them, and their genesis root must not change."""
         values: dict[str, Any] = write(self)
         if self.owner is None:
             del values["owner"]

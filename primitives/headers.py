@@ -32,7 +32,7 @@ EMPTY_TRIE_ROOT = keccak256(b"\x80")
 HEADER_CACHE_ENTRIES_MAX = 1024
 """Size of the caches of decoded headers, extra data and hashes. Recent headers are decoded and hashed many times."""
 _SHORT_MAX = 55
-"""RLP stores a payload's length in the prefix byte itself if the payload has at most this many bytes."""
+"""Longest RLP payload, in bytes, whose length fits into the prefix byte itself."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -63,7 +63,7 @@ class ShardHeader:
     parent_beacon_block_root: bytes
     """Root of the beacon block that this block references."""
     requests_hash: bytes
-    """EIP-7685 field, reused to commit to the shard's `Summary`: its totals of wei sent, received and burned after this block."""
+    """Hash of the shard's `Summary`: the total wei sent, received and burned up to this block. It reuses the EIP-7685 header field."""
 
     def encode(self) -> bytes:
         values = []

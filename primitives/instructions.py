@@ -1,4 +1,4 @@
-"""Signed staking and governance instructions of validators (docs/reference/protocol/economy.md#instructions-and-decisions)."""
+"""Instructions: validators' signed staking and governance requests (docs/reference/protocol/economy.md#instructions-and-decisions)."""
 
 from __future__ import annotations
 
@@ -14,12 +14,12 @@ INSTRUCTION_DOMAIN = b"shardnet.instruction".ljust(32, b"\0")
 
 
 class InstructionKind(IntEnum):
-    """The actions that a validator can request in an instruction."""
+    """The staking and governance actions that a validator can request from the beacon chain."""
 
     REDUCE = 1
     """Withdraw `value` wei from the stake that the validator's owner has deposited."""
     LEAVE = 2
-    """Withdraw all of the owner's stake."""
+    """Withdraw the whole stake that the validator's owner has deposited."""
     COMMISSION = 3
     """Set the commission to `value` basis points."""
     PROPOSE = 4
@@ -37,7 +37,7 @@ class Instruction(Container):
     validator: Uint32
     """The signing validator's index in the beacon chain's registry."""
     number: Uint64
-    """Nonce that prevents replays. It equals the number of this validator's instructions that earlier blocks have included."""
+    """Nonce that prevents replays: the number of this validator's signed requests that the beacon chain has included before."""
     kind: Uint8
     target: Uint64
     value: Uint256
@@ -48,11 +48,11 @@ class Instruction(Container):
 
 
 def instruction_message(fork_version: int, genesis_root: Root, instruction: Instruction) -> bytes:
-    """Return the message to sign: a hash of the network's identity and every field except the signature."""
+    """Return the hash that a validator signs for a staking or governance request. It covers the network and all other fields."""
     unsigned = instruction.encode()[: -len(instruction.signature)]
     return sha256(INSTRUCTION_DOMAIN + fork_version.to_bytes(4, "big") + genesis_root + unsigned)
 
 
 def instruction_id(instruction: Instruction) -> Root:
-    """Return the id under which `beacon_getStakingOperation` finds the instruction."""
+    """Return the id of a validator's staking or governance request. Clients pass it to `beacon_getStakingOperation`."""
     return sha256(instruction.encode())

@@ -19,13 +19,13 @@ from primitives.votes import SigningData
 
 DEPOSIT_DOMAIN = b"shardnet.deposit".ljust(32, b"\0")
 FOLLOWING_MAX = 2048
-"""Maximum number of receipt ids in `Inbound.following`. The staking contract never has nearly this many undelivered receipts."""
+"""Maximum number of receipt ids in `Inbound.following`. It is far above the number of staking receipts that can await delivery."""
 READY_DOMAIN = b"shardnet.ready".ljust(32, b"\0")
 
 
 @dataclass(frozen=True, slots=True)
 class Ready(Container):
-    """A validator's signed statement that it has synced a shard's state. The shard's next committee needs these to take over."""
+    """A validator's signed statement that it has synced a shard's state. A committee change waits until enough new members send one."""
 
     encoded_bytes_max: ClassVar[int] = 112
 
@@ -45,14 +45,14 @@ def ready_signing_root(fork_version: int, genesis_root: Root, shard: int, epoch:
 
 @dataclass(frozen=True, slots=True)
 class Inbound(Container):
-    """An operation that delivers receipts from a shard to the beacon chain. It is unsigned, as the shard's crosslink proves them."""
+    """An operation that delivers a shard's receipts to the beacon chain. It is unsigned: they are checked against the shard's crosslink."""
 
     encoded_bytes_max: ClassVar[int] = BLOCK_OPERATION_BYTES_MAX
 
     source: Uint32
     receipts: Annotated[tuple[CrossShardReceipt, ...], Repeated(BUNDLE_RECEIPTS_MAX)]
     following: Annotated[tuple[Bytes32, ...], Repeated(FOLLOWING_MAX)]
-    """Ids of the later receipts that the shard's crosslink also covers. Verifiers need them to recompute the crosslink's hash of ids."""
+    """Ids of the crosslinked receipts that come after `receipts`. The crosslink holds one hash over all ids, so checking needs them."""
 
 
 def deposit_message(public_key: bytes, shard: int, owner: bytes) -> bytes:

@@ -36,7 +36,7 @@ class Parameters(BaseModel):
     rules_version: Annotated[int, Field(ge=1, le=max(VERSIONS))] = 1
     """Version of the protocol rules (`primitives.rules`). Genesis files of version 1 omit this field and `rules_draft`."""
     rules_draft: Annotated[int, Field(ge=0, lt=2**32)] = 0
-    """Revision of the protocol rules, which can change until a version is released. A node rejects a genesis file with another revision."""
+    """Revision number of an unreleased version of the protocol rules. A node rejects a genesis file whose revision differs from its own."""
     fork_version: Annotated[int, Field(ge=0, lt=2**32)] = 1
     """Version number that is part of every signed message. It is increased whenever a wire or storage format changes."""
     shard_count: Annotated[int, Field(ge=1, le=SHARDS_MAX)] = 2
@@ -65,15 +65,15 @@ class Parameters(BaseModel):
     """Number of beacon blocks per epoch."""
     committees: Committees = Committees.EVERYONE
     handover_blocks: Annotated[int, Field(ge=1, le=1000)] = 10
-    """A shard's new committee waits for the old one's last crosslink. After this many beacon blocks, it takes over regardless."""
+    """Maximum number of beacon blocks that a shard's new committee waits for the old committee's last block to be crosslinked."""
     slash_percent: Annotated[int, Field(ge=1, le=100)] = 50
     """Share of its stake that a validator loses when it is slashed."""
     evidence_reward_percent: Annotated[int, Field(ge=0, le=100)] = 10
     """Share of the slashed stake that goes to the proposer who includes the evidence. The rest is burned."""
     reference_lag_max: Annotated[int, Field(ge=1, le=1000)] = 8
-    """Each shard block references a beacon block. Validators do not vote for it if that is more than this many beacon blocks out of date.
+    """Maximum age, in beacon blocks, of the beacon block that a shard block references.
 
-    Each validator measures the age from its own finalized beacon head.
+    A validator measures the age from its own finalized beacon head, and does not vote for a shard block with an older reference.
     """
 
     gas_limit: Gas = 30_000_000
@@ -97,17 +97,17 @@ class Parameters(BaseModel):
     data_max: Annotated[int, Field(ge=0, le=RECEIPT_DATA_BYTES_MAX)] = RECEIPT_DATA_BYTES_MAX
     """Size limit of a cross-shard call's data, in bytes."""
     callback_data_max: Annotated[int, Field(ge=32, le=RECEIPT_DATA_BYTES_MAX - OUTCOME_HEAD_BYTES)] = 1024
-    """A cross-shard call's return data is truncated to this many bytes before it goes to the caller's callback. The minimum is 32."""
+    """Maximum number of bytes of a cross-shard call's return data that reach the caller's callback. The rest is cut off."""
     channel_backlog_max: Annotated[int, Field(ge=2, le=1_000_000)] = 10_000
-    """A cross-shard channel stops accepting messages when this many are undelivered. It reopens once fewer than half as many remain."""
+    """Maximum number of undelivered messages from one chain to another. New ones are then refused until fewer than half remain."""
     crosslink_gap_max: Annotated[int, Field(ge=1, le=2**32)] = 1_000_000
-    """A crosslink may be at most this many shard blocks ahead of the shard's previous crosslink."""
+    """Maximum number of shard blocks between two consecutive crosslinks of a shard."""
     beacon_receipts_max: Annotated[int, Field(ge=1, le=4096)] = 64
     beacon_receipt_bytes_max: Annotated[int, Field(ge=1024, le=BLOCK_BYTES_MAX)] = 65_536
     economy: EconomyRules = EconomyRules()
     """Parameters of staking and rewards. Genesis files of version 1 do not have them."""
     replay_gas: Annotated[int, Field(ge=100_000, le=2**32)] = 400_000
-    """Gas limit of a rollup block, so that a shard can re-execute it in time (docs/decisions/0026-rollups.md). Not in version 1."""
+    """Gas limit of a rollup block, kept low because shards re-execute disputed ones (docs/decisions/0026-rollups.md). Not in version 1."""
 
     @property
     def beacon(self) -> int:

@@ -1,4 +1,4 @@
-"""Cross-shard receipts, and the running totals of those sent and received (docs/reference/protocol/receipts.md#cross-shard-receipts)."""
+"""Cross-shard receipts, and each shard's record of those sent and received (docs/reference/protocol/receipts.md#cross-shard-receipts)."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ CHANNELS_MAX = 33
 RECEIPT_DATA_BYTES_MAX = 4096
 """Hard limit of a receipt's calldata. The parameter `data_max` may be lower."""
 RECEIPT_FIXED_BYTES = 384
-"""For size limits, a cross-shard receipt counts as this many bytes plus its data. That is about the ABI size of its other fields."""
+"""Number of bytes that a cross-shard receipt counts as in size limits, besides its data. It is about the ABI size of the other fields."""
 BUNDLE_RECEIPTS_MAX = 64
 """Maximum number of cross-shard receipts in one `Bundle`, the batch in which they travel between nodes."""
 SUMMARY_REQUEST_TYPE = 0x5A
@@ -48,13 +48,13 @@ class ReceiptKind(IntEnum):
     CALL_WITH_CALLBACK = 3
     """A contract call that always sends a `RESULT` receipt back to the source shard, with the call's outcome and any refund."""
     RESULT = 4
-    """Returns a cross-shard call's outcome to the caller, `to`, whose callback runs with `gas_limit`. `refund_to` is paid `amount`."""
+    """Carries a cross-shard call's outcome back to the caller (`to`) and runs its callback. `amount` is a refund for `refund_to`."""
     MOVE = 6
-    """Moves contracts to another shard. The shards' Mover system contracts exchange it. `amount` is the moved balance. Not in version 1."""
+    """A message between the Mover system contracts of two shards, which move contracts and their balance (`amount`). Not in version 1."""
 
 
 CALL_KINDS = frozenset((ReceiptKind.CALL, ReceiptKind.CALL_REFUND_THERE, ReceiptKind.CALL_WITH_CALLBACK))
-"""The receipt kinds that call a contract. In such a call, `msg.sender` is not the sender itself but an alias of it (`alias_of`)."""
+"""The receipt kinds that call a contract. The contract sees an address derived from the sender (`alias_of`) as `msg.sender`."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -96,22 +96,22 @@ class CrossShardReceipt(Container):
         return cls(source, chain_id - form.chain_id_base, nonce, kind, sender, to, amount, gas_limit, fee, refund_to, data)
 
     def identity(self, form: ReceiptForm) -> Root:
-        """Return the receipt's id, which is the hash of the transaction that delivers it. Outbox gives the sender the same id."""
+        """Return the receipt's id: the hash of the transaction that delivers it. The Outbox contract computes the same id when sending."""
         return keccak256(self.transaction_bytes(form))
 
 
 @dataclass(frozen=True, slots=True)
 class ChannelTotals(Container):
-    """Running totals, since genesis, of the cross-shard receipts from one chain to another."""
+    """The count, total value and running hash of all cross-shard receipts from one chain to another since genesis."""
 
     count: Uint64
     value: Uint256
     """Sum of the receipts' amounts and fees, in wei."""
     accumulator: Bytes32
-    """Running hash of the receipt ids: `keccak(accumulator || id)` for each, starting from zero."""
+    """Running hash of all receipt ids so far. It starts at zero, and each receipt replaces it with `keccak(accumulator || id)`."""
 
     def add(self, receipts: Iterable[CrossShardReceipt], form: ReceiptForm) -> ChannelTotals:
-        """Return the totals after appending `receipts` in order."""
+        """Return a copy whose count, value and running hash also include `receipts`, in the given order."""
         count, value, accumulator = self.count, self.value, self.accumulator
         for receipt in receipts:
             count, value = count + 1, value + receipt.amount + receipt.fee
@@ -124,16 +124,16 @@ EMPTY_CHANNEL = ChannelTotals(0, 0, ZERO_ROOT)
 
 @dataclass(frozen=True, slots=True)
 class Summary(Container):
-    """A shard's cumulative totals of value sent, received, burned and paid as fees. Each header commits to them."""
+    """A shard's accounts since genesis: the wei that it has sent, received, burned and paid as fees. Each shard header holds its hash."""
 
     burned: Uint256
     """Wei burned on this shard."""
     fees: Uint256
     """Total fees, in wei, that this shard has passed to the beacon chain's fee pool since genesis."""
     outgoing: Annotated[tuple[ChannelTotals, ...], Repeated(CHANNELS_MAX)]
-    """Totals of the receipts sent to each chain, indexed by chain number (`shard_count + 1` entries). The shard's own entry stays empty."""
+    """Count, value and hash of the receipts sent to each chain, indexed by chain number. The shard's own entry stays empty."""
     incoming: Annotated[tuple[ChannelTotals, ...], Repeated(CHANNELS_MAX)]
-    """Totals of the receipts received from each chain, indexed by chain number."""
+    """Count, value and hash of the receipts received from each chain, indexed by chain number."""
 
     @property
     def net(self) -> int:
@@ -147,14 +147,14 @@ class Summary(Container):
 
 
 def empty_summary(shard_count: int) -> Summary:
-    """Return the summary of a shard's genesis block."""
+    """Return the `Summary` of a shard at genesis, when it has not yet sent, received or burned anything."""
     empty = (EMPTY_CHANNEL,) * (shard_count + 1)
     return Summary(0, 0, empty, empty)
 
 
 @dataclass(frozen=True, slots=True)
 class Bundle(Container):
-    """A batch of consecutive receipts from one chain to another. Their ids form a hash chain, so the last hash verifies them all."""
+    """A batch of consecutive cross-shard receipts from one chain to another. It is verified against the running hash of their ids."""
 
     encoded_bytes_max: ClassVar[int] = 64 + BUNDLE_RECEIPTS_MAX * (RECEIPT_DATA_BYTES_MAX + 256)
 

@@ -26,13 +26,13 @@ class Rules(NamedTuple):
     draft: int
     """Revision number of these rules. It changes until the version is released. A genesis file's `rules_draft` must match it."""
     receipt_type: int
-    """EIP-2718 type of the transactions that deliver cross-shard receipts. Receipt ids depend on it, being hashes of those transactions."""
+    """EIP-2718 type of the transactions that deliver cross-shard receipts. Changing it changes all receipt ids."""
     presigned: frozenset[bytes]
     """Hashes of well-known deployment transactions that are signed without a chain id. As an exception, every shard accepts them."""
     has_staking: bool = False
     """True if accounts can stake and vote through the staking contract, and validators can join after genesis."""
     has_fee_pool: bool = False
-    """Base fees go to the beacon chain's fee pool. Otherwise they are burned."""
+    """True if base fees go to the beacon chain's fee pool. If False, they are burned."""
     has_sampled_committees: bool = False
     """True if each shard may have its own committee. Beacon proposers then learn of shard blocks and operations by gossip."""
     has_state_sync: bool = False
@@ -42,15 +42,15 @@ class Rules(NamedTuple):
     has_replay: bool = False
     """True if shards have the Replay system contract, which re-executes a disputed rollup block to decide whether it was valid."""
     has_optional_inbound: bool = False
-    """Each shard block must deliver a certain number of pending cross-shard receipts. If True, the proposer may also deliver more."""
+    """True if a shard block may deliver more pending cross-shard receipts than the minimum that the protocol requires."""
     has_call_with_callback: bool = False
-    """True if the Outbox contract has `callWithCallback`. It then also counts how many call results each caller has received."""
+    """True if a cross-shard call can return its result to the caller (`callWithCallback` of the Outbox system contract)."""
     bounds_crosslink_time: bool = False
-    """The beacon chain rejects a crosslink whose shard block is dated in the future."""
+    """True if the beacon chain rejects a crosslink whose shard block is dated too far after the beacon block that includes it."""
     skips_handovers: bool = False
-    """A receipt proof lists the changes of the beacon committee since genesis. If True, it may omit those not needed to verify it."""
+    """True if a proof of a cross-shard receipt may skip some of the beacon committee changes since genesis, instead of listing all."""
     resolves_forks: bool = False
-    """If a shard forks, nodes follow the branch that the beacon chain crosslinks. If False, a node that sees a fork halts that shard."""
+    """True if nodes resolve a shard fork by following the branch that the beacon chain crosslinks. If False, they halt that shard."""
     checks_block_supply: bool = False
     """If True, a shard block is valid only if all balances add up to the supply expected from the wei sent, received and burned."""
 

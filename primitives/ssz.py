@@ -40,7 +40,7 @@ def Bits(limit: int) -> Any:  # noqa: N802
 
 
 class Repeated:
-    """Marks a tuple field: `Annotated[tuple[Vote, ...], Repeated(64)]` is an SSZ List of at most 64."""
+    """Annotation that makes a tuple field an SSZ List with a length limit, as in `Annotated[tuple[Vote, ...], Repeated(64)]`."""
 
     def __init__(self, limit: int) -> None:
         self.limit = limit
@@ -60,9 +60,9 @@ class Container:
 
     __slots__ = ()
     encoded_bytes_max: ClassVar[int] = 16 * 1024 * 1024
-    """`decode` rejects longer input before parsing it. Subclasses that are sent over the network override this with a lower limit."""
+    """Maximum size of the input that `decode` accepts. Subclasses that are sent over the network set a lower limit."""
     caches_root: ClassVar[bool] = False
-    """If True, each instance caches its hash tree root. Set it on classes that are hashed repeatedly. They must not use `__slots__`."""
+    """If True, each instance caches its hash tree root, which speeds up repeated hashing. The class must not use `__slots__`."""
     caches_encoding: ClassVar[bool] = False
     """If True, each instance caches its SSZ encoding. Set it on values that rarely change but are often encoded inside larger ones."""
 

@@ -14,7 +14,7 @@ ShardId = NewType("ShardId", int)
 ValidatorIndex = NewType("ValidatorIndex", int)
 """A validator's position in the beacon chain's registry. It is never reused."""
 View = NewType("View", int)
-"""Number of a consensus round, in which one leader may propose a block. Each new committee restarts at 1; 0 marks its starting block."""
+"""Number of a consensus round, in which one leader may propose a block. Each new committee counts from 1 again."""
 Height = NewType("Height", int)
 """Number of a block in its chain; genesis is 0."""
 Epoch = NewType("Epoch", int)
@@ -24,7 +24,7 @@ Root = NewType("Root", bytes)
 Address = NewType("Address", bytes)
 """The 20-byte address of an EVM account."""
 Wei = NewType("Wei", int)
-"""An amount in wei, the only unit of value in the code."""
+"""An amount in wei. One coin is 10^18 wei."""
 
 ZERO_ROOT = Root(b"\0" * 32)
 ZERO_ADDRESS = Address(b"\0" * 20)

@@ -13,7 +13,7 @@ from primitives.types import ZERO_ROOT, Root
 COMMITTEE_SIZE_MAX = 1024
 """Largest number of validators in one committee."""
 BLOCK_BYTES_MAX = 4 * 1024 * 1024
-"""Hard size limit of an encoded block. The parameter `block_bytes_max` is lower."""
+"""Hard size limit of an encoded block. The parameter `block_bytes_max` may set a lower one."""
 EMPTY_SIGNATURE = b"\0" * 96
 
 
@@ -21,7 +21,7 @@ class VoteKind(IntEnum):
     """The kinds of consensus votes and certificates."""
 
     BASE = 0
-    """Kind of the unsigned placeholder certificate for the finalized block that a new committee builds on. No vote has this kind."""
+    """Marks the unsigned placeholder certificate that a new committee's first block uses for its parent. No vote has this kind."""
     NOTARIZE = 1
     NULLIFY = 2
     FINALIZE = 3
@@ -32,7 +32,7 @@ class Instance(Container):
     """Identifies a consensus instance: the Simplex protocol as run by one committee on one chain. View numbers restart in each instance."""
 
     chain: Uint32
-    """Chain number; `shard_count` is the beacon chain."""
+    """Number of the chain. Shards count from 0, and the beacon chain has the number `shard_count`."""
     epoch: Uint64
     """The epoch in which this committee took over the chain. The committee may go on to serve for several epochs."""
 
@@ -86,14 +86,14 @@ class Proposal(Container):
     block: Annotated[bytes, ByteList(BLOCK_BYTES_MAX)]
     """The encoded block. Empty if it is too large to gossip; peers then fetch it by `vote.root`."""
     parent: Certificate
-    """Certificate of the parent block. If the leader proposes its committee's last block again, this certifies that block instead."""
+    """Certificate of the parent block. If the leader re-proposes an already notarized block, it is that block's own certificate."""
     vote: Vote
     """The leader's own vote to notarize the block. It tells receivers the committee, view, block root and leader of the proposal."""
 
 
 @dataclass(frozen=True, slots=True)
 class Wake(Container):
-    """Tells an idle leader that there is work for a block. It needs no signature: a forged one only makes a valid block come sooner."""
+    """Message that asks an idle leader to propose a block. It is unsigned, because a forged one only makes a valid block come sooner."""
 
     encoded_bytes_max: ClassVar[int] = 20
 
@@ -111,7 +111,7 @@ class SigningData(Container):
     genesis_root: Bytes32
     chain: Uint32
     epoch: Uint64
-    """The epoch in which the signing committee took over the chain. It keeps the signature from being valid for another committee."""
+    """The epoch in which the signing committee took over the chain. Signing it prevents a replay under another committee."""
     view: Uint64
     kind: Uint8
     root: Bytes32
@@ -122,12 +122,12 @@ RANDAO_DOMAIN = b"shardnet.randao".ljust(32, b"\0")
 
 
 SIGNING_ROOT_CACHE_ENTRIES_MAX = 4096
-"""Number of signing roots to cache. All votes of one kind for the same block sign the same root, so it is needed many times."""
+"""Maximum number of cached vote signing roots. Caching pays because all committee members sign the same root for a block."""
 
 
 @functools.lru_cache(SIGNING_ROOT_CACHE_ENTRIES_MAX)
 def vote_signing_root(fork_version: int, genesis_root: Root, instance: Instance, view: int, kind: int, root: bytes) -> Root:
-    """Return the message that a vote or certificate signs, which binds it to one network, instance and view."""
+    """Return the hash that a validator signs to cast a vote. It ties the vote to one network, chain, committee and view."""
     return SigningData(VOTE_DOMAIN, fork_version, genesis_root, instance.chain, instance.epoch, view, kind, root).hash_tree_root()
 
 

@@ -24,7 +24,7 @@ from p2p.network import UnsupportedLibp2p
 
 LIBP2P_VERSION: Final = "0.8.1"
 RECEIVE_WINDOW_BYTES: Final = 1024 * 1024
-"""Number of unread bytes that a peer may send on one stream (the flow-control window). By default, libp2p grows it to 16 MiB."""
+"""Maximum number of unread bytes that a peer may send on one stream (the flow-control window). libp2p's default grows to 16 MiB."""
 _LOW_CREDIT_BYTES: Final = 192 * 1024
 
 _METHODS: Final[tuple[tuple[type[Any], tuple[str, ...]], ...]] = (

@@ -22,11 +22,11 @@ from primitives.log_events import LogEvent
 log = logging.getLogger(__name__)
 
 ADDRESSES_TRIED_MAX: Final = 4
-"""A host name may resolve to several IP addresses. One dial tries at most this many of them."""
+"""Maximum number of IP addresses that one dial tries, if the peer's host name resolves to several."""
 LOG_INTERVAL_SECONDS: Final = 60.0
 """Minimum interval between log lines about the same dial failure of the same peer."""
 LOG_DELAY_SECONDS: Final = 5.0
-"""Failed dials are logged only after they have kept failing for this long, because the peer may still be starting."""
+"""Time that dials must keep failing before the failure is logged. A peer that is still starting is not worth a warning."""
 CAUSES_FOLLOWED_MAX: Final = 32
 """Largest number of chained exceptions to inspect when classifying a failed dial."""
 _ADDRESS_LIFE_SECONDS: Final = 60
@@ -48,10 +48,9 @@ class DialFailure(Enum):
 
 
 class DialLog:
-    """Logs failed dials of one peer, each reason at most once per `LOG_INTERVAL_SECONDS`."""
+    """Logs failed dials of one peer: as warnings for a configured peer, and at debug level for a discovered one."""
 
     def __init__(self, address: PeerAddress, *, is_configured: bool) -> None:
-        """Log at warning level for configured peers, and at debug level for discovered ones."""
         self._address, self._level = address, logging.WARNING if is_configured else logging.DEBUG
         self._failing_since: float | None = None
         self._logged_at: dict[DialFailure, float] = {}
@@ -60,7 +59,7 @@ class DialLog:
         self._failing_since = None
 
     def failed(self, reason: DialFailure) -> None:
-        """Record a failed dial. Log it unless dials only just began to fail, or the same reason was logged recently."""
+        """Log a failed dial, subject to `LOG_INTERVAL_SECONDS` and `LOG_DELAY_SECONDS`. A wrong peer id is logged without the delay."""
         now = trio.current_time()
         if self._failing_since is None:
             self._failing_since = now
@@ -123,7 +122,6 @@ class Connectivity:
         return peer in self._peers
 
     def peers(self) -> list[Any]:
-        """Return the connected peers, in no particular order."""
         return list(self._peers)
 
     async def wait_until(self, peer: Any, *, connected: bool) -> None:

@@ -13,9 +13,9 @@ from p2p.network import OUTBOUND_BYTES_MAX, OUTBOUND_FRAMES_MAX
 
 READ_CHUNK_BYTES: Final = 64 * 1024
 COALESCED_BYTES_MAX: Final = 256 * 1024
-"""Queued frames are combined into one write up to this size."""
+"""Queued frames are combined into one write until it reaches this size."""
 RELAY_DELAY_SECONDS: Final = 0.02
-"""Control frames and relayed messages wait up to this long, so that several can share one write. That saves CPU time on both ends."""
+"""Longest time that control frames and relayed messages are held back, so that several share one write and cost less CPU time."""
 CONTROL_FRAMES_MAX: Final = 1024
 """Maximum number of gossip control frames queued for a peer. They have their own queue, so a flood of messages cannot crowd them out."""
 _LENGTH_BYTES_MAX: Final = 5
@@ -94,7 +94,7 @@ class OutboundQueue:
 
     def __init__(self) -> None:
         self._messages: OrderedDict[bytes | int, bytes] = OrderedDict()
-        """Queued message frames. The key is the message id for a relayed message, and a sequence number for one of this node's own."""
+        """Queued message frames. A relayed message is keyed by its id, so that `forget` can find it. Others get a sequence number."""
         self._numbers = count()
         self._control: deque[bytes] = deque()
         self._message_bytes = 0
@@ -136,7 +136,7 @@ class OutboundQueue:
         self._is_quiet = True
 
     async def take(self) -> bytes | None:
-        """Wait for frames and return them joined into one byte string, control frames first. Return None once the queue is closed."""
+        """Wait for frames and return a batch of them as one byte string, control frames first. Return None once the queue is closed."""
         while not (self._control or self._messages):
             if self._closed:
                 return None

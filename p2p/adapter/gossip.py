@@ -44,9 +44,9 @@ from primitives.log_events import LogEvent
 log = logging.getLogger(__name__)
 
 RPC_BYTES_MAX: Final = limits.FRAME_LIMIT.bytes_max
-"""Size limit of a pubsub frame. A frame holds either one gossip message with its metadata, or one control message."""
+"""Size limit of a pubsub frame. It fits the largest gossip message together with its signature and other metadata."""
 MESSAGES_BETWEEN_PAUSES_MAX: Final = 16
-"""One frame may hold many gossip messages. After validating this many, the reader yields so that other tasks can run."""
+"""Maximum number of gossip messages to validate in a row before yielding to other tasks. One frame may hold many messages."""
 _SIGNATURE_BYTES_MAX: Final = 128
 _SEQUENCE_BYTES: Final = 8
 _SIGNING_PREFIX: Final = PUBSUB_SIGNING_PREFIX.encode()
@@ -70,7 +70,7 @@ class GossipPorts:
     """The callbacks and services that the host provides to the gossip layer."""
 
     deliver: Callable[[GossipReceived, bool], None]
-    """Callback that passes a gossip message to the node. Its flag is True if the delivering peer is not in our configuration."""
+    """Callback that passes a gossip message to the node. The second argument is True if an unconfigured peer delivered it."""
     guard: Guard
     observe: Observe
     on_activity: Callable[[ID], None]
@@ -78,7 +78,7 @@ class GossipPorts:
     on_malformed: Callable[[ID], None]
     """Callback that closes a peer's connections. It is called when the peer violates the protocol."""
     known_peers: Callable[[], bool]
-    """Callback that returns whether the node has any connected peers, or any that it keeps dialling. If not, publishing is skipped."""
+    """Callback that returns whether the node has any connected or configured peers. If it has none, publishing is skipped."""
 
 
 class Gossip(Pubsub):  # type: ignore[misc,unused-ignore]
@@ -103,7 +103,6 @@ class Gossip(Pubsub):  # type: ignore[misc,unused-ignore]
 
     @property
     def topic_ids(self) -> KeysView[str]:
-        """The names of the subscribed topics."""
         return self._topics.keys()
 
     # Subscribing
@@ -175,7 +174,7 @@ class Gossip(Pubsub):  # type: ignore[misc,unused-ignore]
                 del self._waiting[topic]
 
     def keep_alive(self) -> None:
-        """Send an empty frame to each peer that has received nothing since the last call."""
+        """Send an empty frame to each peer to which we have written nothing since the last call, so that it knows that we are alive."""
         for queue in self.peer_queues.values():
             queue.keep_alive()
 
@@ -341,7 +340,7 @@ class Gossip(Pubsub):  # type: ignore[misc,unused-ignore]
     # Peers
 
     async def _handle_new_peer(self, peer_id: ID) -> None:
-        """Open our gossip stream to a new peer. Queue our subscriptions instead of writing them, as only one task may write to a stream."""
+        """Open our gossip stream to a new peer, start its writer task, and queue the list of our subscriptions as the first frame."""
         if peer_id in self.peers or peer_id in self._opening or peer_id == self.my_id:
             return
         self._opening.add(peer_id)
@@ -363,7 +362,7 @@ class Gossip(Pubsub):  # type: ignore[misc,unused-ignore]
         self.flush_waiting()
 
     async def handle_sending_messages(self, peer_id: ID, stream: INetStream, queue: OutboundQueue) -> None:  # type: ignore[override]
-        """Write a peer's queued frames, as the stream's only writer. If the peer stops reading, reset the stream and open a new one."""
+        """Write a peer's queued frames to its stream. If the stream fails or ends, reset it, and open a new one if still connected."""
         try:
             async with trio.open_nursery() as nursery:
                 nursery.start_soon(_cancel_once_ended, stream, nursery.cancel_scope)
@@ -385,7 +384,7 @@ class Gossip(Pubsub):  # type: ignore[misc,unused-ignore]
 
 
 async def _cancel_once_ended(stream: INetStream, scope: trio.CancelScope) -> None:
-    """Cancel `scope` as soon as the peer closes the stream. Otherwise only the next write would detect it."""
+    """Cancel `scope` as soon as the peer closes the stream. Otherwise we would notice the closed stream only at the next write."""
     try:
         await stream.read(1)
     except (IOException, ValueError) as error:

@@ -110,9 +110,10 @@ class Guard:
     # Messages
 
     def allows(self, peer: ID, limit: MessageLimit, size_bytes: int, scope: str = "") -> bool:
-        """Charge one inbound message to the peer's rate limit. If it exceeds the limit, penalise the peer and return False.
+        """Charge one inbound message to the peer's rate limit. Return False if the limit is exceeded.
 
-        A peer that exceeds only the limit shared by its IP address is not penalised, because another peer there may be the cause.
+        The peer is then penalised, if `limit.is_blamed`. Exceeding only the limit shared by an IP address carries no penalty, because
+        another peer at that address may be the cause.
         """
         now, scope = trio.current_time(), scope or limit.name
         if not self._limiter.take(peer.to_base58(), scope, limit, size_bytes, now):
@@ -187,7 +188,7 @@ class Guard:
         return False
 
     def charge_response(self, peer: ID, limit: MessageLimit, size_bytes: int) -> None:
-        """Count a received response against our own estimate of the peer's rate limit, because the peer also charges us for those bytes."""
+        """Add a received response's bytes to our estimate of how much of the peer's rate limit we have used. The peer counts them too."""
         if limit.is_blamed:
             self._sent.charge(peer.to_base58(), limit.name, limit, size_bytes, trio.current_time(), REQUEST_FACTOR)
 

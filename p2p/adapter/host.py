@@ -125,7 +125,7 @@ class Network:
             self._spawn(self._gossip.leave_topic, topic)
 
     def publish(self, topic: str, payload: bytes) -> None:
-        """Gossip `payload` to other nodes. It is queued for a while if the topic has no peers yet.
+        """Gossip `payload` to other nodes. It is queued for a while if the topic has no peers yet, and dropped unless `run` is active.
 
         Raises:
             PayloadTooLarge: it exceeds the size limit. Announce it by hash instead.
@@ -148,7 +148,7 @@ class Network:
         return await self._requests.send(identity, payload, timeout_s)
 
     def keep(self, addresses: Iterable[PeerAddress]) -> None:
-        """Add configured peers to stay connected to, before or during `run`. Skip our own address, or libp2p would dial this node."""
+        """Add configured peers to stay connected to, before or during `run`. This node's own address is ignored if it is among them."""
         for address in addresses:
             if address.peer_id == self.peer_id or address.peer_id in self._kept:
                 continue
@@ -213,7 +213,6 @@ class Network:
         self._guard.pardon(identity_of(peer))
 
     def peers(self) -> list[PeerId]:
-        """Return the connected peers, sorted."""
         return sorted(peer_id_from(peer) for peer in self._connectivity.peers())
 
     # Running

@@ -16,13 +16,13 @@ from typing import Final
 from libp2p.peer.id import ID
 
 AUTHORS_MAX: Final = 64
-"""A neighbour can tell us to stop relaying the gossip of at most this many authors. Our own requests to it have the same limit."""
+"""Maximum number of gossip authors whose messages a neighbour can tell us not to relay. We tell it about at most as many."""
 OWED_IDS_MAX: Final = 512
-"""A neighbour may ask for message ids instead of relayed messages. We send it at most this many ids per topic and heartbeat."""
+"""Maximum number of message ids sent per topic and heartbeat to a neighbour that wants ids in place of relayed gossip messages."""
 UNSTEADY_SECONDS: Final = 60.0
-"""If an author's message fails to reach us directly, we let neighbours relay that author's messages again for at least this long."""
+"""Minimum time to accept relayed copies of an author's gossip again, after one of its messages failed to reach us directly."""
 PEER_ID_BYTES_MAX: Final = 42
-"""Maximum length of a peer id. Control messages mix peer ids with message ids, which are eight bytes longer and so exceed this."""
+"""Maximum length of a peer id. Gossip message ids are always longer, so the length tells the two apart in a control message."""
 
 Ids = dict[str, list[bytes]]
 """Lists of gossip message ids, keyed by topic name."""
@@ -49,7 +49,7 @@ class RelayFilter:
             self._to_request.setdefault(neighbour, set()).add(author)
 
     def on_relayed_first(self, neighbour: ID, author: bytes, now_seconds: float) -> bool:
-        """Record that a neighbour delivered a message before its author did. Return True if we had turned off such relaying."""
+        """Handle a message that a neighbour delivered before its author did. Return True if we had told it not to relay that author."""
         if author not in self._requested.get(neighbour, ()):
             return False
         self._unsteady[author] = now_seconds + UNSTEADY_SECONDS

@@ -61,7 +61,7 @@ class Requests:
         host.set_stream_handler(SYNC_PROTOCOL, self.serve)
 
     def forget(self, peer: ID) -> None:
-        """Drop the request limiter of a peer that has disconnected."""
+        """Drop the counter of our in-flight requests to a peer that has disconnected."""
         self._outgoing.pop(peer, None)
 
     async def send(self, peer: ID, payload: bytes, timeout_seconds: float) -> bytes:

@@ -29,7 +29,7 @@ CONTROL_ENTRIES_MAX: Final = 256
 WANTED_BYTES_MAX: Final = 4 * 1024 * 1024
 """Limit of payload bytes sent in response to one IWANT request."""
 IDONTWANT_BYTES_MIN: Final = 8 * 1024
-"""On receiving a payload of at least this size, we tell peers not to send it again (IDONTWANT). Smaller duplicates are not worth that."""
+"""Minimum size of a received gossip payload for which we tell other peers not to send us a duplicate (IDONTWANT)."""
 FEW_PEERS_MAX: Final = 32
 """If a topic has at most this many subscribers, we send our own small messages to all of them, not just to our gossip mesh peers.
 
@@ -146,7 +146,7 @@ class Router(GossipSub):  # type: ignore[misc,unused-ignore]
         return subscribers <= (self.degree_high if size_bytes >= IDONTWANT_BYTES_MIN else FEW_PEERS_MAX)
 
     def on_first(self, neighbour: ID, author: bytes) -> None:
-        """Handle a message that a neighbour delivered before its author did. Ask neighbours to relay that author's messages again."""
+        """Handle a message that a neighbour delivered before its author did. If we had turned off relaying of that author, resume it."""
         if self._relay_filter.on_relayed_first(neighbour, author, trio.current_time()):
             self._resume_relaying(author)
 
@@ -166,7 +166,7 @@ class Router(GossipSub):  # type: ignore[misc,unused-ignore]
         self._resume_relaying(peer_id.to_bytes())
 
     async def handle_idontwant(self, idontwant_msg: Any, sender_peer_id: ID) -> None:
-        """Stop relaying to a peer the messages that it already has, or receives directly from their authors."""
+        """Handle a peer's IDONTWANT: stop relaying to it the listed messages, and all messages of the listed authors."""
         for name in filter(is_peer_id, idontwant_msg.messageIDs):
             self._relay_filter.suppress(sender_peer_id, name)
         ids = [message_id for message_id in idontwant_msg.messageIDs if not is_peer_id(message_id)]
@@ -176,7 +176,7 @@ class Router(GossipSub):  # type: ignore[misc,unused-ignore]
         """Do nothing. libp2p's version writes to the stream directly, so its bytes could interleave with those of our outbound queue."""
 
     async def send_recent_messages(self, peer_id: ID, topic: str) -> None:
-        """Do nothing. libp2p would resend recent messages to a new subscriber, bypassing our queue. Nodes fetch what they missed."""
+        """Do nothing. libp2p's version sends recent messages to a new subscriber, bypassing the outbound queue. Our nodes sync instead."""
 
     async def emit_control_message(self, control_msg: Any, to_peer: ID) -> None:
         self._push(to_peer, frame_of(rpc_pb2.RPC(control=control_msg).SerializeToString()), control=True)
@@ -199,7 +199,7 @@ class Router(GossipSub):  # type: ignore[misc,unused-ignore]
         return True  # back-off serves the same purpose, and expires on both sides
 
     async def handle_iwant(self, iwant_msg: Any, sender_peer_id: ID) -> None:
-        """Send a peer the messages that it missed, each once and up to `WANTED_BYTES_MAX`."""
+        """Handle a peer's IWANT: send the listed messages, up to `WANTED_BYTES_MAX`, and resume relaying the listed authors to it."""
         for name in filter(is_peer_id, iwant_msg.messageIDs):
             self._relay_filter.resume(sender_peer_id, name)
         if not self._check_iwant_rate_limit(sender_peer_id):
@@ -282,7 +282,7 @@ def bounded_control(control: Any, topics: Any) -> Any:
     """Return a copy of a peer's control message with only known kinds, our topics, and bounded numbers of entries.
 
     The peers that a PRUNE suggests are removed, because the sender could use them to make us dial third parties. A PRUNE's back-off is
-    extended by one second: both sides count whole seconds, so we might otherwise graft again before the sender allows it.
+    capped, then extended by one second: both sides count whole seconds, so we might otherwise graft before the sender allows it.
     """
 
     def ours(entries: Sequence[Any]) -> list[Any]:

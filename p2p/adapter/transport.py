@@ -102,12 +102,11 @@ class SocketTcp(TCP):  # type: ignore[misc,unused-ignore]
         self._listening.close()
 
     def create_listener(self, handler_function: THandler) -> TCPListener:
-        """Return a listener that serves the bound socket."""
         return _SocketListener(handler_function, self._listening, self._accepts, self._settings)
 
 
 class _SocketListener(TCPListener):  # type: ignore[misc,unused-ignore]
-    """Accepts connections on an already bound socket. It runs in our nursery, because an error in libp2p's task would end the process."""
+    """Accepts connections on an already bound socket. It replaces libp2p's listener, in which any error would end the process."""
 
     background_nursery: trio.Nursery
     """The nursery for the accept loop. libp2p sets it before it calls `listen`."""
@@ -158,7 +157,7 @@ class _SocketListener(TCPListener):  # type: ignore[misc,unused-ignore]
 
 
 class _WatchedStream(TrioTCPStream):  # type: ignore[misc,unused-ignore]
-    """A TCP stream that sets an event when it is closed."""
+    """A TCP stream with a `closed` event, so that another task can wait until libp2p closes the stream."""
 
     def __init__(self, stream: trio.SocketStream) -> None:
         super().__init__(stream)
@@ -204,7 +203,7 @@ class NoAutoConnector(AutoConnector):  # type: ignore[misc,unused-ignore]
 
 
 async def cut(connection: Any, timeout_seconds: float) -> None:
-    """Close a connection, socket first. A graceful close would block on a peer that no longer reads."""
+    """Close a connection abruptly, starting with its socket. A graceful close would block if the peer no longer reads."""
     with trio.CancelScope(deadline=trio.current_time() + timeout_seconds, shield=True):
         await connection.muxed_conn.secured_conn.close()
         await connection.close()

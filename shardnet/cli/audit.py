@@ -15,11 +15,10 @@ from shardnet.client.format import show_coins
 from shardnet.client.rpc import CallRefused, Client
 
 PAGE_ACCOUNTS = 1000
-"""Number of accounts fetched per request."""
 BUSY, BUSY_RETRIES_MAX, BUSY_PAUSE_SECONDS = -32005, 60, 0.5
 """The JSON-RPC error code that a busy node returns, how many times to retry the request, and the pause between retries."""
 SUPPLY_TRIES_MAX = 10
-"""The supply and the crosslinks must come from the same beacon block. If a new block arrives in between, we try up to this many times."""
+"""Maximum number of attempts to read the supply and the crosslinks from the same beacon block. A new block in between spoils an attempt."""
 _BEACON_TERMS = ("stakes", "unclaimed", "feePool", "treasury")
 
 
@@ -104,7 +103,7 @@ def _number(value: int | str) -> int:
 
 
 def _add_up(supply: dict[str, Any]) -> dict[str, int]:
-    """Return the supply in wei by location (shards, treasury...) and by origin (genesis, issued, burned). `imbalance` is the difference."""
+    """Return the supply in wei, broken down by where the coins are and by where they came from. `imbalance` is the gap between the sums."""
     terms = {
         "shards": sum(int(value, 16) for value in supply["shards"]),
         "in_flight": sum(int(channel["value"], 16) for channel in supply["inFlight"]),

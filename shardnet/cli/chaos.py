@@ -160,7 +160,7 @@ def _end(fault: Fault) -> None:
 
 @contextmanager
 def _sigterm_as_interrupt() -> Iterator[None]:
-    """Turn SIGTERM into `KeyboardInterrupt`, so that it restores the network just as Ctrl-C does."""
+    """Turn SIGTERM into `KeyboardInterrupt`, so that the command removes its injected fault on SIGTERM as it does on Ctrl-C."""
 
     def interrupt(number: int, frame: FrameType | None) -> None:
         raise KeyboardInterrupt

@@ -77,7 +77,7 @@ def simulate(policy: Path | None, years: int, table: Path | None, chart: Path | 
 
 
 Measure = Callable[["Row", "Row"], float]
-"""Function that computes one charted value, such as supply growth, from the first and the current row of the simulation results."""
+"""Function that computes one charted value, such as supply growth. Its arguments are the simulation's first row and the row to plot."""
 MEASURES: dict[str, Measure] = {
     "Supply, change in %": lambda first, row: 100 * (row.supply / first.supply - 1),
     "Staked, % of all coins": lambda first, row: 100 * (row.owners + row.delegators) / row.supply,

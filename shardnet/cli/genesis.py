@@ -67,7 +67,7 @@ def _write_manifests(folder: Path, options: Options, image: str, as_json: bool) 
 
 
 def _odds(options: Options) -> dict[str, object]:
-    """Return a JSON field with the odds that a shard's committee is compromised. It is empty unless committees are sampled."""
+    """Return the JSON field with the odds of a shard committee being a third byzantine, or {} if committees are not sampled."""
     if not options.is_sampled:
         return {}
     from shardnet.cluster.odds import chances_of_bad_committee

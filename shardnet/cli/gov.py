@@ -85,7 +85,7 @@ def propose(
 
 
 def _proposed(client: Client, steps: Iterable[Step], validator: int, pay: int | None) -> Iterator[Step]:
-    """Yield the progress of opening a proposal, ending with its number. Warn if the treasury could not make the proposed payment now."""
+    """Yield the progress of opening a governance proposal, then its number. Warn if it asks for more than the treasury may pay now."""
     for done in steps:
         if done.name != "done":
             yield done

@@ -19,7 +19,7 @@ from shardnet.cluster.processes import find_nodes, terminate
 from shardnet.cluster.supervisor import find_supervisor
 
 STOP_TIMEOUT_SECONDS = 30.0
-"""Time to wait for the supervisor process to exit. It may itself wait 9 s before it kills a hung node, so this must be well above that."""
+"""Time to wait for the supervisor process to exit. It is well above the 9 s that the supervisor gives a hung node before killing it."""
 _WATCH_SECONDS = 0.1
 
 

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
 Command = TypeVar("Command", bound=Callable[..., Any])
 STOP_TIMEOUT_SECONDS = 5.0
-"""Time to wait at exit for each background thread. Giving up is safe, because a transaction that was already sent still gets mined."""
+"""Time to wait for each background thread at exit. Abandoning a thread is safe: a transaction that it has sent is still mined."""
 _KEY = click.option("--from", "key", type=SENDER, required=True, help="Secret key, or number of a test account.")
 _PORT = click.option("--port", type=click.IntRange(0, 65_535), default=8700, show_default=True, help="Port for other parties; 0: any.")
 _HOST = click.option("--host", default="127.0.0.1", show_default=True, help="Address to listen on.")

@@ -17,7 +17,7 @@ from shardnet.client.rpc import Client
 from shardnet.cluster.layout import SHARDS_MAX
 
 LIMITS = {"gas": "gas", "inbound": "inbound receipts", "calls": "inbound calls"}
-"""Display names of the limits on a shard block's capacity, keyed by the names that JSON-RPC uses for them."""
+"""Display names of the three gas limits that can fill a shard block, keyed by their names in JSON-RPC responses."""
 TITLES = ("shard", "load", "fullest limit", "crossing", "split")
 
 
@@ -193,7 +193,7 @@ def apply(
 
 
 def _select_move(client: Client, advice: int | None, moves: Sequence[tuple[str, int]]) -> tuple[list[str], int]:
-    """Return the contracts to move and their target shard, from an advice number or the --move options."""
+    """Return the contracts to move and their target shard. They come from a numbered suggestion of `placement advise`, or from --move."""
     if advice is None:
         if len({shard for _, shard in moves}) > 1:
             raise click.BadParameter("contracts of one move go to one shard: move the others with another command", param_hint="'--move'")

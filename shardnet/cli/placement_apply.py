@@ -1,4 +1,4 @@
-"""Implements `shardnet placement apply`: requests a contract move, sends its follow-up transactions and tracks it."""
+"""Implements `shardnet placement apply`: sends the transactions that move contracts to another shard, and tracks their progress."""
 
 from __future__ import annotations
 
@@ -13,9 +13,9 @@ from shardnet.client.sender import POLL_SECONDS
 from shardnet.client.tracker import NotCompleted, Step, TransactionRequest, TransactionTracker
 
 RETRY_SECONDS = 1.0
-"""While a contract moves, the target shard rejects our transaction until the tokens and storage arrive. We resend it after this delay."""
+"""Delay before resending a rejected transaction of a contract move. The target shard rejects it until the contract's storage arrives."""
 TOKEN_SETTINGS_BYTES = 224
-"""Size of the immutable variables at the end of the standard token's deployed code. They differ per token, so comparisons skip them."""
+"""Size of the immutable variables at the end of the standard token's code. They differ per token, so we skip them when comparing code."""
 STEP_TEXTS = {
     "requested": "requested on shard {shard} in block {block}", "closed": "closed on shard {shard} in block {block}",
     "left": "left shard {shard} in block {block}", "arrived": "arrived on shard {shard} in block {block}",
@@ -33,7 +33,7 @@ REFUSALS = {
     "NoToken": "a token that it takes along is not on the new shard",
     "DepositShort": "the deposit is too small: the node may run another version",
 }
-"""User-facing explanation for each error of the Mover contract, by error name."""
+"""User-facing explanation for each error of Mover, the system contract that moves contracts between shards, by error name."""
 
 
 class ContractMove:
@@ -143,7 +143,7 @@ class ContractMove:
             raise UserError(f"{contract} was created by {unsigned['from']}, who has to invite it: sign with that account's key")
 
     def follow(self, move_id: str, resume_command: str) -> Iterator[Step]:
-        """Drive a requested move to its end and yield each step. Raise `NotCompleted` on cancellation or timeout."""
+        """Send the remaining transactions of a contract move, and yield its progress. Raise `NotCompleted` if cancelled or timed out."""
         reported, sent, refusal = 0, set[str](), ""
         while True:
             try:

@@ -15,7 +15,7 @@ from shard.placement.replay import Outcome, RecordedLoad, join_blocks, replay
 from shardnet.client.rpc import Client
 
 SHARED_MAX = 64
-"""The replay checks whether a contract is deployed with the same code on every shard, but only for this many of the most-called ones."""
+"""Maximum number of contracts, most-called first, that are checked for having the same code on every shard."""
 _decode = msgspec.msgpack.Decoder(BlockLoad).decode
 
 
@@ -45,7 +45,7 @@ def _as_json(outcome: Outcome) -> dict[str, object]:
 
 
 def replay_moves(client: Client, moves: Sequence[tuple[str, int]], epochs: int) -> ReplayResult:
-    """Replay the last epochs as if `moves` had been applied. Raise `UserError` for an invalid move or if no load is recorded."""
+    """Simulate recent load with each contract in `moves` on its new shard. Raise `UserError` for a bad move or if there is no load."""
     parameters, head = client.batch([("beacon_getParameters", ()), ("beacon_getHead", ())])
     shards, length = int(parameters["shardCount"], 16), int(parameters["epochLength"], 16)
     gas = int(parameters["gasLimit"], 16)

@@ -20,7 +20,7 @@ FILE_BYTES_MAX = 65_536
 
 Percent = Annotated[float, Field(ge=0, le=90)]
 Point = tuple[Annotated[float, Field(ge=0, le=1000)], Percent]
-"""A point (yield, staked share), both in percent. It says how much of the supply the simulation assumes to be staked at that yield."""
+"""One point of the simulated staking curve: a yield, and the share of the supply that is staked at that yield. Both are in percent."""
 
 
 def _as_points(value: object) -> object:
@@ -45,7 +45,6 @@ class Case(Policy):
         return self
 
     def scenario(self) -> Scenario:
-        """Convert this policy table to the input of the economy simulation."""
         policy = Policy(**{name: getattr(self, name) for name in Policy.model_fields})
         curve = tuple(self.staked) if isinstance(self.staked, list) else ()
         first = curve[0][1] if curve else float(self.staked)  # type: ignore[arg-type]

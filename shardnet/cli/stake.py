@@ -19,7 +19,7 @@ from shardnet.client.tracker import Step
 
 Command = TypeVar("Command", bound=Callable[..., Any])
 Fields = tuple[str, dict[str, Any]]
-"""An unsigned staking instruction of a validator: the name of its kind, and the values of its fields."""
+"""A validator's staking request before it is signed: the name of its `InstructionKind`, and its field values by name."""
 _KEY = click.option("--from", "key", type=SENDER, required=True, help="Secret key, or number of a test account.")
 _VALIDATOR = click.option("--validator", type=click.IntRange(0, 2**32 - 1), required=True, help="Number of the validator.")
 _SHARD = click.option("--shard", type=SHARD, default=0, show_default=True, help="Shard of the account.")
@@ -208,7 +208,7 @@ def leave(
 
 
 def _instruction(name: str, example: str, *options: Callable[[Any], Any]) -> Callable[[Callable[..., Fields]], click.Command]:
-    """Return a decorator that builds a click command. The command sends the validator instruction that the decorated function returns."""
+    """Return a decorator that makes a `stake` subcommand from a function. The command signs and sends the request that it returns."""
 
     def wrap(fields: Callable[..., Fields]) -> click.Command:
         def run(
@@ -243,7 +243,7 @@ def commission(percent: float) -> Fields:
 
 
 def _owner_call(staking: StakingClient, steps: Iterable[Step], what: str) -> Generator[Step, None, Step]:
-    """Yield the steps of a validator owner's staking transaction, then the beacon chain's outcome for it. Also return that outcome."""
+    """Yield the progress of a validator owner's transaction until the beacon chain has processed it. Also return the last step."""
     sent = ""
     for step in steps:
         sent = str(step.details["hash"]) if step.name == "sent" else sent

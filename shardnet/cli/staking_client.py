@@ -1,4 +1,4 @@
-"""Sends Staking contract calls and validator instructions for `shardnet stake` and `shardnet gov`, and tracks them."""
+"""Sends and tracks the requests of `shardnet stake` and `shardnet gov`: Staking contract calls, and messages signed by a validator."""
 
 from __future__ import annotations
 
@@ -48,7 +48,7 @@ class StakingClient:
         return int(self.client.call("beacon_getStakes")["callFee"], 16)
 
     def call(self, key: str, method: str, *arguments: object, value: int = 0) -> Iterator[Step]:
-        """Call a method of the Staking contract and yield the transaction's steps, ending with `included`."""
+        """Call a method of the Staking contract, and yield the transaction's progress until it is included in a block."""
         from shard.contracts import STAKING_CONTRACT
 
         through = SourceTransaction(STAKING, value, STAKING_CONTRACT.encode_call(method, *arguments))
@@ -69,9 +69,9 @@ class StakingClient:
             raise InvalidConfig("--validator", f"validator {index} has left or was slashed: choose another one of shardnet stake list")
 
     def tickets(self, account: str, validator: int) -> dict[int, bool]:
-        """Map the number of each of an account's unclaimed delegations and undelegations to whether it can be claimed now.
+        """Return an account's unclaimed delegations and undelegations with a validator, as {request number: whether it is claimable}.
 
-        This also works if the validator does not exist.
+        The validator need not exist.
         """
         from eth_abi import decode
 
@@ -135,7 +135,7 @@ class StakingClient:
         return str(next(log["topics"][1] for log in receipt["logs"] if log["topics"][0] == topic))
 
     def instruct(self, secret_key: bytes, validator: int, kind: str, **values: Any) -> Iterator[Step]:
-        """Sign an instruction with the validator's key, send it, and wait for its outcome."""
+        """Sign a staking or governance request with a validator's key, send it to the beacon chain, and yield its progress."""
         from shardnet.client.instructions import sign_instruction
 
         signed = sign_instruction(secret_key, self.client.call("beacon_getParameters"), self.validator(validator), kind, **values)
@@ -159,7 +159,7 @@ def validator_key(folder: Path, validator: int, keys: Path | None = None) -> byt
 
 
 def release_epochs(client: Client) -> dict[tuple[int, int, int], int]:
-    """Return when each pending undelegation is paid out, as {(shard, validator, request number): epoch after which it is paid}."""
+    """Return the epoch after which each pending undelegation is paid out, keyed by (shard, validator, request number)."""
     lots = client.call("beacon_getStakes")["unbonding"]
     return {(int(lot["shard"], 16), int(lot["validator"], 16), int(lot["order"], 16)): int(lot["epoch"], 16) for lot in lots}
 

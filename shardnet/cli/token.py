@@ -223,7 +223,7 @@ def _expected_supply(client: Client, asset: Token, blocks: list[int]) -> tuple[i
 
 
 def _shard_count(client: Client, **named: int) -> int:
-    """Return the number of shards. Raise `InvalidConfig` if a command-line option in `named` gives a shard that does not exist."""
+    """Return the number of shards. `named` maps command-line options to shard numbers: raise `InvalidConfig` if one is out of range."""
     count = int(client.call("shard_getNetwork")["shardCount"], 16)
     for option, shard in named.items():
         if shard >= count:

@@ -16,15 +16,14 @@ REVERTED = 3
 
 @dataclass(frozen=True, slots=True)
 class Holding:
-    """A token's balances and transfer counters on one shard, in the token's smallest unit."""
+    """One account's token balance on one shard, with that shard's supply and cross-shard transfer counts, in the token's smallest unit."""
 
     shard: int
     block: int
     balance: int
     supply: int
-    """The token's total supply on this shard."""
     sent: tuple[int, ...]
-    """Tokens ever sent to each shard. Likewise, `arrived` counts tokens received from each shard, and `returned` counts refunds."""
+    """Total tokens sent to each shard. `arrived` has the total received from each shard, and `returned` the total refunded."""
     arrived: tuple[int, ...]
     returned: tuple[int, ...]
 
@@ -38,7 +37,7 @@ class Token:
         self._client, self.address, self.interface = client, address, artefact(name)
 
     def read(self, shard: int, calls: list[tuple[Any, ...]], block: str = "latest") -> list[int]:
-        """Call several of the token's view functions in one JSON-RPC batch. Return one number each; raise UserError if this is no token."""
+        """Call view functions of the token on a shard, and return their integer results. Raise `UserError` if there is no token."""
         requests = [{"to": self.address, "data": "0x" + self.interface.call(each[0], each[1:]).hex()} for each in calls]
         try:
             results = ShardClient(self._client, shard).batch([("eth_call", (each, block)) for each in requests])
@@ -51,7 +50,7 @@ class Token:
         return [int(result, 16) for result in results]
 
     def require_same_code(self, shards: list[int], block: str = "latest") -> None:
-        """Raise UserError unless the token has the same code on all `shards`. The copies trust each other, so a fake could cheat."""
+        """Raise `UserError` unless the token's code is the same on all `shards`. Each copy trusts transfers from the other copies."""
         codes = [ShardClient(self._client, shard).call("eth_getCode", self.address, block) for shard in shards]
         for shard, code in zip(shards, codes, strict=True):
             if code == "0x":

@@ -17,9 +17,9 @@ from shardnet.client.sender import Fees, TransactionSender, load_account, poll
 from shardnet.client.tracker import NotCompleted, Step, TransactionRequest, TransactionTracker, run_steps
 
 FUNDS_MULTIPLE = 2
-"""The deployer account is funded with this multiple of the estimated deployment cost, because the base fee may rise in the meantime."""
+"""Funds for the deploying account, as a multiple of the estimated deployment cost. The margin covers a rise of the base fee."""
 DUPLICATES_MAX = 64
-"""One payer can deploy the same code with the same arguments at most this many times. Each deployment uses a newly derived key."""
+"""Maximum number of times that one payer can deploy the same code with the same arguments. Each deployment derives a new key."""
 
 
 def deploy_everywhere(client: Client, payer: str, data: bytes, shards: int, timeout: float) -> Iterator[Step]:
@@ -55,7 +55,7 @@ def deploy_everywhere(client: Client, payer: str, data: bytes, shards: int, time
 
 
 def _deployer(client: Client, payer: str, data: bytes, shards: int) -> tuple[Any, str, set[int]]:
-    """Find the first derived key whose deployment is unfinished and has not failed on any shard.
+    """Choose the key to deploy with: the first one derived from `payer` and `data` that has neither finished deploying nor failed.
 
     Return the key's account, the address of its contract, and the shards that already have the contract.
     """

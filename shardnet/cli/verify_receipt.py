@@ -23,7 +23,7 @@ PROOF_FILE_BYTES_MAX = 2 * PROOF_BYTES_MAX + 65_536
 """Size limit of a proof file: the largest proof in hexadecimal, plus room for the surrounding JSON."""
 _ERROR_CHARACTERS_MAX = 500
 _TEXT_STARTS = b'{"0 \t\r\n\xef\xff\xfe'
-"""Possible first bytes of a proof file in JSON or hex, including those of byte-order marks. Any other file is read as binary."""
+"""Bytes with which a proof file in JSON or hex can start, including byte-order marks. A file that starts otherwise is read as binary."""
 
 
 @click.command("verify-receipt", epilog="Example: shardnet verify-receipt proof.json --genesis genesis.json")
@@ -90,7 +90,7 @@ def _error_text(error: object) -> str:
 
 
 def _claims(proven: SentReceipt) -> dict[str, str]:
-    """Return the proven receipt's id, source, destination and nonce, for comparison with the values that the proof file states in JSON."""
+    """Return the proven receipt's id, source, destination and nonce, in the format of the JSON fields that accompany a proof."""
     receipt = proven.receipt
     return {
         "id": "0x" + proven.id.hex(), "source": hex(receipt.source), "destination": hex(receipt.destination), "nonce": hex(receipt.nonce)

@@ -1,4 +1,4 @@
-"""Injects faults into the cross-shard receipts of one channel. The nodes apply them in `node.faults.bundle_faults`."""
+"""Injects faults into the delivery of receipts from one shard to another. The nodes apply them in `node.faults.bundle_faults`."""
 
 from __future__ import annotations
 
@@ -18,10 +18,9 @@ KINDS = tuple(_EFFECTS)
 
 
 class ChannelFault(OrderedFault):
-    """A fault that makes the given nodes drop, delay or otherwise disrupt the receipts of one channel."""
+    """A fault that makes the given nodes drop, delay or otherwise disrupt the receipts that one shard sends to another."""
 
     def __init__(self, layout: Layout, options: Options, nodes: Sequence[int], fault: dict[str, object]) -> None:
-        """Create the fault. `fault` is its JSON description for the nodes, without the duration, which is added when it is injected."""
         super().__init__(layout, options)
         self._nodes, self._fault = nodes, fault
 
@@ -43,7 +42,7 @@ class ChannelFault(OrderedFault):
             raise UserError(f"node {node} has reached its limit of active faults: wait until one ends; status lists them")
 
     def affected_pages(self) -> dict[str, int]:
-        """Return the number of receipt batches that the fault has affected on all nodes, keyed by how they travelled, such as by gossip."""
+        """Return how many batches of receipts the fault has affected, summed over the nodes and keyed by route, such as gossip."""
         found: dict[str, int] = {}
         for one in (one for node in self._nodes for one in self._active(node) if self._matches(one)):
             for way, pages in one["pages"].items():

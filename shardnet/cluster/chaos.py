@@ -25,7 +25,7 @@ from shardnet.cluster.supervisor import find_supervisor, read_state
 RECOVERY_TIMEOUT_SECONDS = 120.0
 """Time allowed after a fault for every node to finalize a new block on every chain."""
 MARGIN_SECONDS = 5.0
-"""Nodes remove a fault on their own this long after its planned end, in case the command that injected it has died."""
+"""Time after a fault's planned end at which nodes remove it by themselves, in case the command that injected it has died."""
 WATCH_SECONDS = 0.5
 """Interval between checks that the network is still running during a fault."""
 
@@ -59,7 +59,7 @@ class Fault(ABC):
         """Remove the fault from all nodes that still run. Raise `UserError` with a remedy if part of it remains."""
 
     def affected_pages(self) -> dict[str, int]:
-        """Return the number of receipt batches affected, keyed by how they travelled, such as by gossip. Only `ChannelFault` counts any."""
+        """Return how many batches of cross-shard receipts the fault has affected, keyed by route, such as gossip. By default, none."""
         return {}
 
     def wait(self, seconds: float) -> None:
@@ -87,12 +87,12 @@ class Fault(ABC):
 
 
 class OrderedFault(Fault):
-    """A fault that the nodes apply themselves. This process sends each of them an "order": a JSON file that describes the fault."""
+    """A fault that the nodes apply themselves on request. The request, called an order, is a JSON file that describes the fault."""
 
     def __init__(self, layout: Layout, options: Options) -> None:
         super().__init__(layout, options)
         self._ordered: dict[int, int] = {}
-        """Process ids, by node number, of the nodes that may be applying this fault, even if they never confirmed the request."""
+        """Process id of each node that was sent this fault and may be applying it, keyed by node number."""
         self._until = 0.0
 
     @abstractmethod
@@ -100,7 +100,7 @@ class OrderedFault(Fault):
         """Return the JSON request to send to each node, by node number. It applies the fault for `seconds`, or removes it if that is 0."""
 
     def check(self, node: int) -> None:
-        """Raise `UserError` if the node accepted the request for this fault but is not applying it."""
+        """Verify that a node is applying the fault that it accepted, and raise `UserError` if not. By default, do nothing."""
 
     @property
     def remedy(self) -> str:

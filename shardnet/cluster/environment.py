@@ -13,17 +13,17 @@ SHARED = frozenset({
 PER_NODE = frozenset({
     "data_dir", "genesis", "log_file", "metrics_port", "node_key", "p2p_port", "peers", "persona", "rpc_port", "shards", "validator_keys",
 })  # fmt: skip
-"""Settings that differ per node. Their `SHARDNET_*` environment variables are not passed on. Only observer nodes set `shards`."""
+"""Settings that differ per node. Their `SHARDNET_*` environment variables are not passed on to the node processes."""
 HOST_SETTING = "listen_host"
-"""The listen address setting. Its environment variable is not passed on to the nodes: `shardnet up` reads it as --host instead.
+"""Name of the listen address setting. Its environment variable is not passed on to the nodes.
 
-That way the address is stored with the network's options, where other commands can find it.
+`shardnet up` reads the variable as --host and stores it with the network's options, where other commands can find the address.
 """
 _BUILD_SETTING = "vyper"
 
 
 def node_environment(environment: Mapping[str, str]) -> dict[str, str]:
-    """Return the environment for a node process: all variables except `SHARDNET_*` settings that nodes cannot share."""
+    """Return the environment for a node process: a copy that keeps only those `SHARDNET_*` variables whose settings are in `SHARED`."""
     return {name: value for name, value in environment.items() if _setting(name) in SHARED or not name.startswith(PREFIX)}
 
 

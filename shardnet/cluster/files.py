@@ -27,7 +27,7 @@ from shardnet.cluster.layout import Layout, Options, replace_file, write_options
 STAKE_COINS = 1_000
 """Initial stake of each genesis validator."""
 SOLO_BUDGET_MS = 1_000
-"""A single-node network allows at least this long for executing a block, even if its block time is shorter."""
+"""Minimum time allowed for executing a block on a single-node network, even if its block time is shorter."""
 DELTA_MS = 250
 """Assumed message delay between processes on one machine, with a margin for load."""
 

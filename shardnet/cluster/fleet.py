@@ -28,7 +28,7 @@ class _Node:
     index: int
     child: subprocess.Popen[bytes]
     successor: psutil.Process | None = None
-    """The process that replaced this node's original one, if another command restarted the node. It is not the supervisor's child."""
+    """The node's new process, if another command has restarted the node. Unlike `child`, the supervisor did not start it."""
     is_down: bool = False
 
     def has_ended(self) -> bool:

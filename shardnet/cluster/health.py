@@ -10,7 +10,6 @@ from urllib.parse import urlsplit
 from shardnet.cluster.layout import Options
 
 HEALTH_TIMEOUT_SECONDS = 2.0
-"""Timeout of one `/health` request."""
 HEALTH_BYTES_MAX = 256 * 1024
 
 
@@ -20,7 +19,7 @@ def fetch_health(options: Options, node: int) -> dict[str, Any] | None:
 
 
 def fetch_health_at(url: str) -> dict[str, Any] | None:
-    """Return the `/health` report at `url`, or None. The report has the `faults` and `waiting` fields only on a node's metrics port."""
+    """Return the `/health` report of the node at `url`, or None if it does not respond. Only the metrics port lists injected faults."""
     parts = urlsplit(url)
     assert parts.hostname is not None, "the address was checked"
     connection = http.client.HTTPConnection(parts.hostname, parts.port, timeout=HEALTH_TIMEOUT_SECONDS)

@@ -17,7 +17,7 @@ from primitives.texts import decode_text
 from shardnet.client.hints import own_command
 
 NODES_MAX = 100
-"""Maximum number of nodes in a local network. Each node reserves 100 JSON-RPC ports. Larger networks should use several machines."""
+"""Maximum number of nodes in a local network. Larger networks should use several machines."""
 RPC_PORTS_PER_NODE = 100
 SHARDS_MAX = 32
 SEATS_MIN = 4
@@ -54,7 +54,7 @@ class Options:
     only: tuple[int, ...] | None = None
     """Numbers of the nodes in this folder, if the network's other nodes run on other machines. None if the folder has all nodes."""
     hosts: tuple[str, ...] | None = None
-    """Each node's host name or address, if the network was generated for several machines. None if all nodes run on this machine."""
+    """Each node's host name or address. Set only in the folder in which `shardnet genesis` wrote a network for several machines."""
 
     @property
     def is_sampled(self) -> bool:
@@ -237,7 +237,7 @@ def how_to_rebuild(layout: Layout) -> str:
 
 
 def is_copied(layout: Layout) -> bool:
-    """Return whether this folder was generated elsewhere and copied here. Such a folder has a genesis file but no stored options."""
+    """Return whether the folder has a genesis file but no `network.json`, as is the case for one copied from another machine."""
     return layout.genesis.exists() and not layout.network.exists()
 
 

@@ -21,7 +21,7 @@ FOLLOW_SECONDS = 0.25
 READ_BYTES_MAX = 1024 * 1024
 """Maximum number of bytes to read from one log file each time that it is polled for new lines."""
 BRACKETS_MAX = 500
-"""A log line with more opening brackets than this is not parsed as JSON, to avoid deep recursion. Real log lines have far fewer."""
+"""Maximum number of opening brackets in a log line that is parsed as JSON. Deeper nesting could overflow the parser's stack."""
 _TIME = re.compile(r'(?:\{"time": ")?(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z)')
 """Matches the timestamp at the start of a text or JSON log line."""
 

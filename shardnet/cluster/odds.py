@@ -8,7 +8,7 @@ from random import Random
 from consensus.beacon.seats import SEATS_MIN, draw_seats, sizes
 
 TRIALS = 2_000
-"""Number of Monte Carlo trials for estimating the odds of a compromised committee. Used when committees overlap, so no formula applies."""
+"""Number of Monte Carlo trials for estimating the odds of a compromised committee. Needed only if validators serve on several shards."""
 SHOWN_MAX = 12
 
 

@@ -25,9 +25,9 @@ from shardnet.cluster.processes import explain_unresponsive, is_paused
 LOCK_FILE = "chaos.lock"
 """Lock file that a command holds while it tells a node to inject or remove a fault. Contains the command's process id."""
 ORDER_TIMEOUT_SECONDS = 5.0
-"""When injecting a fault, we wait this long for the node to respond to a health check, and as long again for it to accept the fault."""
+"""Timeout of each of the two waits when a fault is injected or removed: for the node's health check, and for it to accept the request."""
 LOCK_TIMEOUT_SECONDS = 30.0
-"""Time to wait for a node's fault injection lock. Another command holds that lock for at most twice `ORDER_TIMEOUT_SECONDS`."""
+"""Time to wait for a node's fault injection lock. It is well above the longest time that another command should hold the lock."""
 POLL_SECONDS = 0.05
 
 

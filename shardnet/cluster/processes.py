@@ -25,7 +25,7 @@ STOP_TIMEOUT_SECONDS = 9.0
 _TAIL_BYTES = 16 * 1024
 _MODULE = "shardnet"
 _RELEASED_MODULE = "node.cli.main"
-"""Python module that releases before 0.2.0 ran to start a node. We look for it in command lines, as such nodes may still be running."""
+"""Python module that ran a node in releases before 0.2.0. We search command lines for it too, to find nodes that those releases started."""
 
 
 def start_node(layout: Layout, index: int, before: Mapping[str, str] | None = None) -> subprocess.Popen[bytes]:
@@ -138,7 +138,7 @@ def _config_of(words: list[str], process: psutil.Process) -> str | None:
 
 
 def terminate(pids: Iterable[int]) -> list[int]:
-    """Stop any processes with SIGTERM, and kill those that time out. Return the ids of the killed ones."""
+    """Stop the processes `pids` with SIGTERM, and kill those that time out. Return the ids of the killed ones."""
     processes = []
     for pid in pids:
         try:

@@ -13,7 +13,7 @@ from shardnet.client.hints import own_command
 from shardnet.cluster.layout import Layout, Options, replace_file
 
 _NO_KEYS = "[]\n"
-"""Content of a validator key file without keys. It is written if the real file is lost, and the user can later restore a backup over it."""
+"""Content of an empty validator key file. It replaces a lost file, so that the node can start and follow the chains without voting."""
 
 
 def rebuild_nodes(layout: Layout, options: Options) -> list[int]:

@@ -46,7 +46,7 @@ class ChainStatus:
 
 @dataclass(frozen=True, slots=True)
 class Slashed:
-    """A validator that was slashed and has been removed from its committees."""
+    """A validator that has been slashed, as a node reports it."""
 
     validator: int
     beacon_height: int
@@ -66,9 +66,8 @@ class NodeStatus:
     chains: tuple[ChainStatus, ...]
     """The status of each shard in order, followed by that of the beacon chain."""
     slashed: tuple[Slashed, ...] = ()
-    """Slashed validators in ascending order. Empty unless the status was polled with `with_views`."""
+    """Slashed validators in ascending order. Empty unless the poll asked for details (`with_views`)."""
     genesis_root: str | None = None
-    """Genesis root of the network that the node belongs to."""
 
 
 class StatusPoller:

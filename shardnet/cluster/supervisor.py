@@ -29,9 +29,9 @@ STARTING_POLL_SECONDS = 0.25
 RUNNING_POLL_SECONDS = 1.0
 """Interval between checks of the node processes once the network is ready."""
 READY_TIMEOUT_SECONDS = 180.0
-"""`shardnet up --detach` fails if the network is still not ready after this long."""
+"""Time that `shardnet up --detach` waits for the network to become ready before it fails."""
 EXPLAIN_SECONDS = 45.0
-"""If the network is still not ready after this long, show the nodes' health problems. Earlier problems are normal during startup."""
+"""Time to wait for the network to become ready before showing the nodes' health problems. Until then, problems are normal."""
 
 Statuses = Sequence[NodeStatus | None]
 
@@ -79,7 +79,7 @@ def lock_folder(layout: Layout) -> Iterator[None]:
 
 @contextmanager
 def _remove_on_failure(layout: Layout, is_new: bool) -> Iterator[None]:
-    """If the start fails, remove the network's folder, provided that this start created it and it holds only the lock file."""
+    """Remove the network's folder if the `with` block fails, provided that the folder is new and holds only the lock file."""
     try:
         yield
     except BaseException:
@@ -130,7 +130,7 @@ class Supervisor:
         self._is_ready = self._is_explained = False
 
     def run(self) -> None:
-        """Start all nodes and monitor them until SIGINT or SIGTERM, then stop them.
+        """Start all nodes and monitor them until SIGINT, SIGTERM or SIGHUP, then stop them.
 
         Raises `NetworkFailed`, after stopping the remaining nodes, if the start fails or no node is left.
         """
