@@ -47,7 +47,7 @@ _KINDS = [bytes((kind,)) for kind in range(128)]
 _ADDRESS_PREFIX = b"\x94"
 _WORD_PREFIX = b"\xa0"
 _TOPICS_PREFIXES = [encode_list(bytes(33 * count))[: -33 * count or None] + _WORD_PREFIX[:count] for count in range(5)]
-"""Precomputed RLP prefixes for encoding a log's list of topics. Entry n precedes the first topic of a log with n topics."""
+"""Precomputed RLP bytes that precede the first topic of a log, indexed by the log's number of topics."""
 
 
 def encode_receipt(kind: int, status: int, cumulative_gas_used: int, bloom: bytes, logs: Sequence[Log]) -> bytes:

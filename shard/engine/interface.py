@@ -20,21 +20,21 @@ from shard.transactions import Transaction
 from shard.views import AccessOutcome, AccountProof, CallOutcome, CallRequest, TraceConfig
 
 Meter = Callable[[], None]
-"""Callback that lets the caller abort execution by raising `Interrupted`. Engines call it at every jump and expensive step."""
+"""Callback that engines call regularly during execution. It can abort the execution by raising `Interrupted`."""
 Call = tuple[bytes, bytes, int, int]
 """Call statistics for a pair of contracts: (caller, callee, number of calls, gas used by the callee's own code)."""
 CALL_PAIRS_MAX = 64
-"""Maximum number of (caller, callee) pairs in a transaction's call statistics. Gas of further pairs counts for its recipient."""
+"""Maximum number of (caller, callee) pairs in a transaction's call statistics. The gas of further callees counts for their callers."""
 ANCESTORS_MAX = 256
 """Number of recent blocks whose hashes the BLOCKHASH instruction can return."""
 
 
 ReplayFunction = Callable[[int, int, bytes, bytes, bytes, Meter | None], bytes]
-"""Type of the function that re-executes a rollup block. It uses an engine itself, so it is passed in to avoid an import cycle."""
+"""Type of the function that re-executes a rollup block. Engines receive it as an argument, because importing it would be circular."""
 
 
 class BadWitness(ValueError):
-    """The state witness of a rollup challenge is malformed, incomplete or for another parent block. The block may still be valid."""
+    """The trie nodes supplied to re-execute a rollup block are malformed, incomplete or for another parent. The block may be valid."""
 
 
 class NodeReader(Protocol):
@@ -58,7 +58,7 @@ class BlockContext:
     """Base fee in wei per gas."""
     parent_hash: bytes
     reference: ShardReference
-    """Data from the beacon block that this block refers to: root, prev_randao, other chains' fees and status, and receipt totals."""
+    """Inputs taken from the referenced beacon block, such as its root, its randomness and the base fees of other chains."""
     block_hash: Callable[[int], bytes | None]
     """Function that returns the hash of a recent ancestor by block number, or None if it is out of range."""
     supply: int | None = None
@@ -67,7 +67,7 @@ class BlockContext:
     The block may not send more than this to other chains. None disables that check.
     """
     is_whole: Callable[[bytes, bytes], bool] = lambda storage_root, code_hash: True
-    """Returns whether this node has fully downloaded a contract that is moving here, given its storage root and code hash."""
+    """Function that tells whether a contract moving to this shard is fully downloaded. It takes the storage root and the code hash."""
 
 
 class Log(msgspec.Struct, frozen=True, gc=False):
@@ -86,7 +86,7 @@ class TransactionOutcome(msgspec.Struct, frozen=True, gc=False):
     hash: bytes
     type: int
     sender: bytes
-    """The `from` address: the signer, or a cross-shard transfer's sender. A cross-shard call uses an alias of its sender's address."""
+    """The `from` address: the signer, or the sender on the source shard. For a cross-shard call, it is derived from that sender."""
     to: bytes | None
     status: int
     gas_used: int
@@ -125,13 +125,13 @@ class ExecutionResult:
     gas_used: int
     summary: Summary
     requests_hash: bytes
-    """The header's `requests_hash`. Shards reuse this field for the hash of `summary` (receipt totals, burned wei and fees)."""
+    """The header's `requests_hash`. Shards have no EIP-7685 requests, so this field holds the hash of `summary` instead."""
     taken_in: int
     """Wei that this block minted for the cross-shard receipts that it delivered."""
     sent: int
     """Wei that left the shard in this block's cross-shard receipts."""
     burned: int
-    """Wei that SELFDESTRUCT destroyed in this block. Base fees are included if the network has no fee pool to collect them."""
+    """Wei burned in this block: by SELFDESTRUCT, and also as base fees on networks that do not pay base fees to the beacon chain."""
     fees: int
     """Base fees of this block that go to the beacon chain's fee pool instead of being burned, in wei."""
     balance_change: int
@@ -147,13 +147,13 @@ class ExecutionResult:
     spend its balance.
     """
     writes: Mapping[bytes, bytes]
-    """New trie nodes and code to store, keyed by their keccak."""
+    """New trie nodes and code to store, keyed by their keccak. With developer controls, it also has the preimages of trie keys."""
     next_base_fee: int | None = None
     """Base fee for the next block in wei per gas, if a developer has overridden it. None means that EIP-1559 decides."""
 
     @property
     def imbalance(self) -> int:
-        """Net change of all balances, minus the change that inflows and outflows explain, in wei. Anything but 0 is an engine bug."""
+        """Wei that this block created or lost without a cause such as a cross-shard receipt or a burn. Anything but 0 is an engine bug."""
         return self.balance_change - (self.taken_in - self.sent - self.burned - self.fees)
 
 
@@ -196,7 +196,7 @@ class BlockExecution(Protocol):
 
     @property
     def is_replaying(self) -> bool:
-        """True while the current transaction is re-executing a rollup block through the Replay account."""
+        """True while the current transaction is re-executing a challenged rollup block."""
 
     def deliver(self, receipt: CrossShardReceipt, meter: Meter | None = None) -> TransactionOutcome:
         """Deliver the next inbound receipt. No receipt is ever rejected, even one from a corrupted shard.
@@ -214,9 +214,9 @@ class BlockExecution(Protocol):
         """
 
     def finish(self, transactions_root: bytes | None = None) -> ExecutionResult:
-        """Update the system contracts' totals, compute the roots and return the block's result. No other call may follow.
+        """Finish the block: record its receipts, burns and fees in the system contracts, compute the roots and return the result.
 
-        Pass `transactions_root` if it is already known, to save computing it again.
+        No other call may follow. Pass `transactions_root` if it is already known, to save computing it again.
         """
 
 
@@ -227,7 +227,7 @@ class Engine(Protocol):
         """Build the genesis state from the system contracts and those of `accounts` that belong on this shard."""
 
     def begin(self, parent_state_root: bytes, context: BlockContext) -> BlockExecution:
-        """Start executing a block. Run the EIP-4788 and EIP-2935 system calls, and store other chains' base fees and status in Outbox."""
+        """Start executing a block. Run the EIP-4788 and EIP-2935 system calls, and update the Outbox contract's data on other chains."""
 
     def call(self, state_root: bytes, context: BlockContext, request: CallRequest, meter: Meter | None = None) -> CallOutcome:
         """Simulate a message call or contract creation without storing anything.
@@ -277,7 +277,7 @@ class Engine(Protocol):
         """
 
     def terms(self, state_root: bytes) -> tuple[ChannelTerms, ...]:
-        """Return each destination chain's base fee and closed flags, as the Outbox contract stores them at `state_root`."""
+        """Return each destination chain's base fee and whether it accepts messages, as stored in the Outbox contract at `state_root`."""
 
     def account(self, state_root: bytes, address: bytes) -> AccountState:
         """Return an account's state. An account that does not exist appears as empty."""
@@ -292,10 +292,10 @@ class Engine(Protocol):
         """Return an account and the given storage slots with their Merkle proofs. `meter` is called before each slot."""
 
     def summary(self, state_root: bytes) -> Summary:
-        """Return the shard's running totals from Outbox and Inbox: receipts sent and delivered, wei burned, and fees."""
+        """Return the shard's totals since genesis: cross-shard receipts sent and delivered, wei burned, and fees paid."""
 
     def take_evictions(self) -> int:
-        """Return how many contracts were evicted from the cache of code translated to Python since the last call."""
+        """Return the number of contracts evicted from the fast engine's code cache since this method was last called."""
 
     def iterate_accounts(self, state_root: bytes, after: bytes = b"") -> Iterator[tuple[bytes, AccountState]]:
         """Yield (keccak of the address, account) in trie order, starting after the key `after`."""

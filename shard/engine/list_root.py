@@ -19,7 +19,7 @@ _HASH_BYTES = 32
 """Size of a trie node's hash. A node whose RLP is shorter than this is embedded in its parent instead."""
 _NO_CHILD = b"\x80"
 _ONE_BYTE_KEYS = 128
-"""Number of list indices whose RLP encoding is a single byte. As a trie key, index 0 (0x80) sorts after the others."""
+"""Number of list indices (0 to 127) whose RLP encoding is one byte. Index 0 encodes as 0x80, so in the trie it sorts after 127."""
 _LEAF_PREFIXES_MAX = 4096
 
 

@@ -16,13 +16,13 @@ class FastAccounts(Accounts):
         self._accounts[sender] = Account(payer.nonce + 1, payer.balance - amount, payer.storage_root, payer.code_hash)
 
     def begin_call(self, sender: bytes, payer: Account, amount: int, *warm: bytes) -> None:
-        """Charge a call's sender and mark the initially warm addresses (EIP-2929). An interrupt of the call undoes the charge."""
+        """Like `charge`, but revertible in case the call is interrupted. Also mark the addresses in `warm` as accessed (EIP-2929)."""
         self._undo.append(("account", sender, payer))
         self.charge(sender, payer, amount)
         self.warm_addresses.update(warm)
 
     def credit(self, address: bytes, amount: int) -> None:
-        """Add `amount` wei to an account. This cannot be reverted, so call it only when no frame can fail any more."""
+        """Add `amount` wei to an account, bypassing the undo log. Call it only once the transaction can no longer revert."""
         old = self._accounts[address] if address in self._accounts else self.get(address)
         if address not in self.before:
             self.before[address] = old

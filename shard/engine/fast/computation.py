@@ -45,7 +45,7 @@ class FastComputation(ShardComputation):
     padded_data: bytes
     """Call data followed by 32 zero bytes, so that CALLDATALOAD can read a whole word at any offset within the data."""
     has_effects = False
-    """True if the frame made calls or ran SELFDESTRUCT. Otherwise only its own logs and gas refund need to be collected."""
+    """True if the frame made calls or ran SELFDESTRUCT. If False, the engine can skip the search for accounts to delete."""
     _is_settled = False
     _stack: Any
     _log_entries: Any
@@ -59,7 +59,7 @@ class FastComputation(ShardComputation):
     _effects = lazy_attribute(lambda _: Effects())
 
     def __init__(self, state: Any, message: Any, transaction_context: Any) -> None:
-        """Set only the attributes that most frames use."""
+        """Create a frame without running py-evm's slow constructor. Rarely used attributes are created on first access."""
         self.state, self.msg, self.transaction_context = state, message, transaction_context
         self.accounts, self.meter = accounts, _ = state.accounts, state.meter
         self.here = here = message.storage_address
@@ -111,7 +111,7 @@ class FastComputation(ShardComputation):
 
     @classmethod
     def apply_outermost(cls, state: Any, message: OutermostCall, transaction_context: PlainContext) -> FastComputation:
-        """Execute the top-level frame of a transaction that calls a contract, skipping the checks that only other frames need."""
+        """Execute the top-level frame of a contract call. Unlike `apply_message`, skip the depth, balance and precompile checks."""
         accounts: Accounts = state.accounts
         before = accounts.snapshot()
         if message.value:

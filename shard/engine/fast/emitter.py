@@ -13,8 +13,8 @@ _GAS_LEFT = "<gas left of the segment>"
 class Emitter:
     """Collects the Python lines that EVM code is translated to, and merges their gas charges.
 
-    The generated code prepays the gas of a group of instructions (a "gas segment"), and refunds the unused part if it exits early. A frame
-    that cannot prepay the whole group might still have enough gas to reach an early exit. The interpreter takes over in that case.
+    The generated code prepays the gas for a group of instructions, and refunds the unused part if a jump leaves the group early. A frame
+    with too little gas for the whole group might still have enough to reach such a jump. So it continues in the interpreter.
     """
 
     def __init__(self) -> None:
@@ -27,7 +27,7 @@ class Emitter:
         self._fallback = ""
         self._gas = 0
         self._exits: list[tuple[int, int]] = []
-        """Early exits from the current group of prepaid instructions, as (line index, gas used so far). Each refunds the rest."""
+        """Jumps that leave the current group of prepaid instructions early and need a gas refund, as (line index, gas used so far)."""
         self._is_dynamic = False
 
     # -- lines
@@ -47,9 +47,9 @@ class Emitter:
         return name
 
     def value(self, expression: str, key: object = None) -> str:
-        """Return the name of a variable that holds `expression`, whose value must not change during the frame. It is computed only once.
+        """Return the name of a generated variable that holds `expression`. The expression must be constant during the call frame.
 
-        Calls with the same `key` share one variable. The default key is the expression's text.
+        It is computed only once: calls with the same `key` share one variable. The default key is the expression's text.
         """
         key = key or expression
         name = self._values.get(key)
@@ -75,12 +75,12 @@ class Emitter:
         self._gas += gas
 
     def do_with_gas(self, line: str) -> None:
-        """Emit a line whose gas cost is known only at run time. Gas for instructions after the next exit is then not prepaid."""
+        """Emit a line that charges a variable amount of gas at run time. Prepaying of fixed gas costs then stops at the next branch."""
         self.do(line)
         self._is_dynamic = True
 
     def leave(self, writes: str, exit_statement: str, left: str = "", condition: object = "") -> None:
-        """Emit an exit from translated code: save the gas, update stack and memory with `writes`, then run `exit_statement`."""
+        """Emit code that leaves the translated function: it saves the gas left, runs the statements `writes`, then `exit_statement`."""
         gas = "g" if exit_statement == "continue" else "G.gas_remaining"
         body = "\n".join(line for line in (f"{gas} = g{left}", writes, exit_statement) if line)
         self.do(f"if {condition}:\n " + body.replace("\n", "\n ") if condition else body)
@@ -96,7 +96,7 @@ class Emitter:
         self.leave(writes, exit_statement, left, condition)
 
     def settle(self) -> None:
-        """Close the current group of instructions and emit its combined gas charge. The generated variable `g` is then exact."""
+        """End the current group of instructions, and emit the one line that charges the gas for all of them."""
         if self._start is None:
             return
         for line, used in self._exits:

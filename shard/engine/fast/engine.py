@@ -38,7 +38,7 @@ class FastEngine(ReferenceEngine):
         return self._evictions - before
 
     def access_list(self, state_root: bytes, context: BlockContext, request: CallRequest, meter: Meter | None = None) -> AccessOutcome:
-        """Compute the access list with the reference engine. Failing frames count too, so they must stop at the exact opcode."""
+        """Delegate to the reference engine. Access lists include failing frames, and translated code may fail at a different opcode."""
         reference = ReferenceEngine(self._parameters, self._shard, self._reader, self._replay)
         return reference.access_list(state_root, context, request, meter)
 

@@ -98,7 +98,7 @@ _ARGUMENTS = {"a": "a", "b": "b", "c": "c"}
 
 
 def value_of(expression: Expression, **operands: object) -> str:
-    """Return the Python source of an instruction's result. Operands are Python source, or integers if they are constants."""
+    """Return the Python source that computes an EVM instruction's result. Each operand is a variable name or an integer constant."""
     text = expression.text
     if expression.is_test:
         return f"1 if {text.format(**operands)} else 0"
@@ -111,7 +111,7 @@ def value_of(expression: Expression, **operands: object) -> str:
 
 
 def negated(test: str) -> str:
-    """Return the negation of a Python condition. Double negations cancel, because deep nesting would overwhelm Python's compiler."""
+    """Return the negation of a Python condition. Negating `not (x)` gives `x`, because deep nesting would overwhelm Python's compiler."""
     return test[5:-1] if test.startswith("not (") else f"not ({test})"
 
 

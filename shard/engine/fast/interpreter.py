@@ -22,7 +22,7 @@ _STOP, _POP, _MLOAD, _MSTORE, _JUMP, _JUMPI, _JUMPDEST, _PUSH0, _PUSH32, _DUP1, 
 _SIMPLE = {opcode: (e.gas, e.pops, FUNCTIONS[opcode]) for opcode, e in EXPRESSIONS.items()} | {
     opcode: (gas, 0, CONTEXT_FUNCTIONS[opcode]) for opcode, (gas, _) in CONTEXT.items()
 }
-"""Gas cost, operand count and Python function of each simple opcode. If it has no operands, the function gets the call frame."""
+"""Gas cost, operand count and function of each opcode that only computes a value. Functions without operands take the call frame."""
 
 
 def interpret(computation: Any, padded: bytes, marks: bytes, pc: int) -> tuple[int, int]:

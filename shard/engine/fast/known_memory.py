@@ -10,7 +10,7 @@ from shard.engine.fast.emitter import Operand
 
 WORD_BYTES = 32
 PENDING_WRITES_MAX = 16
-"""Maximum number of memory writes that translated code may defer. Each exit needs code for all of them, so more would bloat it."""
+"""Maximum number of EVM memory writes that the translator defers. It keeps the generated code small, as every exit repeats them."""
 
 
 def bytes_of(word: Operand) -> str:
@@ -37,7 +37,7 @@ class KnownMemory:
         self.min_size = 0
         """Number of bytes that the EVM memory is known to have at least."""
         self._written_size = 0
-        """Size in bytes that the frame's memory really has in the generated code. It is below `size` while growth is deferred."""
+        """Number of bytes that the generated code has allocated for EVM memory so far. It lags `size` while growth is deferred."""
         self._words: dict[int, Operand] = {}
         """Memory words whose values the translator knows, by byte offset."""
         self._pending: set[int] = set()
@@ -63,7 +63,7 @@ class KnownMemory:
         return found if len(found) * WORD_BYTES == size else None
 
     def can_defer(self, offset: int) -> bool:
-        """Return whether a memory write can be deferred. It cannot if too many already are, or if it partly overlaps one of them."""
+        """Return whether a memory write can be deferred: there is room for it, and it does not partly overlap another deferred write."""
         if offset in self._pending:
             return True
         return len(self._pending) < PENDING_WRITES_MAX and not self._overlaps_pending(offset, WORD_BYTES)

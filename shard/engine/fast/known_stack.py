@@ -13,13 +13,13 @@ class KnownStack:
         self._above: list[Operand] = []
         """Top items of the EVM stack, held as constants or local variables and not yet written to the frame's real stack."""
         self._taken = 0
-        """Number of items that were logically popped but are still on the real EVM stack. The next write-back removes them."""
+        """Number of items that the translated code has consumed from the real EVM stack, but has not yet removed from it."""
         self._seen: dict[int, str] = {}
         """Names of the local variables that already hold items of the real EVM stack, by depth (1 is the top)."""
         self.height = 0
         """Net change of the EVM stack's height since the start of the translated code."""
         self.least = self.most = 0
-        """How far the stack shrinks and grows in the translated code. One check at its start rules out underflow and overflow."""
+        """Lowest and highest stack height that the translated code needs, relative to its start. They allow one bounds check on entry."""
 
     def _item(self, depth: int) -> str:
         """Return a local variable that holds the real stack's item at `depth`, loading it on first use."""
@@ -66,7 +66,7 @@ class KnownStack:
         above[-1], above[-1 - depth] = above[-1 - depth], above[-1]
 
     def writes(self) -> tuple[str, int]:
-        """Return the Python statement that updates the real EVM stack (or ""), and its cost against the code size limit."""
+        """Return the Python statement that updates the real EVM stack (or ""), and how much it adds to the translation's size."""
         same = 0
         while same < min(len(self._above), self._taken) and self._above[same] == self._seen.get(self._taken - same):
             same += 1

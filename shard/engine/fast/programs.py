@@ -1,7 +1,7 @@
 """Cache of contract code with execution profiles and translations to Python. It affects only speed, never results.
 
-Translating costs about 10 us per instruction, so it is rationed: interpreting instructions earns credit, and translating spends it. Code
-that is translated but then hardly runs therefore cannot slow down other code. See `Programs.visit`.
+Translating costs about 10 us per instruction, so it has a budget: interpreting instructions adds to the budget, and translating spends it.
+This bounds the time wasted on code that is translated but then hardly runs. See `Programs.visit`.
 """
 
 from __future__ import annotations
@@ -29,12 +29,12 @@ The code paths that are hot while a contract is being set up are not those that 
 HOT_RUNS = 8
 """Number of times that execution must reach a code position before the code there is translated to Python."""
 RUN_PER_TRANSLATED = 16
-"""Limits the rate of EVM-to-Python translation: one instruction may be translated for every this many that were interpreted.
+"""Number of EVM instructions that must be interpreted to earn the translation of one instruction to Python.
 
 Translating one instruction takes less time than py-evm needs to run this many. So no contract makes this engine slower than py-evm.
 """
 CREDIT_MAX = 32_768
-"""Cap on the budget for translating EVM code to Python. Each interpreted instruction adds 1. Spending it all takes about 0.1 s."""
+"""Maximum unspent budget for translating EVM code, counted in interpreted instructions. It pays for about 0.1 s of translating."""
 
 END_PADDING = bytes(33)
 """Zeros appended to code, so that reading past its end gives STOP and a truncated PUSH is zero-padded."""
@@ -64,9 +64,9 @@ class Program:
         self.marks = without_pushes(code) if len(code) <= INIT_CODE_BYTES_MAX else b""
         """The code with PUSH data zeroed, for checking jump destinations. Empty if the code is longer than `INIT_CODE_BYTES_MAX`."""
         self.runs: dict[int, int] = {}
-        """Number of times that the interpreter reached each program counter. Code that is reached often gets translated."""
+        """Number of times that the interpreter started at each pc, usually 0 or right after a jump. A high count triggers translation."""
         self.successors: dict[int, int] = {}
-        """For each pc where the interpreter started, the pc that the following jump usually led to."""
+        """Maps the start of each interpreted run of instructions to the usual target of the jump that ends the run."""
         self.translations: dict[int, Translation] = {}
         self.translated_size = 0
         self.calls, self.calls_to_profile = 0, PROFILED_AGAIN_AFTER_CALLS
@@ -78,7 +78,7 @@ class Programs:
     """A bounded LRU cache of contract programs that decides what to translate. Not thread-safe."""
 
     def __init__(self, hot_runs: int = HOT_RUNS, run_per_translated: int = RUN_PER_TRANSLATED) -> None:
-        """Create an empty cache. The arguments limit how soon code is translated, and tests lower them to translate at once."""
+        """Create an empty cache. Tests pass values below `HOT_RUNS` and `RUN_PER_TRANSLATED`, so that code is translated at once."""
         self._hot_runs, self._run_per_translated = hot_runs, run_per_translated
         self._programs: OrderedDict[bytes, Program] = OrderedDict()
         self._translated_size = 0

@@ -1,8 +1,8 @@
 """Translation of EVM code to a Python function, from one pc along the path that is usually taken.
 
-A translation follows jumps as long as their targets are warm, that is, ran often enough. At every exit it writes back stack, memory and
-gas, and returns the next pc. In between, stack items are local variables, memory is written only when something may read it, and gas is
-charged for many instructions at once (docs/decisions/0016-the-fast-engine.md).
+A translation follows jumps as long as their targets have run often enough. At every exit it writes back stack, memory and gas, and returns
+the next pc. In between, stack items are local variables, memory is written only when something may read it, and gas is charged for many
+instructions at once (docs/decisions/0016-the-fast-engine.md).
 """
 
 from __future__ import annotations
@@ -20,9 +20,9 @@ from shard.engine.fast.steps import STEP_NAMES
 TRANSLATION_SIZE_MAX = 2048
 """Size limit of one Python function translated from EVM code. Size is the number of instructions plus stack and memory writes."""
 KNOWN_BYTES_MAX = 256
-"""Return or log data up to this many bytes may be built directly from local variables. Longer data goes through EVM memory."""
+"""Maximum size of return or log data that translated code builds directly from local variables, bypassing EVM memory."""
 SMALL_HASH_BYTES = 64
-"""Translated code hashes inputs up to this size without checking for an interrupt. It is the input size of a mapping lookup."""
+"""Maximum KECCAK256 input that translated code hashes without checking for an interrupt. It covers a mapping lookup's key and slot."""
 VISITS_MAX = 2
 """Number of times that the translator may follow the same jump destination in one function. This limits loop unrolling."""
 _STACK_MAX = 1024
@@ -51,7 +51,7 @@ class _Translator:
         self._program, self._entry, self._warm = program, pc, warm
         self.size = 0
         self._pc = self._stretch = pc
-        """`_pc` is the next instruction to translate. `_stretch` is where execution continued after the last jump."""
+        """`_pc` is the next instruction to translate. `_stretch` is the pc at which the current jump-free run of code starts."""
         self._visits: dict[int, int] = {}
         self._emitter = Emitter()
         self._tests: dict[str, str] = {}

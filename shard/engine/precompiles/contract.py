@@ -20,7 +20,7 @@ class Precompile:
     gas: Callable[[bytes], int]
     """Function that returns the gas cost of an input, even an invalid one. The gas is charged before `run`."""
     run: Callable[[bytes, Meter], bytes]
-    """Function that computes the output or raises `InvalidInput`. About every 10 ms, it calls a callback that can interrupt it."""
+    """Function that computes the output or raises `InvalidInput`. It calls its second argument about every 10 ms, to allow interrupts."""
 
 
 def fixed(amount: int) -> Callable[[bytes], int]:

@@ -16,7 +16,7 @@ _GAS_LEAST, _GAS_DIVISOR = 200, 3
 _STEP_BYTES_MAX = 1 << 13
 """Maximum number of exponent bytes processed between two interrupt checks. With the smallest modulus, they take about 1 ms."""
 _STEP_WORK = 1 << 17
-"""Work allowed between two interrupt checks. Work is measured as exponent bytes * (modulus length in 64-bit words) ** 2."""
+"""Maximum work between two interrupt checks, measured as exponent bytes * (modulus length in 64-bit words) ** 2."""
 
 
 def _run(data: bytes, meter: Meter) -> bytes:

@@ -221,7 +221,7 @@ class Accounts:
         return self.storage_of(address).root_now(self._early)
 
     def install(self, address: bytes, nonce: int, code_hash: bytes, storage_root: bytes) -> None:
-        """Install a moved contract whose code and storage are already in the database. The address keeps its balance."""
+        """Install a contract that moved here from another shard. Its code and storage must be stored already. The balance is kept."""
         self.delete_storage(address)
         self._undo.append(("storage", address, self.storage_of(address)))
         self._storages[address] = Storage(self._reader.get, address, storage_root)

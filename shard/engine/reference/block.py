@@ -200,7 +200,7 @@ class ReferenceBlock:
 
 
 def _delivered_by(receipt: CrossShardReceipt) -> bytes:
-    """Return the `from` address of a delivered receipt. Transfers show their sender, calls its alias, and callbacks Inbox."""
+    """Return a delivered receipt's `from` address: a transfer's sender, one derived from a call's sender, or Inbox for a callback."""
     if receipt.kind == ReceiptKind.CREDIT:
         return receipt.sender
     return INBOX if receipt.kind == ReceiptKind.RESULT else alias_of(receipt.source, receipt.sender)

@@ -14,12 +14,12 @@ from eth.vm.opcode_values import JUMPDEST, PUSH1, PUSH32
 from shard.transactions.model import INIT_CODE_BYTES_MAX
 
 ANALYSES_MAX = 512
-"""Number of cached jump destination analyses. Each takes up to 24 KiB, or 48 KiB for init code.
+"""Maximum number of cached jump destination analyses. Each takes up to 24 KiB, or 48 KiB for init code.
 
-One block cannot overflow the cache: each new contract costs 2,600 gas to access, and the default gas limit pays for fewer than this.
+By default, a block's cross-shard calls cannot overflow the cache: they share 1,000,000 gas, and each new contract costs 2,600 to access.
 """
 LARGE_ANALYSES_MAX = 21
-"""Number of cached jump destination analyses for code over 48 KiB. A request's 1 MiB of state overrides fits no more such contracts."""
+"""Maximum number of cached jump destination analyses for code over 48 KiB. One request's state overrides (1 MiB) hold at most 21."""
 _PUSHES = re.compile(b"|".join(b"\\x%02x[\\s\\S]{0,%d}" % (opcode, opcode - PUSH1 + 1) for opcode in range(PUSH1, PUSH32 + 1)))
 _ZEROS = tuple(bytes(length) for length in range(PUSH32 - PUSH1 + 3))
 
@@ -32,7 +32,7 @@ def _without_pushes(code: bytes) -> bytes:
 without_pushes = functools.lru_cache(maxsize=ANALYSES_MAX)(_without_pushes)
 """Cached jump destination analysis for code of up to `INIT_CODE_BYTES_MAX` bytes, the largest that can run in a block."""
 without_pushes_of_large = functools.lru_cache(maxsize=LARGE_ANALYSES_MAX)(_without_pushes)
-"""Cached jump destination analysis for oversized code from state overrides. Its own cache keeps it from evicting real contracts."""
+"""Jump destination analysis for oversized code from state overrides. It has a separate cache, so it never evicts real contracts."""
 
 
 class Code(CodeStream):

@@ -54,7 +54,7 @@ def _counting_selfdestruct(computation: ComputationAPI) -> None:
 
 
 class ShardComputation(PragueComputation):
-    """An EVM call frame on a shard: Prague, plus the system opcodes and a count of the wei that SELFDESTRUCT destroys."""
+    """An EVM call frame on a shard. It adds two opcodes for system contracts to Prague, and counts the wei that SELFDESTRUCT destroys."""
 
     opcodes = {  # noqa: RUF012
         **PragueComputation.opcodes,
@@ -68,7 +68,7 @@ class ShardComputation(PragueComputation):
     here: bytes
     """Address of the account whose storage this frame uses, like Solidity's `address(this)`."""
     is_mandatory = False
-    """True inside a cross-shard delivery or a rollup block. A proposer cannot skip these as too slow, so only gas limits their time."""
+    """True in cross-shard calls and rollup blocks. Unlike a user transaction, such code cannot be dropped for running too slowly."""
     gas_of_calls = 0
     """Gas used by the other contracts that this frame called."""
 

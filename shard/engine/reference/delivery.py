@@ -21,7 +21,7 @@ from shard.inbound import CREDIT_GAS, MOVE_GAS, PRICE_FLOOR_QUOTIENT, counted_ga
 from shard.transactions.model import intrinsic_gas_of
 
 REASON_BYTES_MAX = 68
-"""If this shard rejects a contract that is moving here, this many bytes of revert data go back to the source shard.
+"""Maximum bytes of revert data sent back to the source shard when this shard rejects a contract that is moving here.
 
 That is a selector and two words, as in mover.vy.
 """
@@ -30,7 +30,7 @@ That is a selector and two words, as in mover.vy.
 def deliver(state: ShardState, receipt: CrossShardReceipt, parameters: Parameters, shard: int, guard: SupplyGuard) -> DeliveryResult:
     """Deliver a proven cross-shard receipt. Its amount and fee are always minted, and are paid out, charged for gas or refunded.
 
-    A call fails if it would send more wei out of the shard than `guard` allows.
+    A call fails if it would send more wei to other chains than this shard holds, which `guard` checks.
     """
     if receipt.kind == ReceiptKind.CREDIT:
         messages.mint(state, receipt.to, receipt.amount + receipt.fee)
@@ -62,7 +62,7 @@ def _settle(state: ShardState, receipt: CrossShardReceipt, parameters: Parameter
 
 
 def _deliver_to_mover(state: ShardState, receipt: CrossShardReceipt, parameters: Parameters, shard: int) -> DeliveryResult:
-    """Deliver moving contracts to Mover. If it rejects them, send them back. If that fails too, refund only their coins."""
+    """Deliver contracts that are moving to this shard. If the Mover contract rejects them, send them back, or at least their coins."""
     before, reason, gas = state.accounts.snapshot(), b"", min(MOVE_GAS, parameters.receipt_gas_max)
     for name in ("arrive", "refuse"):
         arguments = (receipt.source, receipt.data) if name == "arrive" else (receipt.source, receipt.data, reason[:REASON_BYTES_MAX])
@@ -130,7 +130,7 @@ def _send_back(
 ) -> tuple[Log, ...]:  # fmt: skip
     """Send a refund or a call result to the receipt's source shard, as `Outbox.refund` and `Outbox.result` do. Return the logs.
 
-    The value stays in Outbox until the end of the block.
+    `amount` is credited to the Outbox contract, and is removed from its balance at the end of the block.
     """
     read, form = state.accounts.get_storage, parameters.receipt_form
     if receipt.kind == ReceiptKind.CALL_WITH_CALLBACK:

@@ -1,4 +1,4 @@
-"""The privileged opcode through which the Mover contract changes accounts (docs/reference/protocol/receipts.md#contract-moves)."""
+"""The privileged opcode that moves contracts between shards (docs/reference/protocol/receipts.md#contract-moves)."""
 
 from __future__ import annotations
 
@@ -20,13 +20,13 @@ from shard.engine.reference.accounts import Accounts
 from shard.moving.stubs import ACCOUNTS_OPCODE, MOVING, decode_stub, encode_stub
 
 CHANGE_GAS = 30_000
-"""Gas charged for each account change by the Mover contract. It is priced for the slowest case: writing code of the maximum size."""
+"""Gas for one account change during a contract's move between shards. It covers the slowest change: writing maximum-size code."""
 SLOT_GAS = 200
-"""Gas per storage slot for computing the storage root of a contract that leaves the shard. Only slots changed in this block count."""
+"""Gas per changed storage slot for computing the storage root of a contract that is moving to another shard."""
 
 
 def run_accounts_opcode(computation: ComputationAPI) -> None:
-    """Run the custom opcode that lets the Mover contract change accounts, then halt. It is valid only in the `ACCOUNTS` account."""
+    """Run the opcode that changes an account when a contract moves between shards. It is valid only when Mover calls `ACCOUNTS`."""
     message, state = computation.msg, cast(Any, computation.state)
     if bytes(message.sender) != MOVER or bytes(message.storage_address) != ACCOUNTS or message.is_static:
         InvalidOpcode(ACCOUNTS_OPCODE)(computation)
@@ -68,7 +68,7 @@ def _close(computation: ComputationAPI, accounts: Accounts, address: bytes, targ
 
 
 def _write_stub(_: ComputationAPI, accounts: Accounts, address: bytes, error: bytes, shard: int) -> bytes:
-    """Install placeholder code that reverts and names a moved contract's shard. Return an ABI bool: False if `address` is in use."""
+    """Install placeholder code whose revert data names a moved contract's shard. Return an ABI bool: False if `address` is taken."""
     code = accounts.get_code(address)
     is_free = decode_stub(code) is not None if code else not accounts.get_nonce(address)
     if is_free:
@@ -78,10 +78,10 @@ def _write_stub(_: ComputationAPI, accounts: Accounts, address: bytes, error: by
 
 
 def _open(computation: ComputationAPI, accounts: Accounts, address: bytes, nonce: int, code_hash: bytes, storage_root: bytes) -> bytes:
-    """Activate a contract that moved to this shard: replace the placeholder code at its address with its real code and storage.
+    """Complete a contract's move to this shard: replace the placeholder code at its address with its real code and storage.
 
     Raises:
-        InvalidTransaction: STORAGE_MISSING, if this node has not yet downloaded all of them.
+        InvalidTransaction: STORAGE_MISSING, if this node is still downloading the code or the storage.
     """
     sign = decode_stub(accounts.get_code(address))
     if sign is None:

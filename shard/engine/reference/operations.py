@@ -1,4 +1,4 @@
-"""Execution of the developer operations that shard/operations.py defines."""
+"""Executes developer operations: special transactions that set a balance, nonce, code, slot or header field (shard/operations.py)."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ UNKNOWN = "the data is no operation"
 
 
 def apply_operation(state: ShardState, transaction: Transaction, tip: int, rules: Rules) -> MessageResult:
-    """Apply a developer operation if it is valid. Either way, charge its intrinsic gas, with `tip` wei per gas for the coinbase."""
+    """Apply a developer operation, such as setBalance, if it is valid. Even an invalid one pays the base fee and `tip` for its gas."""
     accounts, coinbase = state.accounts, state.context.coinbase
     gas = max(transaction.intrinsic_gas, transaction.floor_gas)
     accounts.set_balance(DEVELOPER, accounts.get_balance(DEVELOPER) - gas * (state.context.base_fee + tip))
@@ -33,7 +33,7 @@ def apply_operation(state: ShardState, transaction: Transaction, tip: int, rules
 def settle_next_block(accounts: Accounts, number: int, *, is_used: bool) -> int | None:
     """Return the base fee that a developer set for the block after `number`, or None.
 
-    `is_used` is False if block `number` has only developer operations. Its one-block header overrides then carry over to the next block.
+    Pass `is_used=False` if block `number` has only developer operations. Header overrides meant for it then move on to the next block.
     """
     if not is_used:
         for field in ONCE:

@@ -1,4 +1,4 @@
-"""Adapters that plug our precompiles into py-evm, with or without a meter, and at user or cross-shard prices."""
+"""Adapters that plug our precompiles into py-evm. Variants are interruptible, or charge the higher prices of cross-shard calls."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ def _table(*, is_metered: bool, is_inbound: bool) -> dict[bytes, PrecompileFunct
 PRECOMPILES = _table(is_metered=False, is_inbound=False)
 """Precompiles by address, for user transactions that cannot be interrupted."""
 METERED_PRECOMPILES = _table(is_metered=True, is_inbound=False)
-"""Interruptible precompiles by address. User transactions use them while their block is being built or is not yet certified."""
+"""Interruptible precompiles by address, for user transactions that run under a time limit, as while a block is being built."""
 INBOUND_PRECOMPILES = _table(is_metered=False, is_inbound=True)
 """Precompiles by address, at the higher gas prices of cross-shard calls."""
 METERED_INBOUND_PRECOMPILES = _table(is_metered=True, is_inbound=True)

@@ -16,14 +16,14 @@ from shard.engine.interface import BadWitness
 from shard.system import REPLAY_GAS_SLOT
 
 INPUT = ("uint256", "bytes32", "bytes", "bytes")
-"""ABI types of the input for re-executing a rollup block: its chain id, its parent's output hash, the block and the state witness."""
+"""ABI types of the input for re-executing a rollup block: chain id, hash of the parent's result, block, and the trie nodes it reads."""
 CHAIN_ID_END = 2**32
 WITNESS_BYTE_GAS = 8
 INPUT_BYTES_MAX = 256 * 1024
 
 
 def run_replay(computation: ComputationAPI) -> None:
-    """Re-execute the rollup block in the call data, and halt with its output. The opcode is invalid outside the Replay account.
+    """Re-execute the rollup block in the call data, and halt with the result. Only the Replay system account may run this opcode.
 
     Raises:
         InvalidTransaction: REPLAY_TAKEN, if another transaction of this block has already called Replay.

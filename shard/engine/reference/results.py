@@ -1,4 +1,4 @@
-"""Delivery of call results: credit the refund and run the sender's callback (docs/reference/protocol/receipts.md#callbacks)."""
+"""Delivers a cross-shard call's result: pays the refund and runs the callback (docs/reference/protocol/receipts.md#callbacks)."""
 
 from __future__ import annotations
 

@@ -25,13 +25,13 @@ from shard.views import AccessOutcome, CallOutcome, CallRequest
 HISTORY_WINDOW = 8191
 """Number of block hashes in the ring buffer of the EIP-2935 history contract."""
 CALL_READ_BYTES_MAX = 40_000
-"""Limit on the bytes of rollup state that one call from the shard into the rollup may read. Further reads fail.
+"""Maximum bytes of rollup state that one call from the shard into the rollup may read. Further reads fail.
 
-Such calls are delivered in order, so one that reads more than a block may (`READ_BYTES_MAX`) would hold up all later ones. The limit is
-lower than that, because the last read may add a 24 KiB contract, and every block also reads some state of its own.
+Calls are delivered in order, so a call that exceeded the block's read limit (`READ_BYTES_MAX`) would hold up all later calls. This limit
+leaves a margin below the block's: the call's last read may be a 24 KiB contract, and every block also reads some state of its own.
 """
 CLEARED_WORD_BYTES = 600
-"""Bytes charged to a rollup call's read limit for clearing a storage slot. Deleting the slot may load a sibling trie node."""
+"""Bytes that count as read when a rollup call clears a storage slot, because deleting the slot may load a sibling trie node."""
 _CODE_DEPOSIT_REASON = "Write contract code for CREATE"
 """The reason string with which py-evm charges gas for storing a new contract's code."""
 
@@ -79,7 +79,7 @@ class ReadLimiter:
 
 
 class RollupAccounts(Accounts):
-    """Account state of a rollup block, which counts cleared storage slots against the read limit."""
+    """Account state of a rollup block. Clearing a storage slot counts towards the limit on how much state a call may read."""
 
     def __init__(self, reads: ReadLimiter, state_root: bytes) -> None:
         super().__init__(reads, state_root)
@@ -123,14 +123,14 @@ class RollupState(ShardState):
     use_inbound_prices = use_meter
 
     def get_ancestor_hash(self, block_number: int) -> Hash32:
-        """Return an ancestor's hash from the EIP-2935 contract, because a challenged block comes without earlier headers."""
+        """Return an ancestor's hash from the EIP-2935 contract. A shard that re-executes a rollup block does not have earlier headers."""
         if not max(0, self.context.number - ANCESTORS_MAX) <= block_number < self.context.number:
             return Hash32(b"")
         return Hash32(self.accounts.get_storage(BLOCK_HASHES, block_number % HISTORY_WINDOW).to_bytes(32, "big"))
 
 
 class RollupEngine(ReferenceEngine):
-    """The `Engine` for rollups. Traces and eth_simulateV1 are unsupported, because their code knows only a shard's gas costs."""
+    """The `Engine` for rollups. It has no traces and no eth_simulateV1, because those would use a shard's gas costs, not a rollup's."""
 
     @property
     def parameters(self) -> Parameters:

@@ -25,7 +25,7 @@ class ShardState(PragueState):
         self.calls: dict[tuple[bytes, bytes], tuple[int, int]] | None = None
         """(Number of calls, gas used) for each (caller, callee) pair in the current transaction."""
         self.replayed_by: object = None
-        """Context of the transaction that re-executed a rollup block in this block, or None. Only one transaction per block may."""
+        """Context of the transaction that has re-executed a rollup block, or None. A shard block may have only one such transaction."""
         self.is_replaying = False
         """True while the Replay system account is re-executing a rollup block."""
         self.use_meter(None)

@@ -12,7 +12,7 @@ from shard.engine.trie import Trie
 from shard.transactions.rlp import encode_number
 
 WORD_BYTES_MAX = 33
-"""Maximum size of an RLP storage word. Longer data is rejected unparsed, as a rollup challenger could craft it to parse slowly."""
+"""Maximum size of an RLP-encoded storage value. It keeps untrusted trie nodes in a rollup fraud proof from being slow to parse."""
 
 
 class Storage:

@@ -16,7 +16,7 @@ class SupplyGuard:
     """Tracks one block's inflows and outflows, so that no more wei leaves the shard than its recorded supply."""
 
     def __init__(self, accounts: Accounts, shard_count: int, supply: int | None) -> None:
-        """Start from `supply`, the wei that the shard may still send out after the parent block. None disables the checks."""
+        """Start tracking a block. `supply` is the wei that the shard holds after the parent block. None disables the checks."""
         self._accounts, self._shard_count = accounts, shard_count
         self._is_limited, self._supply = supply is not None, supply or 0
         self._sent_before = self._sent_ever()
@@ -33,7 +33,7 @@ class SupplyGuard:
         self.sent = self._sent_ever() - self._sent_before
 
     def covers(self, more: int) -> bool:
-        """Return whether the shard's recorded supply suffices for `more` wei, after the block's sends, burns and base fees."""
+        """Return whether `more` wei may still leave the shard, given its supply and what this block has received, sent and burned."""
         if not self._is_limited:
             return True
         # Any call to Outbox makes its address warm.
@@ -41,7 +41,7 @@ class SupplyGuard:
         return self._supply + self.taken_in >= sent + self._accounts.destroyed + self.base_fees + more
 
     def check(self, fee: int) -> None:
-        """After a user transaction, check that no more wei leaves the shard than it holds. `fee` bounds its base fees, in wei.
+        """Check after a user transaction that no more wei leaves the shard than it holds. `fee` is its gas limit times the base fee.
 
         Raises:
             InvalidTransaction: INSUFFICIENT_FUNDS, if more would leave.

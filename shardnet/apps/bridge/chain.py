@@ -19,7 +19,7 @@ from shardnet.client.tracker import NotCompleted, TransactionRequest, Transactio
 TRANSACTION_TIMEOUT_SECONDS = 120.0
 """Time to wait for a transaction to be included in a block."""
 SHORT_TIMEOUT_SECONDS = 30.0
-"""Time to wait for a bridge transaction to be included. After that, the same call is sent as a cross-shard message instead.
+"""Time to wait for a bridge transaction to be included, if the call can be retried as a cross-shard message.
 
 Block producers skip a transaction that executes too slowly, without reporting an error. A cross-shard message has no such time limit.
 """
@@ -31,7 +31,7 @@ TIMEOUT_CODE = -32002
 TOO_SLOW = "execution too slow"
 """Error text with which a shard's node rejects a transaction that ran for too long."""
 PERMISSIONLESS = frozenset({"update", "change", "prove", "receive", "retry"})
-"""Bridge functions that anybody may call. Only these work as cross-shard calls, because such a call has an alias as its sender."""
+"""Bridge functions that anybody may call. Only these can be sent from another shard, because that changes the call's `msg.sender`."""
 
 
 class Reverted(UserError):
@@ -56,13 +56,11 @@ class Chain:
 
     @property
     def shard(self) -> int:
-        """The chain's shard number within its shardnet network."""
         assert self.parameters is not None, "it is a shard"
         return self.id - int(self.parameters["chainIdBase"], 16)
 
     @property
     def name(self) -> str:
-        """The chain's name for use in messages to the user."""
         return f"chain {self.id}" if self.parameters is None else f"shard {self.shard} (chain {self.id})"
 
     def read(self, contract: str, address: str, method: str, *arguments: object, block: str = "latest") -> Any:

@@ -14,7 +14,7 @@ from primitives.votes import VOTE_DOMAIN
 MEMBERS_MAX = 128
 """Largest committee whose signatures the light client contract can verify."""
 MEMBERS_ON_SHARDS_MAX = 60
-"""Maximum beacon committee size if the light client contract runs on a shard. There, verification must fit in 125 ms per transaction."""
+"""Maximum beacon committee size for a light client contract on a shard. A larger one would exceed a transaction's 125 ms time limit."""
 
 
 def _padded(coordinates: bytes) -> list[bytes]:
@@ -66,7 +66,7 @@ class Finality:
 
 
 def change_arguments(proof: SetProof) -> tuple[object, ...]:
-    """Return the arguments of the light client's `change` function, which installs the next committee."""
+    """Return the arguments of the light client contract's `change` function, which switches it to the next beacon committee."""
     members = proof.members.members
     committee = b"".join(point(member.public_key) for member in members), [member.stake for member in members]
     indices = [member.index for member in members]

@@ -35,13 +35,13 @@ class Route:
     """Relays the messages of one direction of a bridge."""
 
     def __init__(self, source: Side, destination: Side, *, is_back: bool = False) -> None:
-        """Create one direction of a bridge; `is_back` means towards our network. Raise UserError if `destination` has no witness yet."""
+        """Prepare to relay one way; `is_back` means towards our network. Raise UserError if the bridge is not set up on `destination`."""
         self.source, self.destination, self._is_back = source, destination, is_back
         self.witness: Witness = load_witness(source, destination.chain, self._witness_address())
         self._count_max = BATCH_MAX
 
     def _witness_address(self) -> str:
-        """Return the address of the destination's witness contract. Raise UserError if there is none."""
+        """Return the address of the contract that verifies messages on the destination chain. Raise UserError if there is none."""
         witness = self.destination.witness
         if witness is None:
             raise UserError(f"the bridge is not connected on {self.destination.chain.name}: {own_command('bridge up --to URL')} does it")

@@ -1,4 +1,4 @@
-"""Turns malformed JSON-RPC responses into user errors. Every bridge command imports this module, so its imports stay light."""
+"""Turns malformed JSON-RPC responses into user errors. Every bridge command loads this module, so it avoids slow imports."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ def catch_malformed_responses() -> Iterator[None]:
 
 
 def _parse_errors() -> tuple[type[Exception], ...]:
-    """Return the exception types that malformed responses cause. It is evaluated only after an error, so `eth_abi` loads lazily."""
+    """Return the exception types that malformed responses cause. This is a function so that `eth_abi` loads only after an error."""
     from eth_abi.exceptions import DecodingError
 
     return ArithmeticError, AttributeError, DecodingError, LookupError, TypeError, ValueError

@@ -14,7 +14,7 @@ from shardnet.apps.bridge.chain import SALT, Chain
 
 GATEWAY, LOCKBOX, MODEL = "kit/gateway", "kit/lockbox", "kit/bridged"
 BATCH_MAX = 8
-"""Maximum number of messages that the gateway contract accepts in one call."""
+"""Maximum number of bridge messages that can be delivered in one transaction."""
 
 
 class Settings(msgspec.Struct, frozen=True):
@@ -47,7 +47,7 @@ def accumulator_slot(number: int) -> bytes:
 
 
 class Side:
-    """A bridge's gateway and lockbox contracts on one of its two chains."""
+    """A bridge's contracts on one of its two chains: the gateway, which passes messages, and the lockbox, which holds the funds."""
 
     def __init__(self, chain: Chain, peer: int, settings: Settings) -> None:
         """Compute the contract addresses. `peer` is the other chain's id. Raise UserError if both chains have the same id."""
@@ -72,7 +72,7 @@ class Side:
 
     @property
     def witness(self) -> str | None:
-        """The address of the contract that vouches for the other chain's messages, or None if the bridge is not connected."""
+        """The address of the contract that verifies messages from the other chain, or None if the bridge is not fully set up."""
         found: str | None = self.read("witness")
         return None if found is None or int(found, 16) == 0 else found
 

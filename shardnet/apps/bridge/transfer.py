@@ -30,7 +30,7 @@ class Transfer:
     amount: int
     """The amount as a fixed-point number with 18 decimals, regardless of how many decimals the token has."""
     is_back: bool
-    """True if the transfer returns bridged funds to the chain that they originally came from."""
+    """True if the transfer returns bridged funds from the external chain to the shard that they came from."""
 
 
 def send_transfer(source: Side, destination: Side, key: str, transfer: Transfer, timeout: float) -> Iterator[Step]:

@@ -1,4 +1,4 @@
-"""Witnesses: contracts that vouch on one chain for the other chain's storage. Each is a light client or a set of named accounts."""
+"""Witnesses: contracts that verify bridge messages from the other chain, either as a light client or by trusting a list of accounts."""
 
 from __future__ import annotations
 
@@ -18,38 +18,38 @@ from shardnet.client.tracker import wait_for_value
 
 LIGHT, HOLDERS = "kit/beacon_light", "kit/holders"
 FINALITY_TIMEOUT_SECONDS = 20.0
-"""Time to wait for a final beacon block that the bridge's light client can verify, meaning one signed by a committee that it knows."""
+"""Time to wait for the node to return a final beacon block signed by the committee that the bridge's light client contract knows."""
 
 
 class Witness(Protocol):
-    """A contract on the destination chain that vouches for the source chain's messages."""
+    """A contract on a bridge's destination chain that verifies that the source chain really sent each message."""
 
     def check(self) -> None:
-        """Raise UserError if the witness contract can never confirm bridge messages again."""
+        """Raise UserError if the contract that verifies bridge messages has stopped for good."""
         ...
 
     def refresh(self, key: str) -> Iterator[str]:
-        """Keep the witness contract up to date, even when there are no messages to relay. Yield a line of text for each action taken."""
+        """Keep the contract that verifies bridge messages up to date, even with nothing to relay. Yield a line of text per action."""
         ...
 
     def vouch(self, key: str, first: int, count_max: int) -> int:
-        """Have the witness contract confirm up to `count_max` messages, starting at number `first`. Return the last confirmed number.
+        """Prove up to `count_max` bridge messages to the destination chain, starting at number `first`. Return the last number proven.
 
-        If none was confirmed, return `first - 1`.
+        If none was proven, return `first - 1`.
         """
         ...
 
     def trust(self) -> str:
-        """Describe whom users must trust when they rely on this witness."""
+        """Return a text that says whom users of the bridge must trust not to forge messages."""
         ...
 
     def warning(self) -> str | None:
-        """Return a warning about the witness for the bridge's owner, or None."""
+        """Return a warning if the verification of bridge messages has stopped or is becoming unsafe, and None otherwise."""
         ...
 
 
 def create_witness(key: str, source: Chain, there: Chain, holders: Sequence[str], needed: int) -> str:
-    """Deploy on chain `there` the witness contract that confirms messages from chain `source`, and return its address.
+    """Deploy on chain `there` the contract that verifies bridge messages from chain `source`, and return its address.
 
     Raise NotCompleted if the source network finalizes no beacon block in time, and UserError if its committee is too large to verify.
     """
@@ -67,7 +67,7 @@ def create_witness(key: str, source: Chain, there: Chain, holders: Sequence[str]
 
 
 def load_witness(source: Side, there: Chain, address: str) -> Witness:
-    """Return the witness at `address` that vouches for `source`. Raise UserError unless it is the expected contract for that chain."""
+    """Return a client for the contract at `address` that verifies messages from `source`. Raise UserError if it is not genuine."""
     witness = AttesterWitness(source, there, address) if source.chain.parameters is None else LightClientWitness(source, there, address)
     try:
         # Both gateways have the same address.
@@ -82,7 +82,7 @@ def load_witness(source: Side, there: Chain, address: str) -> Witness:
 
 
 def _last_vouched(source: Side, there: Chain, contract: str, address: str, first: int, last: int) -> int | None:
-    """Return the highest message number from `first` to `last` that the witness contract already vouches for, or None."""
+    """Return the highest message number from `first` to `last` that is already proven on the destination chain, or None."""
     for number in range(last, first - 1, -1):
         word = there.read(contract, address, "word", source.chain.id, source.gateway, accumulator_slot(number))
         if word == source.read("accumulators", number):
@@ -91,7 +91,7 @@ def _last_vouched(source: Side, there: Chain, contract: str, address: str, first
 
 
 class LightClientWitness:
-    """A witness that verifies signatures of the source network's beacon committee."""
+    """A light client contract that verifies bridge messages by checking signatures of the source network's beacon committee."""
 
     def __init__(self, source: Side, there: Chain, address: str) -> None:
         self._source, self._there, self._address = source, there, address
@@ -125,7 +125,7 @@ class LightClientWitness:
         return int(head["epoch"], 16) - known
 
     def creation(self) -> bytes:
-        """Return the light client's deployment code and arguments, rebuilt with the committee of the epoch in which it was deployed."""
+        """Return the init code that must have deployed this light client contract. It is used to check that the contract is genuine."""
         first = self._read("FIRST_EPOCH")
         return artefact(LIGHT).creation(creation_arguments(self._parameters, first, self._finality(first).committee))
 
@@ -135,7 +135,7 @@ class LightClientWitness:
             raise UserError(f"{why}: make another bridge with {own_command('bridge up --name NAME')}")
 
     def refresh(self, key: str) -> Iterator[str]:
-        """Update the light client every few epochs. A committee that it knows is no longer trustworthy once the members can unstake."""
+        """Update the light client contract every few epochs, before the committee it trusts can unstake and forge messages for free."""
         if self._unbonding is not None and self._age() >= self._refresh_epochs:
             height = self._follow(key).height
             yield f"the light client on {self._there.name} knows beacon block {height} and the committee of epoch {self._read('epoch')}"
@@ -154,7 +154,7 @@ class LightClientWitness:
                 raise UserError(f"the node of {self._source.chain.name} proves neither its shard nor a new committee: ask another node")
 
     def vouch(self, key: str, first: int, count_max: int) -> int:
-        """Prove the source gateway contract's storage at the newest crosslinked block. Return the number of the last message proven."""
+        """Prove sent messages to the light client contract with a storage proof of a final shard block. Return the last number proven."""
         last = min(self._source.read("sent"), first + count_max - 1)
         known = _last_vouched(self._source, self._there, LIGHT, self._address, first, last)
         if known is not None:
@@ -197,13 +197,13 @@ class LightClientWitness:
 
 
 class AttesterWitness:
-    """A bridge witness that relies on a fixed list of accounts. A message is confirmed once enough of them attest to it."""
+    """A contract that accepts a bridge message once enough accounts from a fixed list have attested to it."""
 
     def __init__(self, source: Side, there: Chain, address: str) -> None:
         self._source, self._there, self._address = source, there, address
 
     def creation(self) -> bytes:
-        """Return the witness contract's deployment code and arguments."""
+        """Return the init code that must have deployed this contract. It is used to check that the contract is genuine."""
         return artefact(HOLDERS).creation((self._holders(), self._there.read(HOLDERS, self._address, "needed")))
 
     def check(self) -> None:
@@ -213,7 +213,7 @@ class AttesterWitness:
         return iter(())
 
     def vouch(self, key: str, first: int, count_max: int) -> int:
-        """Attest to messages with `key`, if its account is one of the named attesters. The other attesters run their own relayers."""
+        """Attest to bridge messages with `key` if its account is a listed attester. Return the last number with enough attestations."""
         from eth_account import Account
 
         last = min(self._source.read("sent"), first + count_max - 1)

@@ -2,9 +2,9 @@
 
 Entry points are `party.Party`, which opens channels, pays, forwards and closes, and `watchtower.Watchtower`, which claims and settles on
 chain before deadlines pass. A payment is checked by `rules`, signed as `terms` defines, saved in `store` and sent over HTTP by `wire`.
-`home` talks to the contract, `shard/contracts/kit/payments.vy`, on the channel's home shard. A payment through a hub uses a hash lock on
-each hop, and the incoming lock outlasts the outgoing one.
+`home` talks to the contract, `shard/contracts/kit/payments.vy`, on the shard that holds the deposits. A payment through an intermediary
+(hub) uses a hash lock on each hop, and the hub's incoming lock outlasts its outgoing one.
 
 A voucher is on disk before it is sent or acknowledged. Its total never falls, and only deposits in final blocks count. Every request is
-idempotent. A closing channel gives and accepts no vouchers, so the claimed one stays the newest. `rules` is pure.
+safe to repeat. Once a channel is closing, no vouchers are signed or accepted, so the voucher claimed on chain stays the newest.
 """

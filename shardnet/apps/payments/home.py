@@ -42,7 +42,7 @@ class Home:
     """The payment channel contract on one shard, accessed through a node."""
 
     def __init__(self, client: Client, shard: int) -> None:
-        """Locate the contract on `shard`. Raise UserError if the network has no such shard."""
+        """Connect to the payment channel contract on `shard`. Raise UserError if the network has no such shard."""
         self.client, self.shard, self._rpc = client, shard, ShardClient(client, shard)
         shards = client.call("shard_getNetwork")["shards"]
         if not 0 <= shard < len(shards):
@@ -167,6 +167,6 @@ class Home:
 
 
 def require_contract(home: Home, terms: Terms) -> None:
-    """Raise UserError if `terms` name another chain or contract than `home`."""
+    """Raise UserError unless a payment channel's `terms` name the same chain and contract that `home` is connected to."""
     if (terms.home, terms.chain_id, terms.contract) != (home.shard, home.chain_id, home.address):
         raise UserError("the other party uses another network or another version of shardnet: use the same for both parties")

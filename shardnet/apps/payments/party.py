@@ -17,11 +17,11 @@ from shardnet.apps.payments.wire import VOUCHERS_MAX, Ack, Agreed, Bill, Finish,
 from shardnet.client.format import show_coins
 
 LAST_LOCK_SECONDS = FIRST_LOCK_SECONDS - 60
-"""When an intermediary (hub) forwards a payment, the hash lock that it offers to the final payee lasts at most this long."""
+"""Maximum lifetime of the hash lock that an intermediary (hub) offers to the final payee when it forwards a payment."""
 HUB_SECONDS = 60
-"""When a hub forwards a payment, its outgoing hash lock expires at least this long before the incoming one, leaving it time to collect."""
+"""Minimum time by which a payment intermediary's incoming hash lock outlasts its outgoing one, so that it can still collect."""
 RECHECK_SECONDS = 5
-"""Before accepting a voucher, a payee re-reads the channel's contract if its last read is this old. So it notices a close in time."""
+"""Maximum age of a channel's cached on-chain state when accepting a voucher. Older state is read again, in case the channel is closing."""
 
 
 class Party(Payer):
@@ -136,7 +136,7 @@ class Party(Payer):
     def claim_of(self, channel: Channel) -> Claim | None:
         """Return the newest received voucher, countersigned for claiming on chain, or None if it pays nothing.
 
-        Claiming publishes the secrets of hash locks. So a secret is left out if its lock does not pay the amount agreed for that secret.
+        Claiming publishes the secrets of hash locks. So the claim omits the secret of any lock whose amount differs from the billed amount.
         """
         if channel.taken is None or not channel.taken.voucher.total + channel.taken.voucher.locked:
             return None

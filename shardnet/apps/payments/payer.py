@@ -40,7 +40,7 @@ from shardnet.apps.payments.wire import Ack, Agreed, Bill, Finish, Hello, Locked
 from shardnet.client.format import show_coins
 
 FIRST_LOCK_SECONDS = 90
-"""When a payment goes through an intermediary (hub), the hash lock that the payer offers to the hub lasts this long."""
+"""Lifetime of the hash lock that a payer offers to an intermediary (hub) in order to pay a third party."""
 BATCH = 50
 """Number of payment vouchers sent to the other party in one HTTP request."""
 SILENT_CLOSE_HINT = "pay close --silent ends it without the other party"
@@ -48,7 +48,7 @@ SILENT_CLOSE_HINT = "pay close --silent ends it without the other party"
 
 @contextmanager
 def _with_progress(done: int, count: int) -> Iterator[None]:
-    """Add to a Refused error how many of the `count` requested payments were already made."""
+    """Wrap a payment so that a Refused error from it also says that `done` of `count` payments were already made."""
     try:
         yield
     except Refused as error:
@@ -75,7 +75,7 @@ class Payer:
     def open(self, url: str, home: int, period: int | None) -> Channel:
         """Return a payment channel with the party at `url`, creating one if needed. `period` is its dispute period, or None for any.
 
-        Raise Refused if the party declines, or a funded channel with it has a different period. Unfunded channels like that are ignored.
+        Raise Refused if the party declines, or if a funded channel with that party already exists and has a different period.
         """
         other = self._peer(url).request("hello", Hello(), Hello)
         place = self.homes(home)
@@ -129,7 +129,7 @@ class Payer:
                 self.pay_locked(id, amount, promise.hash, self._now() + FIRST_LOCK_SECONDS, address)
 
     def pay_locked(self, id: bytes, amount: int, hash: bytes, expiry: int, onward: bytes | None = None) -> bytes:
-        """Offer a payment locked to `hash`, and return the secret received in exchange. A hub forwards it to the payee `onward`, if given.
+        """Offer a payment locked to `hash`, and return the secret received for it. `onward` is the final payee if it must be forwarded.
 
         Coins are locked only once per hash. Raise Refused if no secret arrives; the amount then stays locked until the lock expires.
         """
@@ -241,7 +241,7 @@ class Payer:
         return amounts
 
     def _resume(self, id: bytes) -> None:
-        """Complete what an interrupted command left on a channel: resend an unacknowledged voucher, and request pending locks' secrets."""
+        """Finish payments that an interrupted command left: resend the last voucher if needed, and request open hash locks' secrets."""
         self._resend(id)
         channel = self.store.channel(id)
         with suppress(Refused):
@@ -250,7 +250,7 @@ class Payer:
                     self._unlock(id, lock.hash, lock.amount, None)
 
     def _resend(self, id: bytes) -> None:
-        """Resend the newest voucher if it was not acknowledged. Raise Refused if the peer has no URL, before anything is signed."""
+        """Resend the newest voucher if it was not acknowledged. Raise Refused if the other party's URL is unknown."""
         channel = self.store.channel(id)
         self._other(channel)
         if channel.given is not None and channel.given.voucher.version > channel.acknowledged:

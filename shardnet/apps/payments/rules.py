@@ -13,13 +13,13 @@ from shardnet.client.format import show_coins
 PERIOD_SECONDS = 600
 """Default dispute period of new payment channels."""
 PERIOD_SECONDS_MIN, PERIOD_SECONDS_MAX = 20, 30 * 24 * 3600
-"""Range of accepted dispute periods. Below it, a payee has no time to claim. Above it, coins would be tied up for over a month."""
+"""Shortest and longest accepted dispute period. A shorter one leaves a payee no time to claim, and a longer one ties up coins."""
 LOCK_SECONDS_MIN = 20
-"""A payee discloses a hash lock's secret only if the lock lasts at least this much longer. That leaves time to claim it on chain."""
+"""Minimum time left on a hash lock for the payee to disclose its secret. The payee may need this time to claim the payment on chain."""
 CLAIM_SECONDS = 15
 """If a hash-locked payment is still unpaid this long before it expires, the payee reveals the secret on chain to collect it."""
 CLOCK_SECONDS = 10
-"""A payer keeps a hash lock in its vouchers for this long after it expires, because the payee's clock may be behind."""
+"""Allowed clock skew between two parties. A payer keeps an expired hash lock in its vouchers for this long."""
 
 
 class Refused(UserError):
@@ -89,7 +89,7 @@ def require_covered(channel: Channel, amount: int, count: int, now: int) -> None
 def next_voucher(channel: Channel, amount: int, now: int, *, lock: Lock | None = None, paid: bytes | None = None) -> Voucher:
     """Return this party's next voucher, which pays `amount` more wei and adds the hash lock `lock`, if given.
 
-    It drops the lock whose hash is `paid`, and locks that expired before Unix time `now`.
+    It drops the lock whose hash is `paid`, and locks that expired at least `CLOCK_SECONDS` before Unix time `now`.
     Raise Refused if the deposit is too small or the channel is closing.
     """
     if channel.is_over:
@@ -115,7 +115,7 @@ def next_voucher(channel: Channel, amount: int, now: int, *, lock: Lock | None =
 def accept_voucher(channel: Channel, signed: Signed, known: Mapping[bytes, int], now: int) -> Channel:
     """Return the channel updated with the other party's voucher. Raise Refused if this party could lose money by accepting it.
 
-    Receiving the newest voucher again is harmless. `known` maps the hash of each secret we know to its agreed amount. `now` is Unix time.
+    Receiving the newest voucher again is harmless. `known` maps the hash of each known lock secret to its billed wei. `now` is Unix time.
     """
     if signed == channel.taken:
         return channel
@@ -145,7 +145,7 @@ def accept_voucher(channel: Channel, signed: Signed, known: Mapping[bytes, int],
 
 
 def require_promised(lock: Lock, amount: int | None) -> None:
-    """Raise Refused if a hash lock pays other than `amount`, the agreed price of its secret. Collecting any amount reveals the secret."""
+    """Raise Refused if a hash lock pays other than the billed `amount`. Otherwise a payer could obtain the lock's secret for less."""
     if amount is not None and amount != lock.amount:
         raise Refused(f"the secret was promised for {show_coins(amount)} coins: pay exactly that")
 

@@ -142,7 +142,7 @@ class Store:
         return hash
 
     def _evict_secrets(self, last: int) -> None:
-        """Delete the secrets in rows up to `last`. Those that pending hash locks still need are reinserted as the newest rows."""
+        """Delete the hash lock secrets with row ids up to `last`, except those that pending payments still need."""
         needed = [lock.hash for each in self.channels() if not each.is_over for payer in (0, 1) for lock in each.newest(payer).locks]
         retained = [row for hash in needed for row in self._rows("select hash, secret, amount from secrets where hash = ?", hash)]
         self._rows("delete from secrets where rowid <= ?", last)
@@ -166,7 +166,7 @@ class Store:
             self._rows("delete from locked where rowid <= (select max(rowid) from locked) - ?", SECRETS_MAX)
 
     def add_claim(self, claim: Claim) -> None:
-        """Store a claim unless the stored one is at least as recent. Raise Refused if too many channels are watched."""
+        """Store a voucher for the watchtower to claim, unless it has one as recent. Raise Refused if too many channels are watched."""
         id, payer = claim.terms.id, claim.signed.voucher.payer
         with self.transaction():
             if not self.has_claim(id) and self._rows("select count(distinct id) from kept")[0][0] >= CLAIMS_MAX:
@@ -179,7 +179,7 @@ class Store:
         return bool(self._rows("select 1 from kept where id = ?", id))
 
     def claims(self) -> list[Claim]:
-        """Return all claims stored on behalf of payees."""
+        """Return the vouchers that payees have given this watchtower to claim for them."""
         return [_CLAIM.decode(body) for (body,) in self._rows("select body from kept")]
 
     def drop_claims(self, claim: Claim) -> None:

@@ -24,7 +24,6 @@ class Terms(msgspec.Struct, frozen=True, array_like=True):
     """The fixed terms of a payment channel. The channel's id is the hash of `parties`, `shards`, `period` and `salt`."""
 
     parties: tuple[bytes, bytes]
-    """The addresses of the two parties."""
     shards: tuple[int, int]
     """For each of the two parties, the shard on which it receives its payout when the channel is settled."""
     period: int
@@ -42,7 +41,6 @@ class Terms(msgspec.Struct, frozen=True, array_like=True):
 
     @property
     def id(self) -> bytes:
-        """The payment channel's id in the contract."""
         return keccak256(encode(["(address[2],uint32[2],uint64,uint64)"], [self.as_arguments()]))
 
     def party(self, address: bytes) -> int:
@@ -61,7 +59,7 @@ class Lock(msgspec.Struct, frozen=True, array_like=True):
 
 
 class Voucher(msgspec.Struct, frozen=True, array_like=True):
-    """A payment voucher: the total that one party has paid the other so far, plus pending hash-locked payments. Only the payer signs it."""
+    """A payment voucher: the total that one party has paid the other so far, plus pending hash-locked payments."""
 
     payer: int
     version: int

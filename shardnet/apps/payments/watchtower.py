@@ -20,7 +20,7 @@ POLL_SECONDS = 1.0
 TOWER_SECONDS = 10
 """A watchtower reveals a hash lock's secret on chain this long before the lock expires, if the payee has not done so."""
 LATE_SECONDS = 2
-"""A secret is not revealed if its hash lock expires within this time. A late transaction would publish the secret but collect nothing."""
+"""Minimum time left on a hash lock for its secret to be revealed on chain. A late transaction would leak the secret and earn nothing."""
 CLAIM_GAS = 300_000
 """Estimated total gas that a watchtower spends on one payment channel: revealing a secret, claiming a voucher and settling."""
 REPORTED_MAX = 10_000
@@ -31,11 +31,11 @@ class Watchtower:
     """Claims and settles payment channels on behalf of payees, paying the gas from one account."""
 
     def __init__(self, key: str, homes: Callable[[int], Home], store: Store, party: Party | None) -> None:
-        """Watch the channels of `party` and the claims in `store`. `party` is None for a watchtower that only serves others."""
+        """Create a watchtower that claims the vouchers in `store` for other payees, and also those of `party` unless it is None."""
         self._key, self._homes, self._store, self._party = key, homes, store, party
         self._reported: dict[str, str] = {}
         self._closing: dict[tuple[bytes, int], int] = {}
-        """For closing channels, the voucher version being claimed, by channel id and payer. Newer ones would cost gas and are rejected."""
+        """Version of the voucher being claimed in each closing channel, by (channel id, payer). Newer ones are rejected, to save gas."""
 
     @property
     def handlers(self) -> Handlers:
@@ -184,7 +184,7 @@ class Watchtower:
         return min(voucher.total + voucher.locked, sum(state.deposits)) >= home.fee(CLAIM_GAS)
 
     def _defend(self, claim: Claim, state: State, now: int) -> Iterator[str]:
-        """Reveal a claim's secrets on chain and submit its voucher if that is new. After the dispute period, settle the channel instead."""
+        """Collect a voucher on chain: reveal its hash lock secrets and submit it. After the dispute period, settle the channel instead."""
         home, voucher, name = self._homes(claim.terms.home), claim.signed.voucher, _name(claim.terms.id)
         if state.until and home.is_period_over(state):
             yield from self._settle(home, claim.terms)

@@ -1,4 +1,4 @@
-"""The protocol between parties: JSON in the body of an HTTP POST, whose path names the request. Every request is idempotent."""
+"""The protocol between payment channel parties: JSON in an HTTP POST whose path names the request. Every request is safe to repeat."""
 
 from __future__ import annotations
 
@@ -65,7 +65,7 @@ class Ack(msgspec.Struct, frozen=True):
 
 
 class Bill(msgspec.Struct, frozen=True):
-    """A request that asks the final payee to create a hash lock secret and return its hash, so that `amount` wei can be sent via a hub."""
+    """A request to the final payee of a forwarded payment of `amount` wei. The payee creates a hash lock secret and returns its hash."""
 
     amount: int
 

@@ -37,7 +37,7 @@ class RollupFeed:
 
 
 class RollupReads(ShardReads):
-    """Read access to a rollup's blocks and transaction pool. Block tags follow `Chain.heads`."""
+    """Read access to a rollup's blocks and transaction pool. `safe` means posted to the shard, and `finalized` means past challenge."""
 
     def __init__(self, chain: Chain, executor: Executor) -> None:
         self._rollup = chain

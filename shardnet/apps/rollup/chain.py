@@ -1,4 +1,4 @@
-"""A sequencer's chain: a shard executor, a transaction pool and the ledger, which stores each block before any client sees it."""
+"""Builds a sequencer's rollup blocks from its transaction pool and deposits. Each block is stored before any client sees it."""
 
 from __future__ import annotations
 
@@ -25,13 +25,13 @@ from shard.views import small
 from shardnet.apps.rollup.ledger import Entry, Ledger
 
 UNPOSTED_MAX = 256
-"""When this many rollup blocks are waiting to be posted to the shard, the sequencer stops accepting and including transactions."""
+"""Maximum number of rollup blocks waiting to be posted to the shard. At this limit, the sequencer takes no more transactions."""
 CANDIDATES_MAX = 64
 """Maximum number of pending transactions tried for one rollup block. Few are needed, because a block fits only 19 plain transfers."""
 DEPOSITS_MAX = 8
 """Maximum number of deposits included in one block."""
 CROWDED_BLOCK_BYTES_MAX = 6_000
-"""Size limit of a rollup block while more deposits are waiting than it can include. Smaller blocks let a batch hold more deposits."""
+"""Maximum size of a rollup block while deposits are backlogged. Small blocks let one batch hold more blocks, and so more deposits."""
 BUILD_MS = 1000.0
 HEAD_READS_MAX = 16
 
@@ -52,14 +52,14 @@ class Chain:
         self._latest: BlockResult
         self.safe = self.finalized = BlockRef(0, b"")
         self.deposits: Sequence[CrossShardReceipt] = ()
-        """Known deposits into the rollup, oldest first. All pending ones are listed; the first few may already be in a block."""
+        """Deposits from the shard that await a rollup block, oldest first. The list may be stale, and start with some already included."""
         self.posted = 0
         """The number of the newest rollup block that has been posted to the shard."""
         self.is_due = False
         """True if the next rollup block must be built even if it would be empty, so that the sequencer has something to post."""
 
     async def open(self, latest: BlockResult) -> None:
-        """Roll the executor back or forward until its head is the ledger's. `latest` is the executor's newest block."""
+        """Roll the block executor back or forward until it has the same head as the stored blocks. `latest` is its current head."""
         while latest.number > self._ledger.head or latest.header != self._ledger.entry(latest.number).header:
             parent = await self._executor.request(ResultOf(latest.parent))
             assert parent is not None, "both begin with the same genesis"
@@ -176,7 +176,7 @@ class Chain:
         return PostedBlock(built.result.timestamp, self._coinbase, block.inbound, block.transactions).encode()
 
     async def _adopt(self, entry: Entry) -> None:
-        """Execute a block from the rollup's ledger in the executor, and make it the chain's head."""
+        """Run a stored rollup block in the executor that serves JSON-RPC reads, and make that block the chain's head."""
         posted, parent = PostedBlock.decode(entry.data), self._latest.hash
         block = ShardBlock(entry.header, posted.receipts, posted.transactions).encode()
         result = await self._executor.request(Execute(block, reference_of(parent).encode(), posted.coinbase, None, None))

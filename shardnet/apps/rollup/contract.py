@@ -25,7 +25,7 @@ SALT = bytes(32)
 TRANSACTION_TIMEOUT_SECONDS = 120.0
 """Time to wait for a transaction to be included in a block."""
 RETRY_SECONDS, RETRY_POLL_SECONDS = 6.0, 0.25
-"""A pending challenge or other urgent transaction is resent with twice the tip after the first interval, and polled at the second."""
+"""Two intervals for an urgent transaction, such as a challenge: between resends with twice the tip, and between polls for its receipt."""
 LOG_BLOCKS = 5_000
 """Largest range of shard blocks covered by one `eth_getLogs` request."""
 
@@ -98,12 +98,11 @@ class Settlement:
         return gas_limit_on(self.client, self.shard)
 
     def require(self, genesis: bytes) -> None:
-        """Raise UserError unless the contract runs our rollup code with this genesis hash. Its address is derived from those two."""
+        """Raise UserError unless the contract's address proves that it was deployed with our rollup code and this genesis hash."""
         if address_of(self.terms._replace(genesis=genesis)) != self.address.lower():
             raise UserError(f"{self.address} is not a rollup of this version of shardnet: copy the address from rollup start")
 
     def state(self) -> State:
-        """Return the contract's current counters and head."""
         return State(*self._read("count", "settled", "head", "deposits", "paid"))
 
     def is_over(self, batch: int) -> bool:
@@ -223,8 +222,8 @@ class Settlement:
     def call_urgently(self, key: str, method: str, *arguments: object, gas: int, cost_max: int, is_due: Callable[[], bool]) -> bool:
         """Call the contract, resending with higher tips while `is_due()` is true. Return whether the call succeeded.
 
-        The cost is capped at `cost_max` wei. A shard block has room for only one replay of a rollup block. A dishonest poster could fill
-        that room in every block to keep a challenge out, so the challenger must outbid it.
+        The cost is capped at `cost_max` wei. Tips matter because a shard block can re-execute only one rollup block. A dishonest sequencer
+        could take that place in every shard block to keep a challenge out, so the challenger must outbid it.
         """
         receipt = TransactionSender(self.rpc).send_with_rising_tip(
             load_account(key), bytes.fromhex(self.address[2:]), artefact(NAME).call(method, arguments), gas,

@@ -1,4 +1,4 @@
-"""Verifies a rollup's posted batches against the local ledger: challenges false ones and settles correct ones."""
+"""Re-executes the batches that a rollup posts to its shard. It challenges false batches and pays the withdrawals of correct ones."""
 
 from __future__ import annotations
 
@@ -12,9 +12,9 @@ from shardnet.client.format import counted, show_coins
 from shardnet.client.tracker import NotCompleted, run_steps
 
 CHALLENGE_GAS = 9_000_000
-"""Gas limit of a challenge transaction. It is enough to replay a rollup block with the largest state witness, calldata included."""
+"""Gas limit of a challenge transaction. It covers re-executing a rollup block, and the calldata for the largest state proof."""
 COST_PART = 4
-"""Divisor that caps a challenger's spending on tips at a fraction of the batch's bond. The reward, half the bond, exceeds that cap."""
+"""A challenger spends at most the batch's bond divided by this number on gas. The reward is half the bond, so a challenge pays off."""
 PAYMENTS_MAX = 32
 """Maximum number of withdrawals paid in one transaction, as in rollup.vy."""
 SETTLE_TIMEOUT_SECONDS = 20.0
@@ -51,9 +51,9 @@ class Follower:
         self._checked: dict[int, Checked] = {}
         """Rollup batches that were verified as correct but whose withdrawals are not fully paid yet, by batch index."""
         self._false = ""
-        """Identifies the last fraudulent batch found, by the hash of its posting transaction. It prevents reporting the batch twice."""
+        """Hash of the transaction that posted the last fraudulent batch found. It is kept so that the batch is reported only once."""
         self.safe = self.finalized = 0
-        """`safe` is the number of the newest posted and verified rollup block. `finalized` is the newest that cannot be challenged."""
+        """Two rollup block numbers: the newest that is posted and verified (`safe`), and the newest in a settled batch (`finalized`)."""
         self.is_behind = True
         """True if some posted rollup batches were still unverified at the end of the last poll."""
         self.is_paying = False
@@ -89,7 +89,7 @@ class Follower:
         yield from self._settle(state)
 
     def _first_unknown(self, settled: int) -> int:
-        """Return the index of the first settled rollup batch that the local ledger lacks. After a restart, verification resumes there."""
+        """Return the index of the batch at which verification resumes after a restart: the first that is unsettled or not stored here."""
         low, high = 0, settled if self._ledger.head else 0
         while low < high:
             middle = (low + high) // 2
@@ -169,7 +169,7 @@ class Follower:
 
 
 def follow(follower: Follower, ledger: Ledger, report: Callable[[str], None], *, challenges: bool = True) -> None:
-    """Poll the rollup once. If another account has posted different blocks at the same heights, discard the local ones."""
+    """Verify newly posted rollup batches. If they conflict with locally stored blocks, delete the local ones and verify again."""
     while True:
         try:
             for text in follower.poll(challenges=challenges):

@@ -1,4 +1,4 @@
-"""Stores a rollup's blocks, after executing each one as the shard's Replay contract would."""
+"""Stores a rollup's blocks, after executing each one exactly as the shard would if the block were challenged."""
 
 from __future__ import annotations
 
@@ -46,7 +46,7 @@ class Ledger:
     """Stores a rollup's blocks and the state after each of them."""
 
     def __init__(self, database: Database, chain_id: int, gas_limit: int) -> None:
-        """Open or create a ledger. The rollup's executor may use the same `database`, because both write identical state entries."""
+        """Open or create a rollup's block store. It can share `database` with the block executor, as both write the same trie nodes."""
         self._database, self._reader = database, StateReader(database)
         self._chain_id, self._gas_limit = chain_id, gas_limit
         self.genesis: Genesis = genesis_of(parameters_of(chain_id, gas_limit), PREDEPLOYED)
@@ -75,7 +75,7 @@ class Ledger:
         return msgspec.msgpack.decode(found, type=Entry)
 
     def judge(self, number: int, data: bytes, note: Callable[[WitnessRecorder], None] = lambda _: None) -> ReplayedBlock | None:
-        """Execute `data` as block `number` without storing it. Return None if it is invalid. The callback `note` gets the state read."""
+        """Execute `data` as block `number` without storing it. Return None if it is invalid. `note` is called with the trie nodes read."""
         parent = self.entry(number - 1)
         reader = WitnessRecorder(self._reader, len(data))
         try:
@@ -103,7 +103,7 @@ class Ledger:
         return entry
 
     def witness(self, number: int, data: bytes) -> bytes:
-        """Return the state witness that the shard's Replay contract needs to execute `data` as block `number`, even an invalid block."""
+        """Return the trie nodes and code that the shard needs to re-execute `data` as block `number`, even if that block is invalid."""
         read: list[WitnessRecorder] = []
         self.judge(number, data, read.append)
         return encode_witness(self.entry(number - 1).header, read[0].found)
@@ -124,12 +124,12 @@ def _key(table: bytes, number: int) -> bytes:
 
 
 def chain_id_of(shard_chain_id: int, sequencer: bytes, window_seconds: int, window_blocks: int, bond: int) -> int:
-    """Derive a rollup's chain id from its parameters, so that no other rollup accepts its transactions. The id is below 2^32 - 1."""
+    """Derive a rollup's chain id from its parameters, so that no other rollup accepts its transactions. The id fits in 32 bits."""
     values = (shard_chain_id, sequencer, window_seconds, window_blocks, bond)
     digest = keccak256(abi_encode(("uint256", "address", "uint256", "uint256", "uint256"), values))
     return 2**31 + int.from_bytes(digest, "big") % 2**30
 
 
 def genesis_output(chain_id: int, gas_limit: int) -> bytes:
-    """Return the output hash of a rollup's block 0."""
+    """Return the hash of the execution result of a rollup's block 0, on which its first batch builds."""
     return Ledger(MemoryDatabase(), chain_id, gas_limit).entry(0).id

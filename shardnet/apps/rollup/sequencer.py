@@ -32,13 +32,13 @@ BLOCKS_MAX = 16
 BATCH_BYTES_MAX = 100_000
 POST_GAS = 8_000_000
 PAYMENTS_MAX = 4
-"""Before posting each batch, the sequencer sends at most this many transactions that pay out withdrawals."""
+"""Maximum number of withdrawal payout transactions that the sequencer sends before it posts its next batch."""
 DEPOSITS_MIN = 16
-"""A rollup batch must include at least this many overdue deposits, or all of them if there are fewer. rollup.vy enforces this."""
+"""Minimum number of deposits in a rollup batch, unless the batch leaves no overdue deposit waiting. rollup.vy enforces this."""
 DEPOSIT_SECONDS = 600
-"""A deposit that has waited this long is overdue, so that rollup batches must include it. rollup.vy has the same constant."""
+"""Age at which a deposit into the rollup becomes overdue, which forces the sequencer to include it. rollup.vy has the same constant."""
 HEARTBEAT_SECONDS = 3000.0
-"""If the sequencer has posted nothing for this long, it posts an empty block. After an hour of silence, anybody else could post."""
+"""Idle time after which the sequencer posts an empty block. It must post once an hour, or anybody else may post in its place."""
 
 
 class PostingAborted(UserError):
@@ -50,7 +50,7 @@ class UnverifiedBatch(UserError):
 
 
 class Poster:
-    """Posts a sequencer's blocks to the shard. Its methods block, so they run in a worker thread."""
+    """Posts a sequencer's blocks to the shard. Its methods do blocking I/O, so they run in a worker thread."""
 
     def __init__(self, settlement: Settlement, ledger: Ledger, key: str, lie_at: int | None, report: Callable[[str], None]) -> None:
         """Create a poster. If `lie_at` is a block number, that block is posted once with a wrong result, to demonstrate a challenge."""
@@ -61,7 +61,7 @@ class Poster:
         """True if nothing was posted to the shard for so long that the sequencer must post a block, even an empty one."""
 
     def catch_up(self) -> list[bytes]:
-        """Import the batches posted while the sequencer was down. Return the transactions of unposted blocks that must be rebuilt."""
+        """Import the batches posted while the sequencer was down. Return transactions to resubmit if unposted blocks had to be dropped."""
         while self.follower.is_behind:
             follow(self.follower, self._ledger, self._report, challenges=False)
         try:
@@ -97,7 +97,7 @@ class Poster:
         return batch.last
 
     def _leaves_out(self, previous: Output, last: Output, seconds: float) -> bool:
-        """Return whether a batch has too few deposits, given that it omits one that has waited at least `seconds`.
+        """Return whether a batch both omits a deposit that is at least `seconds` old and includes fewer than `DEPOSITS_MIN` deposits.
 
         `previous` is the execution result of the block before the batch, and `last` is that of the batch's last block.
         """

@@ -90,7 +90,7 @@ class Books:
 
 
 def with_network(actors: Accounts, others: Accounts) -> Accounts:
-    """Merge the actors' accounts with those of the rest of the network. Gas fees count as spending here, because the others earn them."""
+    """Merge the actors' books with those of validators, treasury and other users. Gas fees become spending, as those parties earn them."""
     paid = {name: replace(account, spent=account.spent + account.costs, costs=0) for name, account in actors.items()}
     return paid | dict(others)
 

@@ -17,7 +17,7 @@ FEE_MAX, TIP = 500 * 10**9, 2 * 10**9
 FEE_START = 100 * 10**9
 """The base fee at which a scenario starts, in wei per gas."""
 PER_BLOCK = 0.8
-"""Average number of payments that each payer sends per block. The base fee rises once all payers together send over 16."""
+"""Average number of payments that each payer sends per block. A block's gas target fits 16 payments, so more raise the base fee."""
 WAITING_MAX = 6
 """Maximum number of pending payments per payer. At this limit the payer sends no more."""
 GAS_LIMIT_MAX, EPOCH_SECONDS_MAX = 4_000_000, 30
@@ -37,7 +37,7 @@ class Sent:
 
 
 def require_small_blocks(stage: Stage) -> None:
-    """Raise WrongNetwork if the network's rules are too old, its blocks too large for the crowd to fill, or its epochs too long."""
+    """Raise WrongNetwork unless the network has rules version 2 or later, short epochs, and blocks small enough for a scenario to fill."""
     rules = stage.chains[0].ask("beacon_getParameters")
     epoch_seconds = int(rules["epochLength"], 16) * int(rules["idleBlockTimeMs"], 16) / 1000
     if int(rules.get("rulesVersion", "0x1"), 16) < 2 or int(rules["gasLimit"], 16) > GAS_LIMIT_MAX or epoch_seconds > EPOCH_SECONDS_MAX:
@@ -63,7 +63,7 @@ class Crowd:
         """The payments sent so far, by transaction hash."""
 
     def is_waiting(self, shard: int) -> bool:
-        """Return whether a shard's base fee is above what the payers accept, so that their payments stay pending."""
+        """Return whether a shard's base fee plus the tip exceeds the fee cap of the generated payments."""
         return int(self._stage.chain(shard).ask("eth_getBlockByNumber", "latest", False)["baseFeePerGas"], 16) > FEE_MAX - TIP
 
     def pay(self, phase: str, places: Mapping[Actor, int], is_over: Callable[[], bool]) -> None:
@@ -95,7 +95,7 @@ class _Lane:
         """The number of payments sent on this shard that are not yet in a block."""
 
     def step(self, is_open: bool) -> list[str]:
-        """Send the payments that became due since the last call, and return their hashes. If `is_open` is False, send no new ones."""
+        """Send the payments due for the blocks made since the last call, unless `is_open` is False. Return their hashes."""
         counts = [("eth_getTransactionCount", (actor.address, "latest")) for actor in self._payers]
         self.height, *taken = (int(answer, 16) for answer in self._chain.ask_many([("eth_blockNumber", ()), *counts]))
         due, self.waiting, payments = int((self.height - self._start + 1) * PER_BLOCK) if is_open else 0, 0, []

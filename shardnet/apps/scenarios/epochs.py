@@ -21,12 +21,12 @@ BLOCKS_AT_ONCE = 16
 """Number of shard blocks fetched per request. It is small because full blocks make large responses."""
 STAKERS = ("stakes", "delegated", "queued", "unbonding", "unclaimed")
 OWNERS = {"treasury": "treasury"} | dict.fromkeys(STAKERS, "stakers")
-"""Maps parts of the coin supply, such as the treasury, to their owner's name in a scenario's report.
+"""Maps parts of the coin supply, such as "unbonding", to the row of a scenario's report that shows them, such as "stakers".
 
 Parts that are not listed are either balances on shards or coins that have no owner yet.
 """
 SHARE, NEW, LOST = "fees", "issued", "slashed"
-"""Name prefixes of the coin flows for fees, issuance and slashing. Reports count these flows as income, not as mere transfers."""
+"""Name prefixes of the beacon chain's fee, issuance and slashing records. Reports count these as income and spending, not transfers."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -36,7 +36,7 @@ class Fee:
     hash: str
     payer: str
     shard: int
-    """The shard's real number in the network. A scenario's script uses its own, different shard numbers."""
+    """The shard's number in the network, which may differ from the number that the scenario's script uses for it."""
     block: int
     gas: int
     price: int
@@ -59,7 +59,7 @@ class Fee:
 
 @dataclass(frozen=True, slots=True)
 class Period:
-    """The fees, coin flows and final balances of the network over a range of completed epochs."""
+    """The network's fees, issuance, burns and final balances over a range of completed epochs."""
 
     epochs: list[dict[str, Any]]
     """The coin supply record of each epoch in the period, as returned by `beacon_getEconomyHistory`."""
@@ -68,14 +68,14 @@ class Period:
     fees: list[Fee]
     """The fee of every transaction in the shard blocks that were crosslinked during the covered epochs."""
     staked: int
-    """The wei that accounts on shards delegated to validators during the period, minus the wei paid back to them."""
+    """Net wei that moved from shards to the beacon chain as delegated stake during the covered epochs."""
 
     def flow(self, *names: str, epochs: slice = slice(None)) -> int:
-        """Return the total wei of the named coin flows, over all epochs or a slice of them."""
+        """Return the total wei that the beacon chain recorded under `names`, such as "feesBurned", in all epochs or a slice of them."""
         return sum(int(flow["value"], 16) for epoch in self.epochs[epochs] for flow in epoch["flows"] if flow["name"] in names)
 
     def accounts(self, stage: Stage) -> Accounts:
-        """Return the accounts of everybody except the actors: other users, issuance, burning, the treasury, stakers and proposers."""
+        """Return the income and spending of all who are not actors, with entries for other users, issuance, burning, stakers and so on."""
         known = {actor.address for actor in stage.actors}
         opening = {name: int(value, 16) for name, value in self.epochs[0]["opening"].items()}
         rest = sum(fee.cost for fee in self.fees if fee.payer not in known) + self.flow("callFees", "burnedOnShards")
@@ -95,7 +95,7 @@ class Period:
 
 
 def _book(accounts: dict[str, Account], flow: dict[str, Any]) -> None:
-    """Add a coin flow to the accounts of its source and its target."""
+    """Book a coin movement recorded by the beacon chain, such as issuance to stakers, for both its payer and its recipient."""
     name, wei = flow["name"], int(flow["value"], 16)
     source = "new coins" if flow["from"] is None else OWNERS.get(flow["from"])
     target = "burned" if flow["to"] is None else OWNERS.get(flow["to"])
@@ -140,7 +140,7 @@ class Epochs:
         return int(self._beacon.ask("beacon_getHead")["epoch"], 16)
 
     def close(self) -> Period:
-        """Wait until all payments so far are crosslinked and that epoch has ended. Return the fees and coin flows since tracking began."""
+        """Wait for the beacon chain to record all payments so far and end that epoch. Return fees and issuance since tracking began."""
         end = self._settled()
         epochs = self._beacon.ask("beacon_getEconomyHistory", hex(self.first), hex(end - self.first))
         closing = self._beacon.ask("beacon_getEconomy", hex(end))["opening"]

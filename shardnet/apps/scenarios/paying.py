@@ -8,7 +8,7 @@ from shardnet.apps.scenarios.contracts import COINS
 from shardnet.apps.scenarios.stage import Actor, Contract, Order, Party, Stage
 
 HOME = 0
-"""The shard on which contracts that split revenue pay their payees. It is a scenario's shard number, not the network's."""
+"""The shard on which revenue-splitting contracts pay out, in the scenario's own numbering of shards."""
 
 
 def pay_out(stage: Stage, hand: Actor) -> None:

@@ -23,7 +23,7 @@ from shardnet.client.rpc import BatchClient
 ACTOR_COINS = 100 * COIN
 """The wei that each scenario actor receives as initial funding on each shard."""
 START = "shardnet up --data-dir .shardnet-usual"
-"""Command that starts a default network in a separate folder. It is suggested if the current network's blocks cannot fit a deployment."""
+"""Command to start a default network. An error suggests it if the current network's gas limit is too low to deploy contracts."""
 LOAD_MAX = 16
 """Maximum number of copies of a scenario that `--load` may start in parallel on each shard."""
 THREADS_MAX = 32

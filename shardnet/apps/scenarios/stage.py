@@ -19,12 +19,12 @@ from shardnet.apps.scenarios.chain import GAS, TRANSFER_GAS, Chain, NotPlayed, R
 from shardnet.client.rpc import BatchClient
 
 QUOTE_PERCENT = 150
-"""A cross-shard message is sent with this percentage of its quoted fee, in case the base fee rises. The excess is refunded."""
+"""Fee attached to a cross-shard message, as a percentage of the quote, in case the base fee rises. The excess is refunded."""
 
 
 @dataclass(frozen=True, slots=True)
 class Contract:
-    """A bundled contract from shard/contracts/kit, deployed at the same address on every shard that the scenario uses."""
+    """A contract that ships with shardnet, deployed at the same address on every shard that the scenario uses."""
 
     name: str
     address: str
@@ -32,7 +32,7 @@ class Contract:
     stage: Stage
 
     def ask(self, method: str, *arguments: object, shard: int = 0) -> Any:
-        """Call a view function on a scenario shard and return the decoded result."""
+        """Call a view function and return the decoded result. `shard` is in the scenario's own numbering."""
         data = "0x" + self.artefact.call(method, plain(arguments)).hex()
         result = self.stage.chain(shard).ask("eth_call", {"to": self.address, "data": data}, "latest")
         return self.artefact.decode_result(method, len(arguments), bytes.fromhex(result[2:]))
@@ -88,7 +88,7 @@ class Order:
     data: bytes
     words: str
     gas: int = 0
-    """The transaction's gas limit. 0 selects a default that is enough for any bundled contract in shard/contracts/kit."""
+    """The transaction's gas limit. 0 selects a default: `GAS` if the transaction has data, and `TRANSFER_GAS` otherwise."""
 
 
 def plain(value: Any) -> Any:
@@ -113,7 +113,7 @@ class Stage:
         self, client: BatchClient, shard_count: int, shards_used: int, salt: bytes, seconds_max: float, first: int, lot: Random,
         tell: Callable[[str], None] = lambda sentence: None,
     ) -> None:  # fmt: skip
-        """Set up one run of a scenario. `salt` determines its accounts and addresses. Its shard 0 is shard `first` of the network."""
+        """Set up one run of a scenario. Accounts and addresses derive from `salt`. The run's shard 0 is the network's shard `first`."""
         self._client, self._count, self._first, self._salt, self.seconds_max = client, shard_count, first, salt, seconds_max
         self._chains = {chain: Chain(client, chain, seconds_max) for chain in sorted({self.number(s) for s in range(shards_used)})}
         self.actors: list[Actor] = []

@@ -1,4 +1,4 @@
-"""Signs and submits validator instructions for scenarios about the network: governance votes and commission changes."""
+"""Lets scenarios act as a validator: signs and submits governance proposals, votes and commission changes."""
 
 from __future__ import annotations
 

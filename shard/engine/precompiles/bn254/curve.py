@@ -16,7 +16,7 @@ Point = tuple[mpz, mpz]
 TwistPoint = tuple[Pair, Pair]
 """An affine point on the twist y**2 = x**3 + 3 / (9 + i), of which G2 is a subgroup."""
 Line = tuple[Pair, Pair]
-"""A line of the Miller loop, as (-slope, slope * x - y). Both are field elements a + b * w**6, stored as (a, b)."""
+"""A line of the Miller loop, as the coefficients (-slope, slope * x - y). Each is a pair (a, b) for the Fp12 element a + b * w**6."""
 Lines = tuple[tuple[Line, ...], ...]
 """The precomputed lines of a G2 point, grouped by round of the Miller loop."""
 

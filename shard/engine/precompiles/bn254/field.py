@@ -22,7 +22,7 @@ _SLOT_BITS = 528
 _HALF_BITS = 6 * _SLOT_BITS
 _HALF = (mpz(1) << _HALF_BITS) - 1
 _NO_BORROW = pack([PRIME * PRIME << 15] * 6, _SLOT_BITS)
-"""Offset that keeps six packed coefficients from going negative in a subtraction. Each gets a large multiple of the prime added."""
+"""Six packed multiples of the prime. Adding them before a subtraction keeps coefficients positive without changing them modulo p."""
 ONE: Polynomial = mpz(1)
 
 

@@ -82,7 +82,7 @@ class CallTracer:
         self._open: list[tuple[Frame, int]] = []
         """Stack of the running frames, each with its index in the list of all frames."""
         self._skipped = 0
-        """Current depth of nested calls that are left out of the trace. They are left out if only the top call was requested."""
+        """Number of running frames that are left out of the trace because the request set `onlyTopCall`."""
         self._logs = 0
         self.next_call: tuple[str, bytes | None] = ("CALL", None)
         """Opcode name and target address of the call that the current instruction is about to make."""
@@ -167,7 +167,7 @@ def _nested(frames: Sequence[Frame], with_logs: bool) -> Iterator[bytes]:
 
 
 class FlatTracer(CallTracer):
-    """Tracer for ots_traceTransaction: a flat list of frames with their depth. Even a failed creation has an address."""
+    """Tracer for ots_traceTransaction: a flat list of frames with their depth. Unlike geth, it shows a failed creation's address."""
 
     def result(self, traced: TracedTransaction) -> bytes:
         return _encode([

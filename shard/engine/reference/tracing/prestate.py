@@ -41,7 +41,10 @@ class TouchedAccounts(SimulatedAccounts):
         return super().is_storage_warm(address, slot)
 
     def before_transaction(self) -> tuple[dict[bytes, Account | None], dict[tuple[bytes, int], int]]:
-        """Return the original values of the accounts and slots that this transaction changed, or accessed and then wiped."""
+        """Return the prior values of the accounts and slots that this transaction changed.
+
+        Of deleted storage, only accessed slots count.
+        """
         accounts: dict[bytes, Account | None] = {}
         words: dict[tuple[bytes, int], int] = {}
         wiped: set[bytes] = set()

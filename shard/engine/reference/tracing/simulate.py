@@ -90,7 +90,7 @@ class SimulationOptions:
     validation: bool
     transfers: bool
     gas_max: int
-    """Gas cap per simulated call. Overriding the block's gas limit cannot lift it, since only gas bounds memory and precompile time."""
+    """Maximum gas per simulated call, even if the request overrides the block gas limit. It bounds the call's memory use and time."""
 
 
 def simulate_block(

@@ -32,12 +32,12 @@ class TracedState(ShardState):
         self.use_meter(self._meter)
 
     def use_meter(self, meter: Meter | None) -> None:
-        """Select the tracer's call frames for user transactions. `meter` is ignored: the trace has its own interrupt check."""
+        """Trace the following messages as user transactions. `meter` is ignored in favour of the one given to the constructor."""
         super().use_meter(self._meter)
         self.computation_class = UntracedComputation if self.tracer is None else self.tracer.user_class
 
     def use_inbound_prices(self, meter: Meter | None) -> None:
-        """Select the tracer's call frames for cross-shard calls. `meter` is ignored: the trace has its own interrupt check."""
+        """Trace the following messages as cross-shard calls. `meter` is ignored in favour of the one given to the constructor."""
         del meter
         self.meter = self._meter
         self.computation_class = MeteredInboundComputation if self.tracer is None else self.tracer.inbound_class

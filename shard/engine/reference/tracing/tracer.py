@@ -39,7 +39,7 @@ class TracedTransaction:
     gas_used: int
     success: bool
     error: str
-    """Error to show in the trace if no call frame ever started. Empty for a cross-shard transfer, which succeeds without one."""
+    """Error to show in the trace if the transaction failed before any EVM code ran. Empty if the transaction succeeded."""
 
 
 class Tracer(Protocol):

@@ -1,4 +1,4 @@
-"""The built-in scenarios, one module each, with the interface `Pack`.
+"""The built-in scenarios. Each is a module that implements the `Pack` protocol.
 
 To add one, copy a module and add its name to `OF_CONTRACTS` or `OF_NETWORK` (docs/apps/scenarios.md#write-your-own).
 """

@@ -14,7 +14,7 @@ VOTING_SECONDS, DELAY_SECONDS, QUORUM_BP = 30, 2, 4_000
 
 
 def cast(stage: Stage) -> dict[str, Actor]:
-    """Create the token's maker, its holders, a builder and a borrower of votes."""
+    """Create the token's issuer, its holders, a builder who asks for a grant, and an attacker who borrows tokens to vote."""
     found = {"maker": stage.actor("maker", HOME), "whale": stage.actor("whale", HOME), "greedy": stage.actor("greedy borrower", HOME)}
     found["builder"] = stage.actor("builder", HOME)
     return found | {f"holder {i}": stage.actor("holders", i % 2) for i in range(HOLDERS)}

@@ -1,4 +1,4 @@
-"""A crowd fills one shard until fees reach the payers' limit. Then half of it moves to another shard, and fees fall."""
+"""Many payers fill one shard's blocks until the base fee reaches their limit. Then half of them move to another shard, and fees fall."""
 
 from __future__ import annotations
 

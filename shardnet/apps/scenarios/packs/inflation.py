@@ -18,7 +18,7 @@ PAYERS = 30
 EPOCHS = 20
 """Number of epochs measured before the fee burn rate changes, and again after it."""
 MORE, LESS = 9000, 5000
-"""The two fee burn rates that are compared, in basis points. The treasury takes 10 % of fees, so burning 90 % leaves stakers none."""
+"""The two fee burn rates that are compared, in basis points. Stakers get the fees left after burning and the treasury's 10 %."""
 YEARS = 10
 COINS, FEES, STAKED = 100_000_000, 5_000, 30.0
 """Inputs of the multi-year simulation: the coin supply, the fees per epoch in coins, and the percentage that is staked."""
@@ -106,7 +106,7 @@ def _figures(period: Period, epochs: slice, year: int) -> dict[str, Cell]:
 
 
 def _years(burned: int) -> dict[str, Cell]:
-    """Simulate years of a large network with the burn rate `burned`, and return the final supply, its distribution and the yield."""
+    """Simulate ten years of a large network that burns `burned` basis points of fees. Return the final supply, its owners and the yield."""
     *_, last = simulate(Scenario(EconomyRules(policy=Policy(burn_bp=burned)), COINS, FEES, STAKED), YEARS)
     return {
         "all coins": last.supply, "stakers have": f"{100 * (last.owners + last.delegators) / last.supply:.1f} %",

@@ -18,7 +18,7 @@ SOLD = 21 * COIN
 
 
 def cast(stage: Stage) -> dict[str, Actor]:
-    """Create the lender, the borrower, the liquidator and those who make the market."""
+    """Create the token's issuer, the lender, the borrower, the liquidator, a liquidity provider and a seller who crashes the price."""
     return {name: stage.actor(name, HOME) for name in ("maker", "lender", "borrower", "liquidator", "filler", "seller")}
 
 

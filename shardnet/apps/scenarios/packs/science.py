@@ -18,7 +18,7 @@ ROYALTY_BP, MARKET_FEE_BP = 1_000, 250
 
 
 def cast(stage: Stage) -> dict[str, Actor]:
-    """Create two projects, their backers, the cited authors, two firms and a market's owner."""
+    """Create two research projects, their backers, authors whom the research cites, two firms that buy licences, and a market's owner."""
     found = {"lab": stage.actor("lab", HOME), "other": stage.actor("other project", HOME), "market": stage.actor("market", HOME)}
     found |= {"firm": stage.actor("firm", HOME), "buyer": stage.actor("second firm", AWAY)}
     found |= {f"cited {i}": stage.actor("cited works", HOME) for i in range(2)}

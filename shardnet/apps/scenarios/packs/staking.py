@@ -1,4 +1,4 @@
-"""Ten users delegate to two validators. One raises its commission and is later slashed. Only those who leave it early lose nothing."""
+"""Ten users delegate to two validators. One raises its commission and is later slashed. Its delegators lose unless they left early."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ DELEGATED = 80 * COIN
 LOW, HIGH = 200, 700
 """Validator Bo's commission in basis points, before and after the raise."""
 QUIET_EPOCHS, LAST_EPOCHS = 8, 3
-"""Epochs to wait before validator Bo announces a higher commission, and epochs from that raise until Bo is made to vote twice."""
+"""Two waits in epochs: before the validator named Bo announces a higher commission, and from the raise until Bo is slashed."""
 VALIDATORS_MIN = 4
 
 
@@ -114,7 +114,7 @@ def _providers(stage: Stage, period: Period) -> Table:
 
 
 def _passed_on(accounts: Accounts, gains: Sequence[int]) -> Accounts:
-    """Return `accounts` with delegators' gains booked as spending of the collective "stakers" account, and their losses as its income."""
+    """Return `accounts` with the actors' staking gains and losses taken out of the "stakers" entry, so they are not counted twice."""
     stakers, won, lost = accounts["stakers"], sum(gain for gain in gains if gain > 0), -sum(gain for gain in gains if gain < 0)
     moved = stakers.moved + won - lost
     return {**accounts, "stakers": replace(stakers, earned=stakers.earned + lost, spent=stakers.spent + won, moved=moved)}

@@ -14,9 +14,9 @@ PRICE, COLLATERAL = COIN, 10 * COIN
 """The price of one storage period and each provider's collateral, in wei."""
 PERIODS = 5
 PERIOD_STEPS = 14
-"""Length of a storage deal's proof period, in transaction round trips. A round trip lasts from sending a transaction to its receipt."""
+"""Time that a provider has for each storage proof, as a multiple of the measured time from sending a transaction to its receipt."""
 LOST_IN = 2
-"""One storage provider in the scenario loses the data. This is the index of the first period in which it submits no proof."""
+"""Index of the first proof period that one storage provider misses, because it has lost the data."""
 
 
 def cast(stage: Stage) -> dict[str, Actor]:

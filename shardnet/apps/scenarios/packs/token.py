@@ -1,4 +1,4 @@
-"""An arcade accepts only its own token. Players buy it to play, part is burned, and the maker later sells its unlocked tokens."""
+"""An arcade accepts only its own token. Players buy tokens to play, some are burned, and the issuer sells its share once that vests."""
 
 from __future__ import annotations
 

@@ -22,7 +22,7 @@ NOTICE_SECONDS = 1
 
 @dataclass
 class Customer:
-    """The gateway's record of one paying developer."""
+    """The paywall's record of one developer who pays for JSON-RPC calls."""
 
     actor: Actor
     is_subscribed: bool
