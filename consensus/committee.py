@@ -46,7 +46,6 @@ class Committee:
 
     @functools.cached_property
     def digest(self) -> Root:
-        """A hash of all members' indices, keys and weights."""
         return sha256(b"".join(m.index.to_bytes(4, "big") + m.public_key + m.stake.to_bytes(32, "big") for m in self.members))
 
     def position(self, index: int) -> int | None:

@@ -15,7 +15,7 @@ from primitives.votes import Certificate, VoteKind, vote_signing_root
 
 VERIFIED_CERTIFICATES_MAX = 4096
 OWN_SIGNATURES_MAX = 64
-"""Number of recent signatures by this node that are cached. The node skips verifying them when it validates its own blocks."""
+"""Maximum number of this node's recent signatures that are cached, so that it need not verify them in its own blocks."""
 
 
 class SignatureScheme(Protocol):
@@ -62,7 +62,7 @@ class VerifiedCache:
 
 
 class BlsScheme:
-    """Signs with the local validators' BLS12-381 keys, and verifies signatures. Its own recent signatures are accepted unchecked."""
+    """Signs with the local validators' BLS12-381 keys, and verifies signatures. It skips verifying those that it recently made itself."""
 
     def __init__(self, secret_keys: Mapping[int, bls.SecretKey]) -> None:
         self._keys = dict(secret_keys)
@@ -105,9 +105,9 @@ def verify_certificate(
     genesis_root: Root,
     verified: VerifiedCache | None = None,
 ) -> None:
-    """Verify a certificate's form, quorum and aggregate signature. The unsigned placeholder kind, `VoteKind.BASE`, always fails.
+    """Verify a certificate's form, quorum and aggregate signature. Unsigned placeholder certificates (`VoteKind.BASE`) are rejected.
 
-    The caller must ensure that `committee` is the committee of the certificate's consensus instance.
+    The caller must pass the committee for the chain and epoch that the certificate names.
 
     Raises:
         InvalidConsensusMessage: BAD_CERTIFICATE or NO_QUORUM.

@@ -20,7 +20,7 @@ from primitives.votes import Certificate
 def build_crosslink(state: BeaconState, header: bytes, summary: Summary, finalization: Certificate) -> Crosslink | None:
     """Return the crosslink for a finalized shard block, or None if the beacon chain cannot record it.
 
-    That is the case if the block is not above the last crosslink, or comes from another consensus instance than the shard's current one.
+    The block cannot be recorded if it is no higher than the last crosslinked one, or if the shard's current committee did not finalize it.
     `header` and `summary` belong to the block. `check_crosslink` must still check, for example, that the shard did not overspend.
 
     Raises:
@@ -47,7 +47,7 @@ def build_crosslink(state: BeaconState, header: bytes, summary: Summary, finaliz
 
 
 def crosslink_is_work(state: BeaconState, crosslink: Crosslink) -> bool:
-    """Return whether a crosslink justifies an early beacon block: it reports new receipts, fees or burns, or ends a committee's term.
+    """Return whether a crosslink is worth an early beacon block: it has new receipts, fees or burns, or is a committee's last block.
 
     An empty shard block does not count. If it did, an idle network would never slow down (docs/reference/protocol/consensus.md#pacing).
     """
@@ -75,8 +75,8 @@ def prepare_block(
 ) -> BeaconBlock:
     """Return the beacon block that a leader proposes on `state`, including its state root.
 
-    The crosslinks must have passed `check_crosslink`. Evidence and operations must be valid and new. Each may come in any order. A
-    timestamp before the parent's is raised to it.
+    The crosslinks must have passed `check_crosslink`. Evidence and operations must be valid and new. The caller need not sort any of them.
+    If `timestamp` is earlier than the parent's timestamp, the parent's is used.
 
     Raises:
         InvalidBlock: a crosslink that breaks a rule.

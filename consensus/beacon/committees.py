@@ -38,7 +38,10 @@ def committee(state: BeaconState, chain: int, epoch: int) -> Committee:
 
 
 def instance_of(state: BeaconState, chain: int) -> Instance:
-    """Return the consensus instance that builds the chain's next block. An outgoing shard committee builds until its handover ends."""
+    """Return the chain and first epoch of the committee that builds the chain's next block.
+
+    On a shard, this remains the old committee until its successor has actually taken over.
+    """
     if chain == state.beacon:
         return Instance(chain, current_set(state).runs[chain])
     return Instance(chain, state.shards[chain].instance_epoch)
@@ -50,7 +53,7 @@ def committee_of(state: BeaconState, chain: int) -> Committee:
 
 
 def seated_shards(state: BeaconState, validators: Container[int]) -> frozenset[int]:
-    """Return the shards where any of `validators` is on the committee now serving, or is assigned for this epoch or the next."""
+    """Return the shards whose committee includes any of `validators`. The serving committee counts, as do this and the next epoch's."""
     near = {held.epoch for held in state.epoch_sets[-2:]}
 
     def serves(shard: int, epoch: int) -> bool:
@@ -62,17 +65,17 @@ def seated_shards(state: BeaconState, validators: Container[int]) -> frozenset[i
 
 
 def has_successors(state: BeaconState, shard: int) -> bool:
-    """Return whether the shard's current committee has had a block crosslinked, which proves that it has the shard's state."""
+    """Return whether the shard's newest committee has had a block crosslinked, so it no longer needs the old one's copy of the state."""
     return state.shards[shard].height > state.shards[shard].base_height
 
 
 def leader_seed(state: BeaconState, chain: int) -> Root:
-    """Return the random seed from which the leaders of the chain's current consensus instance are drawn."""
+    """Return the random seed that selects the leader of each view for the chain's current committee."""
     return Root(epoch_set(state, instance_of(state, chain).epoch).seed)
 
 
 def is_boundary(state: BeaconState, instance: Instance) -> bool:
-    """Return whether a block is the last one of the consensus instance `instance`, judging by the beacon `state`.
+    """Return whether the beacon `state` makes a block the last one of its committee. `instance` identifies that committee.
 
     For a beacon block, pass its post-state. For a shard block, pass the post-state of the beacon block that it references.
     """

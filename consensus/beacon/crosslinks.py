@@ -17,7 +17,7 @@ from primitives.receipts import EMPTY_CHANNEL, ChannelTotals, Summary
 from primitives.votes import VoteKind
 
 BASE_FEE_LIMIT = 1 << 128
-"""A shard's base fee (wei per gas) must be below this. Otherwise base fee times gas limit could overflow in the Outbox contract."""
+"""Exclusive upper bound on a shard's base fee, in wei per gas. It keeps fee times gas limit from overflowing in the Outbox contract."""
 GAS_AND_TIME_LIMIT = 1 << 63
 
 
@@ -73,8 +73,8 @@ def check_crosslink(state: BeaconState, crosslink: Crosslink, parameters: Parame
 def is_from_future(shard_timestamp: int, block_timestamp: int, parameters: Parameters) -> bool:
     """Return whether a crosslinked shard block's timestamp is too far ahead of the timestamp of the beacon block that includes it.
 
-    Timestamps never decrease, so accepting one such block would leave the shard's clock in the future. The limit does not apply under
-    version 1 of the rules, or with developer controls, which set shard time freely.
+    A shard's timestamps never decrease, so after one such block, all later ones would be dated in the future too. The limit does not apply
+    under version 1 of the rules, or with developer controls, which set shard time freely.
     """
     if not parameters.rules.bounds_crosslink_time or parameters.developer_controls:
         return False
@@ -139,7 +139,7 @@ def _check_totals(state: BeaconState, shard: int, new: Summary) -> None:
 
 
 def _book(state: BeaconState, shard: int, new: Summary) -> BeaconState:
-    """Update the beacon state's balances (shard supply, in flight, fee pool, burned) from the totals in a shard's new `Summary`."""
+    """Account for the wei that a shard has newly sent, received, paid in fees and burned. Raise `InvalidBlock` if it overspent."""
     record = state.shards[shard]
     old = record.summary
     in_flight = [list(row) for row in state.in_flight]

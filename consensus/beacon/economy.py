@@ -21,17 +21,17 @@ from primitives.receipts import CrossShardReceipt, ReceiptKind, Summary
 from primitives.types import ZERO_ADDRESS
 
 SETTLEMENT_GAS, RESULT_GAS = 21_000, 15_000
-"""Gas limit of the end-of-epoch call to a shard's Staking contract: a base amount, plus an amount per delegation result."""
+"""Gas for reporting an epoch's delegation results to a shard's Staking contract: a fixed amount, and an extra amount per result."""
 _SELECTOR = keccak256(b"settleOrder(uint64,uint256[])")[:4]
 _REGISTRY = ("validators", "votes_due", "votes_seen")
 _LISTS = ("points", "ordered", "requests", "lots", "proposals")
 _NUMBERS = ("proposed", "exit_epoch", "exit_left")
 _TERMS = ("delegated", "queued", "unbonding", "unclaimed", "fee_pool", "treasury")
-"""Names of the beacon state's fields that each store one coin balance. Each matches the `Term` of the same name."""
+"""Names of the beacon state's fields that hold a part of the coin supply in wei. They are copied to and from the ledger by name."""
 
 
 def open_ledger(state: StakedState, parameters: Parameters) -> Ledger:
-    """Copy the economy's part of the beacon state into a mutable ledger."""
+    """Return a mutable `Ledger` with a copy of the beacon state's stakes, balances and governance data."""
     economy = state.economy
     same: dict[str, Any] = {name: list(getattr(state, name)) for name in _REGISTRY}
     same |= {name: list(getattr(economy, name)) for name in _LISTS}
@@ -87,7 +87,7 @@ def _settlement_data(taken: int, settlement: Settlement) -> bytes:
 
 
 def begin_block(state: BeaconState) -> BeaconState:
-    """Clear the per-block fields of the state: the receipts that the previous block sent, and the results of its staking calls."""
+    """Clear the state's two per-block lists before a new block: the receipts sent to shards, and the results of staking operations."""
     if not isinstance(state, StakedState) or not (state.economy.sent or state.economy.answers):
         return state
     return replace(state, economy=replace(state.economy, sent=(), answers=()))
@@ -119,7 +119,7 @@ def record_crosslink_flows(before: BeaconState, state: BeaconState) -> BeaconSta
 
 
 def award_proposer_points(before: BeaconState, state: BeaconState, proposer: int) -> BeaconState:
-    """Give the proposer one reward point per vote in its block's certificates."""
+    """Give the proposer one point for each vote that its block includes. Points determine its share of the epoch's proposer reward."""
     if not isinstance(state, StakedState):
         return state
     points = list(state.economy.points)
@@ -147,7 +147,10 @@ def settle_epoch(state: StakedState, parameters: Parameters) -> tuple[StakedStat
 
 
 def term_mismatches(state: BeaconState) -> dict[str, int]:
-    """Compare each coin balance in the state with the epoch's bookkeeping. Return the nonzero differences in wei, by balance name."""
+    """Check each part of the coin supply, such as the treasury, against its value at the epoch's start plus the transfers since.
+
+    Return the nonzero differences in wei, keyed by the part's name.
+    """
     if not isinstance(state, StakedState):
         return {}
     accounts, terms = state.economy.accounts, supply_terms(state)

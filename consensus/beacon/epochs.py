@@ -16,7 +16,7 @@ from primitives.parameters import Committees, Parameters
 from primitives.types import Root
 
 TROUBLE_EPOCHS_MAX = 16
-"""While a shard is stalled (no new crosslinks), all committees are redrawn every epoch. This stops after this many epochs."""
+"""Maximum number of epochs that a stalled shard (one without new crosslinks) keeps causing all shard committees to be redrawn."""
 
 
 def freeze_members(state: BeaconState) -> tuple[FrozenMember, ...]:
@@ -29,7 +29,7 @@ def freeze_members(state: BeaconState) -> tuple[FrozenMember, ...]:
 
 
 def end_epoch(state: BeaconState, parameters: Parameters) -> BeaconState:
-    """End an epoch: fix the validator set of the epoch after next, drop validator sets no longer in use, and reset vote counters."""
+    """End an epoch: choose the validators of the epoch after next, drop validator sets no longer in use, and reset vote counters."""
     newest, beacon = state.epoch_sets[-1], state.beacon
     if isinstance(state, StakedState):
         state, members, seated = settle_epoch(state, parameters)
@@ -60,10 +60,10 @@ def first_seats(validators: Sequence[int], seed: bytes, parameters: Parameters) 
 
 
 def _next_seats(state: SeatedState, validators: Sequence[int], parameters: Parameters) -> Seats:
-    """Draw the next shard committees. Most members stay, but all are redrawn if a shard has stalled or had a forced handover.
+    """Draw the next shard committees. Most members stay, unless a shard has stalled or its committee was replaced after a timeout.
 
-    A stall older than `TROUBLE_EPOCHS_MAX` is ignored. Every full redraw makes nodes download other shards' states, which must not go on
-    forever.
+    In those cases, all committees are drawn from scratch. That makes nodes download other shards' states, which is expensive. So a stall
+    is ignored once it has lasted `TROUBLE_EPOCHS_MAX` epochs.
     """
     epoch_began, long_ago = (state.height - epochs * parameters.epoch_length for epochs in (1, TROUBLE_EPOCHS_MAX))
     is_stuck = any(long_ago < height <= epoch_began for height in state.crosslinked_at)
@@ -73,9 +73,10 @@ def _next_seats(state: SeatedState, validators: Sequence[int], parameters: Param
 
 
 def schedule_handovers(state: BeaconState, parent_root: Root, epoch_length: int) -> BeaconState:
-    """Start the handover on each shard that has been assigned a new committee, and record beacon roots while handovers are pending.
+    """Start the change of committee ("handover") on each shard that has been assigned a new one. Return the new state.
 
     Under version 1 of the rules, a handover starts at once. From version 2, it waits until the new committee has synced the shard.
+    While a handover is pending, each beacon block's root is added to `BeaconState.handover_roots`.
     """
     runs = epoch_set(state, state.epoch).runs
     is_due = [record.closes_from == 0 and record.instance_epoch != began for record, began in zip(state.shards, runs, strict=False)]
@@ -91,7 +92,7 @@ def schedule_handovers(state: BeaconState, parent_root: Root, epoch_length: int)
 
 
 def _record_replaced(state: SeatedState, is_due: Sequence[bool]) -> SeatedState:
-    """Record the epoch in which a shard was assigned a new committee. The timeout for that committee to sync counts from there."""
+    """Record the epoch in which each shard began to wait for a new committee. The committee's deadline for syncing counts from it."""
     successions = tuple(
         replace(known, replaced_in=state.epoch) if due and not known.replaced_in else known
         for known, due in zip(state.successions, is_due, strict=True)
@@ -100,7 +101,10 @@ def _record_replaced(state: SeatedState, is_due: Sequence[bool]) -> SeatedState:
 
 
 def is_boundary_reference(state: BeaconState, record: ShardRecord, reference: bytes) -> bool:
-    """Return whether a shard block is its committee's last: true if the beacon block `reference` is from the pending handover."""
+    """Return whether a shard block that references the beacon block root `reference` is the last block of its committee.
+
+    It is the last if the shard is changing committees, and the change had already begun in the referenced beacon block.
+    """
     if record.closes_from == 0:
         return False
     known = itertools.islice(state.handover_roots, max(record.closes_from - state.handover_start, 0), None)
@@ -108,7 +112,7 @@ def is_boundary_reference(state: BeaconState, record: ShardRecord, reference: by
 
 
 def open_next_instance(state: BeaconState, shard: int) -> BeaconState:
-    """Hand a shard over to its next committee, whose consensus instance starts from the newest crosslinked block."""
+    """Put a shard's next committee in charge, and return the new state. The committee builds on the shard's newest crosslinked block."""
     record = state.shards[shard]
     # Use the next block's epoch: this also runs on a parent state, whose own epoch may have ended.
     began = current_set(state).runs[shard]
@@ -120,9 +124,9 @@ def open_next_instance(state: BeaconState, shard: int) -> BeaconState:
 
 
 def force_handovers(state: BeaconState, handover_blocks: int) -> BeaconState:
-    """Replace each outgoing shard committee whose last block was not crosslinked within `handover_blocks` beacon blocks.
+    """Replace each outgoing shard committee that failed to get its last block crosslinked within `handover_blocks` beacon blocks.
 
-    Also drop the entries of `BeaconState.handover_roots` that no pending handover needs.
+    Also drop the entries of `BeaconState.handover_roots` that predate all committee changes still in progress.
     """
     for shard, record in enumerate(state.shards):
         if 0 < record.closes_from <= state.height - handover_blocks:

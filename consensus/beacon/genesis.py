@@ -36,7 +36,7 @@ class ShardGenesis:
 def build_genesis_state(genesis: Genesis, shard_genesis: Sequence[ShardGenesis]) -> tuple[BeaconBlock, BeaconState]:
     """Return the beacon chain's block 0 and its state. `shard_genesis` is indexed by shard and comes from the same genesis file.
 
-    Channels to the beacon chain are marked closed. That blocks users' messages via the Outbox contract, but not the Staking contract's.
+    Each shard's channel to the beacon chain is marked closed, so users cannot send messages there. The Staking contract still can.
     """
     parameters = genesis.parameters
     chains = parameters.shard_count + 1

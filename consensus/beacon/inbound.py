@@ -26,7 +26,7 @@ def _proves(key: bytes, proof: bytes, shard: int, owner: bytes) -> bool:
 
 
 def apply_inbound(state: StakedState, pages: Sequence[Inbound], parameters: Parameters) -> StakedState:
-    """Return the state after the staking receipts in a beacon block. Raise `InvalidBlock` (BAD_INBOUND) if invalid or too many."""
+    """Apply the Staking contracts' receipts in a beacon block. Raise `InvalidBlock` (BAD_INBOUND) if they are invalid or too many."""
     if not pages:
         return state
     received = [receipt for page in pages for receipt in page.receipts]
@@ -77,7 +77,7 @@ def size_of(receipts: Sequence[CrossShardReceipt]) -> int:
 
 
 def _totals_after(state: BeaconState, taken: Sequence[ChannelTotals], page: Inbound, parameters: Parameters) -> ChannelTotals:
-    """Return the totals of the receipts that the beacon chain has received from a shard, once the batch `page` is added.
+    """Return the count, value and running hash of all receipts received from a shard, including the new batch `page`.
 
     Raise `InvalidBlock` unless the batch matches what the shard's crosslink records as sent.
     """

@@ -1,4 +1,4 @@
-"""Signed validator instructions in beacon blocks (docs/reference/protocol/economy.md#instructions-and-decisions)."""
+"""Instructions: validators' signed staking and governance requests (docs/reference/protocol/economy.md#instructions-and-decisions)."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from primitives.parameters import Parameters
 
 
 def apply_instructions(state: StakedState, instructions: Sequence[Instruction], parameters: Parameters) -> StakedState:
-    """Return the state after a block's validator instructions. A failed instruction only uses up its sequence number.
+    """Apply the validators' signed requests ("instructions") in a block. One that fails still uses up its sequence number.
 
     Raises:
         InvalidBlock: BAD_OPERATION: an instruction does not have its validator's next sequence number.
@@ -41,7 +41,7 @@ def apply_instructions(state: StakedState, instructions: Sequence[Instruction], 
 
 
 def instruction_error(state: BeaconState, instruction: Instruction, parameters: Parameters) -> str:
-    """Return why an instruction cannot be executed on `state`, or an empty string if it can. The signature is not checked."""
+    """Return why a validator's staking or governance request would fail on `state`, or "". Its signature is not checked."""
     if not isinstance(state, StakedState):
         return "version 1 of the rules has no instructions"
     ledger = open_ledger(state, parameters)
@@ -55,9 +55,9 @@ def instruction_error(state: BeaconState, instruction: Instruction, parameters: 
 
 
 def sequence_error(done: int | None, instruction: Instruction) -> str:
-    """Return an error message if an instruction's sequence number is wrong, otherwise an empty string.
+    """Return an error message if a validator's signed request has the wrong sequence number, otherwise an empty string.
 
-    `done` is the number of instructions that its validator has had included so far, or None if the validator does not exist.
+    `done` is the number of this validator's requests that blocks have included so far, or None if the validator does not exist.
     """
     if done is None:
         return f"there is no validator {instruction.validator}"
@@ -71,7 +71,7 @@ def _done(ledger: Ledger, index: int) -> int | None:
 
 
 def execute_instruction(ledger: Ledger, instruction: Instruction) -> None:
-    """Apply an instruction to the ledger. If that is impossible, change nothing and raise `InvalidBlock` (BAD_OPERATION)."""
+    """Apply a validator's staking or governance request. If it is not allowed, change nothing and raise `InvalidBlock`."""
     index, value = instruction.validator, instruction.value
     match instruction.kind:
         case InstructionKind.REDUCE:

@@ -1,8 +1,8 @@
 """Proofs of the beacon committees since genesis, for clients without a beacon chain (docs/decisions/0012-proofs-of-receipts.md).
 
 The first committee is in genesis. Each committee finalizes a last ("boundary") block, whose state contains the next committee.
-From version 2 of the rules on, most committee changes only adjust weights. A proof may skip those: a later boundary block is accepted if
-its signers hold more than two thirds of the weight in the last committee that was proven.
+From version 2 of the rules on, most committee changes only adjust voting weights, and a proof may skip such changes. A later boundary block
+is then accepted if its signers hold more than two thirds of the weight in the last committee that the proof did include.
 """
 
 from __future__ import annotations
@@ -65,7 +65,6 @@ class Handover(Container):
 
     header: BeaconHeader
     finalization: Certificate
-    """The certificate that finalized the outgoing committee's last block."""
     successor: SetProof
 
 
@@ -98,7 +97,7 @@ def genesis_committee(genesis: Genesis) -> Committee:
 
 
 def committees_since_genesis(genesis: Genesis, handovers: Sequence[Handover], verifier: Verifier) -> dict[int, Committee]:
-    """Verify a sequence of committee handovers. Return the beacon committees from genesis on, keyed by their first epoch.
+    """Verify proofs of successive beacon committee changes. Return the committees from genesis on, keyed by their first epoch.
 
     Under version 1 of the rules, no committee is skipped. All validators then serve on all chains, so these are the shards' committees too.
 
@@ -128,7 +127,7 @@ def committees_since_genesis(genesis: Genesis, handovers: Sequence[Handover], ve
 def needed_changes(first: Committee, changes: Sequence[tuple[Certificate, Committee]]) -> list[int]:
     """Return the indices of the committee changes that a proof must include, greedily skipping as many as possible.
 
-    `first` is the genesis committee. Each entry of `changes` is the finalization of a committee's last block, and the next committee.
+    `first` is the genesis committee. Each entry of `changes` is (finalization of the old committee's last block, new committee).
     """
     chosen, known, start = list[int](), first, 0
     while start < len(changes):
@@ -156,7 +155,7 @@ def _is_committee(members: EpochSet) -> bool:
 
 
 def check_final(header: BeaconHeader, finalization: Certificate, instance: Instance, committee: Committee, verifier: Verifier) -> None:
-    """Raise `InvalidProof` (BAD_CERTIFICATE) unless `committee` finalized this beacon block in `instance`."""
+    """Raise `InvalidProof` (BAD_CERTIFICATE) unless `committee` finalized `header`. `instance` is the expected chain and epoch."""
     check_certificate(finalization, header.hash_tree_root(), instance, committee, verifier, f"beacon block {header.height}")
 
 

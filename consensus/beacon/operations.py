@@ -1,4 +1,4 @@
-"""Processing of a beacon block's operations: shard readiness announcements, validator instructions and staking receipts."""
+"""Processing of a beacon block's operations: `Ready` messages, validators' signed requests, and receipts from Staking contracts."""
 
 from __future__ import annotations
 

@@ -13,16 +13,16 @@ from consensus.beacon.state import BeaconState, SeatedState, Succession, changed
 from primitives.operations import Ready
 
 WAIT_EPOCHS_MAX = 8
-"""Maximum number of epochs to wait for a new committee to sync its shard. After that, the handover starts anyway."""
+"""Maximum number of epochs to wait for a new committee to sync its shard. After that, it starts to take over even if not synced."""
 CLOSING_BLOCKS = 3
-"""Number of beacon blocks that a committee handover usually takes.
+"""Number of beacon blocks that replacing a shard's committee usually takes.
 
-A handover that starts this close to the end of an epoch finishes in the next one. So the next epoch's committee must be synced too.
+A replacement that starts this close to an epoch's end finishes in the next epoch. So that epoch's committee must have synced too.
 """
 
 
 def ready_error(state: BeaconState, ready: Ready) -> str:
-    """Return why the next beacon block may not include this `Ready` message, or "" if it may. The signature is not checked."""
+    """Return why the next beacon block may not include this claim to have synced a shard, or "". The signature is not checked."""
     if not isinstance(state, SeatedState):
         return "this network's rules do not use readiness messages"
     if ready.shard >= state.beacon:
@@ -45,7 +45,7 @@ def record_ready(state: SeatedState, ready: Ready) -> SeatedState:
 
 
 def may_close(state: SeatedState, shard: int, height: int, epoch_length: int) -> bool:
-    """Return whether a shard's committee handover may start at beacon `height`: the new committee is synced, or the wait timed out."""
+    """Return whether a shard may start to change committees at beacon `height`: the new one has synced, or the wait for it timed out."""
     replaced_in = state.successions[shard].replaced_in
     if replaced_in and compute_epoch(height, epoch_length) - replaced_in >= WAIT_EPOCHS_MAX:
         return True
@@ -55,7 +55,7 @@ def may_close(state: SeatedState, shard: int, height: int, epoch_length: int) ->
 
 
 def enables_close(state: BeaconState, readies: Iterable[Ready], epoch_length: int) -> bool:
-    """Return whether including these `Ready` messages in the next block would let a waiting shard committee hand over."""
+    """Return whether these `Ready` messages would give a shard's incoming committee enough synced members to take over."""
     if not isinstance(state, SeatedState):
         return False
     updated = state
@@ -67,7 +67,10 @@ def enables_close(state: BeaconState, readies: Iterable[Ready], epoch_length: in
 
 
 def prune_ready(state: SeatedState) -> SeatedState:
-    """Forget that a validator has synced a shard if it has no seat there in the next two epochs. It may delete the shard's data."""
+    """Drop the record that a validator has synced a shard, unless it serves there in the next two epochs.
+
+    A validator without a seat may delete the shard's data, so the record could become false.
+    """
 
     def seated(shard: int, known: Succession) -> Succession:
         return replace(known, ready=tuple(index for index in known.ready if any(index in seats[shard] for seats in state.seats[-2:])))

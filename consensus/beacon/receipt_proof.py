@@ -27,28 +27,28 @@ from primitives.types import Root
 from primitives.votes import Certificate, Instance
 
 PROOF_BYTES_MAX = 3 * 1024 * 1024
-"""Maximum size of an encoded receipt proof, in bytes. Even in hex, a proof of this size fits in one response to a peer."""
+"""Maximum size of an encoded receipt proof, in bytes. It is small enough that a hex-encoded proof fits in one response to a peer."""
 PROOF_IDS_MAX = 32_768
-"""Maximum number of receipt ids that a proof lists after the proven receipt. With default parameters, that many fill 65 blocks."""
+"""Maximum number of later receipts whose ids a proof may list. With default parameters, that many receipts fill 65 blocks."""
 PROOF_HEADERS_MAX = 256
 """Maximum number of beacon headers in a proof. They link the crosslink's block to a descendant that has a finalization certificate."""
 PROOF_HANDOVERS_MAX = 128
-"""Maximum number of committee changes in a receipt proof. From version 2 of the rules on, proofs skip most weight-only changes."""
+"""Maximum number of beacon committee changes in a receipt proof. Changes that only adjust voting weights can mostly be left out."""
 _CROSSLINK_BRANCH_LENGTH = (SHARDS_MAX - 1).bit_length() + 1
 """Number of hashes in a crosslink's Merkle proof: the tree depth of a beacon block's crosslink list, plus 1 for the list's length."""
 
 
 @dataclass(frozen=True, slots=True)
 class ReceiptProof(Container):
-    """Proof that a cross-shard receipt was sent and is final. It is encoded as SSZ, and its first byte distinguishes it from text."""
+    """Proof that a cross-shard receipt was sent and is final. It is encoded as SSZ, and can be verified with only the genesis file."""
 
     encoded_bytes_max: ClassVar[int] = PROOF_BYTES_MAX
 
     receipt: CrossShardReceipt
     accumulator_before: Bytes32
-    """Running hash of the ids of the channel's earlier receipts. A false value is caught: the proof would miss the crosslink's hash."""
+    """Running hash of the ids of the channel's earlier receipts. Extended by the remaining ids, it must equal the crosslink's hash."""
     following: Annotated[tuple[Bytes32, ...], Repeated(PROOF_IDS_MAX)]
-    """Ids of the receipts sent after the proven one on the same channel, in order. The list ends where the crosslink ends."""
+    """Ids of the receipts sent after the proven one on the same channel, in order, up to the last one that the crosslink records."""
     crosslink: Crosslink
     """The first crosslink that records the receipt."""
     position: Uint8
@@ -56,7 +56,7 @@ class ReceiptProof(Container):
     branch: Annotated[tuple[Bytes32, ...], Repeated(_CROSSLINK_BRANCH_LENGTH)]
     """Merkle branch from the crosslink to the beacon block's `crosslinks` root."""
     headers: Annotated[tuple[BeaconHeader, ...], Repeated(PROOF_HEADERS_MAX)]
-    """Consecutive beacon headers. The first block includes the crosslink, and `finalization` signs the last."""
+    """Consecutive beacon headers, from the block that includes the crosslink to the block that `finalization` signs."""
     finalization: Certificate
     handovers: Annotated[tuple[Handover, ...], Repeated(PROOF_HANDOVERS_MAX)]
     """Committee changes that lead from genesis to the committee that signed `finalization`."""
@@ -75,7 +75,7 @@ class SentReceipt:
     final_block: BeaconHeader
     """The beacon block whose finalization is in the proof. It is the block with the crosslink, or a descendant of it."""
     committees: int
-    """Number of beacon committees that the proof relies on, including the genesis committee. Each signed with a two-thirds quorum."""
+    """Number of successive beacon committees that the proof trusts, including the genesis committee."""
 
 
 def build_receipt_proof(
@@ -116,7 +116,7 @@ def build_receipt_proof(
 def verify_receipt_proof(encoded: bytes, genesis: Genesis, scheme: SignatureScheme | None = None) -> SentReceipt:
     """Verify an encoded receipt proof against a genesis file, and return what it proves.
 
-    This assumes that in each committee since genesis, less than a third of the stake ever signs two histories, even long after its term.
+    The proof is sound if, in every committee since genesis, less than a third of the stake ever signs conflicting blocks, even years later.
 
     Raises:
         InvalidProof: see `ProofReason`. MALFORMED includes bytes that do not decode, and non-canonical encodings.

@@ -7,9 +7,9 @@ from collections.abc import Sequence
 from consensus.shuffling import compute_shuffled_index
 
 SEATS_MIN = 4
-"""Minimum size of a shard's committee. If the network has fewer validators than this, they all serve on every shard."""
+"""Minimum size of a shard's committee. If the whole network has fewer validators, all of them serve on every shard."""
 SHARE_REPLACED = 3
-"""Limits committee turnover: at most 1/SHARE_REPLACED of a shard committee's seats are redrawn per epoch."""
+"""Divisor that limits committee turnover. With 3, under a third of a shard's seats rotate per epoch, unless more validators left."""
 
 Seats = tuple[tuple[int, ...], ...]
 """All shard committees: for each shard, the sorted validator indices of its members."""
@@ -38,9 +38,9 @@ def draw_seats(validators: Sequence[int], shards: int, seed: bytes) -> Seats:
 
 
 def redraw_seats(validators: Sequence[int], before: Seats, seed: bytes) -> Seats:
-    """Draw the committees that follow `before`. Most members stay, because they already have the shard's state.
+    """Draw the next shard committees, given the current ones (`before`). Most members stay, as they already have the shard's state.
 
-    Departed validators lose their seats first. A free seat goes to the validator with the fewest seats.
+    Validators that are no longer eligible lose their seats first. A free seat goes to the validator with the fewest seats.
     """
     order = _shuffled(validators, seed)
     place = {index: i for i, index in enumerate(order)}

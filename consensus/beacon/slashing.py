@@ -20,9 +20,10 @@ def can_slash(state: BeaconState, validator: int) -> bool:
 
 
 def apply_evidence(state: BeaconState, evidence: tuple[Evidence, ...], proposer: int, parameters: Parameters) -> BeaconState:
-    """Return the state after a block's evidence. Check every rule except the signatures.
+    """Slash the validators that a block's evidence accuses, and return the new state. Check every rule except the signatures.
 
-    `slash_percent` of the stake is cut. The proposer's stake gains `evidence_reward_percent` of the cut, and the rest is burned.
+    `slash_percent` of the stake is cut. The proposer gains `evidence_reward_percent` of the owner's loss, unless it is the accused itself.
+    The rest is burned.
 
     Raises:
         InvalidBlock: BAD_EVIDENCE.

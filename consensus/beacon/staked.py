@@ -16,7 +16,7 @@ from primitives.ssz import Bytes32, Container, Repeated, Uint8, Uint32, Uint64, 
 REQUESTS_MAX = 8192
 """Maximum number of stake changes queued in one epoch.
 
-It leaves room for one increase and one decrease of each of 64 validators' stakes, from its owner and from each of 32 shards.
+It suffices for 64 validators, if the owner and each of 32 shards request one increase and one decrease for every validator.
 """
 LOTS_MAX = 1 << 20
 SENT_MAX = 4096
@@ -46,7 +46,7 @@ class Accounts(Container):
 
     epoch: Uint64
     opening: Terms
-    """Parts of the coin supply (stakes, treasury and so on) at the start of the epoch, in wei, indexed by `Term`."""
+    """Wei in each part of the coin supply (stakes, treasury and so on) at the start of the epoch. The `Term` enum gives the order."""
     flows: Flows
     """Wei moved so far in the epoch by each kind of transfer (fees, issuance and so on), indexed by `FLOW_INDEX`."""
     earned: Annotated[tuple[Earnings, ...], Repeated(VALIDATORS_MAX)]
@@ -55,7 +55,7 @@ class Accounts(Container):
 
 @dataclass(frozen=True)
 class CallResult(Container):
-    """The result of a staking receipt or validator instruction that the beacon chain processed."""
+    """The result of a request that the beacon chain processed: a receipt from a Staking contract, or a validator's signed request."""
 
     receipt: Bytes32
     outcome: Uint8
@@ -68,7 +68,7 @@ class OutgoingReceipt(Container):
     """A receipt that the beacon chain sends."""
 
     accumulator_before: Bytes32
-    """Running hash over the ids of all receipts that the beacon chain sent to the same shard before this one."""
+    """Running hash of the ids of all earlier receipts from the beacon chain to the same shard."""
     receipt: CrossShardReceipt
 
 
@@ -94,14 +94,14 @@ class Economy(Container):
     sent: Annotated[tuple[OutgoingReceipt, ...], Repeated(SENT_MAX)]
     """Cross-shard receipts that the newest beacon block sent to the shards. The next block clears the list."""
     answers: Annotated[tuple[CallResult, ...], Repeated(SENT_MAX)]
-    """Results of the staking receipts and validator instructions in the newest beacon block. The next block clears the list."""
+    """Results of the staking and governance requests in the newest beacon block. The next block clears the list."""
 
 
 @dataclass(frozen=True)
 class StakedState(SeatedState):
     """The beacon state with staking and governance.
 
-    Their data is nested in one field, `economy`. More top-level fields would deepen the state's Merkle tree and lengthen committee proofs.
+    The added data is nested in one field, `economy`. More top-level fields would deepen the state's Merkle tree and lengthen its proofs.
     """
 
     validators: Annotated[tuple[Validator, ...], Repeated(VALIDATORS_MAX)] = field()

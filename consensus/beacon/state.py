@@ -17,7 +17,7 @@ Value = TypeVar("Value")
 EPOCH_SETS_MAX = 128
 """Maximum number of validator sets in the state: this epoch's, the next one's, and older ones whose committees are still serving."""
 HANDOVER_ROOTS_MAX = 1024
-"""Maximum number of beacon block roots kept while shard committees hand over. No handover may last this many blocks."""
+"""Maximum number of beacon block roots stored while a shard changes committees. Such a change must take fewer blocks than this."""
 
 
 @dataclass(frozen=True)
@@ -44,7 +44,7 @@ class FrozenMember(Container):
     index: Uint32
     public_key: Bytes48
     stake: Uint256
-    """The validator's voting weight, in wei."""
+    """The validator's voting weight. It is in wei, except in a sampled shard committee, where it is 1."""
 
 
 @dataclass(frozen=True)
@@ -60,7 +60,7 @@ class EpochSet(Container):
     members: Annotated[tuple[FrozenMember, ...], Repeated(VALIDATORS_MAX)]
     """The epoch's validators, sorted by registry index."""
     runs: Annotated[tuple[Uint64, ...], Repeated(CHANNELS_MAX)]
-    """For each chain, the epoch when its committee last changed. That epoch serves as the ID of the committee's consensus instance."""
+    """For each chain, the epoch in which its committee last changed. Votes use that epoch to identify the committee."""
 
     @cached_property
     def everyone(self) -> Committee:
@@ -70,24 +70,24 @@ class EpochSet(Container):
 
 @dataclass(frozen=True)
 class ShardRecord(Container):
-    """The beacon chain's record of one shard: newest crosslink, totals, consensus instance and channel status."""
+    """The beacon chain's record of one shard: its newest crosslinked block, coin supply, current committee and closed channels."""
 
     caches_root: ClassVar[bool] = True
 
     height: Uint64
     hash: Bytes32
-    """Hash of the shard's newest crosslinked block. In a final beacon state, this is the block that the `finalized` tag refers to."""
+    """Hash of the shard's newest crosslinked block. Once the crosslink is final, the JSON-RPC tag `finalized` refers to this block."""
     base_fee: Uint256
     """Base fee of the shard's newest crosslinked block, in wei per gas. Other shards use it to price calls to this shard."""
     timestamp: Uint64
     """Timestamp of the newest crosslinked block, in Unix seconds."""
     instance_epoch: Uint64
-    """First epoch of the shard's current consensus instance (one committee's term)."""
+    """First epoch of the shard's current committee. It identifies that committee in votes and certificates."""
     base_height: Uint64
     base_hash: Bytes32
     """Hash of the crosslinked block on which the shard's current committee started building."""
     closes_from: Uint64
-    """Beacon height where the shard's handover to its next committee began. 0 if no handover is in progress."""
+    """Beacon height at which the shard began to change over to its next committee. 0 if no change is in progress."""
     summary: Summary
     """The shard's running totals of receipts sent and received, fees and burned wei, as of its newest crosslinked block."""
     supply: Uint256
@@ -110,21 +110,24 @@ class BeaconState(Container):
     """The RANDAO mix after this block: SHA-256 of the previous mix and the block's reveal."""
     validators: Annotated[tuple[ValidatorRecord, ...], Repeated(VALIDATORS_MAX)]
     votes_due: Annotated[tuple[Uint32, ...], Repeated(VALIDATORS_MAX)]
-    """For each validator, the number of votes expected from it this epoch: one per certificate of its committees in a beacon block."""
+    """For each validator, the number of votes expected from it this epoch.
+
+    One vote is expected whenever a beacon block includes a certificate from a committee that the validator belongs to.
+    """
     votes_seen: Annotated[tuple[Uint32, ...], Repeated(VALIDATORS_MAX)]
-    """For each validator, the number of its votes that beacon blocks have included this epoch, counting those in crosslinks."""
+    """For each validator, the number of its votes that beacon blocks have included this epoch. Shard votes in crosslinks count too."""
     epoch_sets: Annotated[tuple[EpochSet, ...], Repeated(EPOCH_SETS_MAX)]
     """Validator sets, oldest first. The second to last is for the next block's epoch, and the last is for the epoch after that."""
     shards: Annotated[tuple[ShardRecord, ...], Repeated(SHARDS_MAX)]
     handover_start: Uint64
     """Beacon height of the first entry in `handover_roots`."""
     handover_roots: Annotated[tuple[Bytes32, ...], Repeated(HANDOVER_ROOTS_MAX)]
-    """Roots of the beacon blocks since the oldest pending committee handover began.
+    """Roots of the beacon blocks since the oldest unfinished change of a shard's committee began.
 
-    A shard block that references a beacon block from its shard's handover is the outgoing committee's last block.
+    They are needed to recognize the old committee's last shard block: it references a beacon block from after the change began.
     """
     own: Summary
-    """Totals of the cross-shard receipts that the beacon chain itself has sent and received."""
+    """Count, value and running hash of the receipts that the beacon chain itself has sent to and received from each shard."""
     in_flight: Annotated[tuple[Annotated[tuple[Uint256, ...], Repeated(CHANNELS_MAX)], ...], Repeated(CHANNELS_MAX)]
     """Wei sent but not yet delivered, indexed by source chain and then destination."""
     genesis_wei: Uint256
@@ -147,20 +150,20 @@ class BeaconState(Container):
         return self.own if chain == self.beacon else self.shards[chain].summary
 
     def recorded_out(self, source: int, destination: int) -> ChannelTotals:
-        """Return the totals of the receipts from `source` to `destination` that are crosslinked, and therefore deliverable."""
+        """Return the count, value and running hash of the receipts that the beacon chain records as sent on a channel."""
         return self.summary_of(source).outgoing[destination]
 
     def recorded_in(self, source: int, destination: int) -> ChannelTotals:
-        """Return the totals of the receipts from `source` that `destination` had received as of its newest crosslink."""
+        """Return the count, value and running hash of the receipts that the beacon chain records as delivered on a channel."""
         return self.summary_of(destination).incoming[source]
 
 
 @dataclass(frozen=True)
 class Succession(Container):
-    """The progress of a shard's handover from its current committee to the next."""
+    """A shard's wait for its next committee: when the wait began, and which new members have synced the shard."""
 
     replaced_in: Uint64
-    """Epoch when the shard began to wait for a newly assigned committee to take over. 0 if it is not waiting."""
+    """Epoch in which the shard was assigned a new committee that has not taken over yet. 0 if there is no such committee."""
     ready: Annotated[tuple[Uint32, ...], Repeated(VALIDATORS_MAX)]
     """Sorted indices of the incoming committee members that have announced, with a `Ready` message, that they synced the shard."""
 
@@ -177,11 +180,11 @@ class SeatedState(BeaconState):
     crosslinked_at: Annotated[tuple[Uint64, ...], Repeated(SHARDS_MAX)]
     """Beacon height of each shard's newest crosslink."""
     forced_at: Annotated[tuple[Uint64, ...], Repeated(SHARDS_MAX)]
-    """For each shard, the beacon height where its committee was last replaced by force because a handover timed out. 0 if never."""
+    """For each shard, the beacon height at which a committee was last replaced for not handing over in time. 0 if that never happened."""
     successions: Annotated[tuple[Succession, ...], Repeated(SHARDS_MAX)]
 
     def seated(self, place: int, shard: int) -> EpochSet:
-        """Return `epoch_sets[place]` reduced to the validators with a seat on `shard`, each with weight 1."""
+        """Return a shard's committee for the epoch of `epoch_sets[place]`, as a validator set in which every member has weight 1."""
         held, seats = self.epoch_sets[place], frozenset(self.seats[place][shard])
         members = tuple(FrozenMember(member.index, member.public_key, 1) for member in held.members if member.index in seats)
         return EpochSet(held.epoch, held.seed, members, held.runs)

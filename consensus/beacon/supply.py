@@ -37,7 +37,7 @@ class SupplyTerms(NamedTuple):
 
 
 def supply_terms(state: BeaconState) -> SupplyTerms:
-    """Return the terms of the supply invariant for a beacon state."""
+    """Return a breakdown of a beacon state's coin supply: where the wei is held, and how much was created and burned."""
     return SupplyTerms(
         shards=sum(record.supply for record in state.shards),
         in_flight=sum(sum(row) for row in state.in_flight),

@@ -105,7 +105,10 @@ def _check_place(state: BeaconState, block: BeaconBlock, parent_root: Root, para
 
 
 def _check_parent_certificate(state: BeaconState, certificate: Certificate, parent_root: Root, parameters: Parameters) -> None:
-    """Check a block's parent certificate, except for its signature. In a committee's first block, it must be an unsigned placeholder."""
+    """Check the parent's certificate that a block carries, except for its signature.
+
+    A committee's first block carries an unsigned placeholder instead, because that committee never voted on the parent.
+    """
 
     def need(condition: bool, why: str) -> None:
         if not condition:

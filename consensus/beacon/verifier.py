@@ -17,7 +17,7 @@ from primitives.votes import Certificate, randao_signing_root
 
 @dataclass(frozen=True, slots=True)
 class Verifier:
-    """Verifies signatures for one network, and caches the valid ones."""
+    """Verifies signatures for one network. Valid certificates, `Ready` messages and validator requests are cached in `verified`."""
 
     scheme: SignatureScheme
     genesis_root: Root
@@ -38,7 +38,7 @@ class Verifier:
         return self._is_signed(public_key, message, ready.signature)
 
     def instruction(self, instruction: Instruction, public_key: bytes) -> bool:
-        """Return whether `public_key` signed this instruction. Valid signatures are cached."""
+        """Return whether `public_key` signed this staking or governance request. Valid signatures are cached."""
         message = instruction_message(self.fork_version, self.genesis_root, instruction)
         return self._is_signed(public_key, message, instruction.signature)
 

@@ -16,7 +16,7 @@ from primitives.types import Address
 
 
 def propose(ledger: Ledger, validator: int, subject: int, value: int, shard: int = 0, to: bytes = bytes(20)) -> None:
-    """Open a proposal, with its author's vote in favour. Raise `InvalidBlock` (BAD_OPERATION) if it is not allowed."""
+    """Open a governance proposal, with its author's vote in favour. Raise `InvalidBlock` (BAD_OPERATION) if it is not allowed."""
     require_working(ledger, validator)
     if any(proposal.validator == validator for proposal in ledger.proposals):
         raise _bad(f"validator {validator} has a proposal already: wait until it is over")
@@ -33,9 +33,9 @@ def propose(ledger: Ledger, validator: int, subject: int, value: int, shard: int
 
 
 def _make_room(ledger: Ledger, validator: int) -> None:
-    """If the list of governance proposals is full, evict the open one with the least support, provided that `validator` outweighs it.
+    """Make room for `validator`'s governance proposal if the list is full, by evicting the open proposal with the least support.
 
-    Without eviction, validators with little stake could fill the list and block all other proposals.
+    Raise `InvalidBlock` unless `validator` has more voting weight than that support. Eviction keeps small validators from filling the list.
     """
     if len(ledger.proposals) < PROPOSALS_MAX:
         return
@@ -72,7 +72,7 @@ def decide(ledger: Ledger) -> None:
 
 
 def votes_for(ledger: Ledger, proposal: Proposal) -> int:
-    """Return the voting weight in favour of a proposal. Validators that registered after the proposal opened do not count."""
+    """Return the voting weight in favour of a proposal. Only validators that registered before the epoch in which it opened count."""
     return sum(ledger.weights.get(i, 0) for i in proposal.in_favour if ledger.validators[i].entered <= proposal.opened)
 
 

@@ -61,13 +61,13 @@ FLOWS = (
     Flow("slashedUnbonding", Term.UNBONDING, None),
 )
 PARTS = ("commission", "proposers", "evidenceRewards")
-"""Names of reward subtotals, such as commission, that exist only for reports. The transfers in `FLOWS` already count this wei."""
+"""Names of reward subtotals, such as commission, that are tracked only for reports. They are not separate transfers of wei."""
 FLOW_INDEX = {name: place for place, name in enumerate((*(flow.name for flow in FLOWS), *PARTS))}
-"""Position of each named amount in an epoch's list of wei moved. The names are those of `FLOWS`, followed by `PARTS`."""
+"""Maps the name of a transfer or reward subtotal to its index in `Ledger.flows`, the list of wei moved in an epoch."""
 
 
 def closing_balances(opening: tuple[int, ...], flows: tuple[int, ...]) -> list[int]:
-    """Return the balance of each `Term` at the end of an epoch, given its `opening` balances and the wei moved (`flows`)."""
+    """Return the wei in each part of the coin supply, after applying an epoch's transfers (`flows`) to its `opening` balances."""
     terms = list(opening)
     for flow, wei in zip(FLOWS, flows, strict=False):
         if flow.source is not None:

@@ -48,7 +48,7 @@ class Ledger:
     issued: int
     burned: int
     terms: list[int]
-    """Parts of the coin supply (stakes, treasury and so on) in wei, indexed by `Term`."""
+    """Wei in each part of the coin supply (stakes, treasury and so on). The `Term` enum gives the order."""
     validators: list[Validator]
     weights: Mapping[int, int]
     """Beacon voting weights by validator index, from the newest validator set in the state."""
@@ -57,21 +57,21 @@ class Ledger:
     points: list[int]
     """Each validator's points towards this epoch's proposer reward. It earns one point for each vote included in its blocks."""
     ordered: list[int]
-    """One flag per shard, set to 1 once the shard's batch of delegation requests has arrived. A shard may send one batch per epoch."""
+    """One flag per shard: 1 once its batch of delegation requests has arrived in this epoch. A second batch is rejected."""
     requests: list[Request] = field(default_factory=list)
     lots: list[Lot] = field(default_factory=list)
     results: list[list[Result]] = field(default_factory=list)
     """Outcomes of delegation requests that have not been reported yet, by requesting shard. They are sent when an epoch ends."""
     proposals: list[Proposal] = field(default_factory=list)
     proposed: int = 0
-    """Number of proposals ever opened."""
+    """Number of governance proposals ever opened."""
     exit_epoch: int = 0
-    """Epoch when the last stake in the exit queue is released. `exit_left` says how many more wei may be released in that epoch."""
+    """Epoch in which the last stake now unbonding is released. `exit_left` is the unused part of that epoch's release limit, in wei."""
     exit_left: int = 0
     flows: list[int] = field(default_factory=lambda: [0] * len(FLOW_INDEX))
     """Wei moved in this epoch by each kind of transfer (fees, issuance and so on), indexed by `FLOW_INDEX`."""
     banked: int = 0
-    """Wei reserved at genesis so that developer controls can set account balances. It does not count as supply."""
+    """Wei reserved at genesis so that a developer can set account balances. `coins` excludes it from the supply."""
     rewards: dict[int, Reward] = field(default_factory=dict)
     sent: list[Payment | Settlement] = field(default_factory=list)
     """Outgoing messages for the shards: payments and end-of-epoch staking results. They are sent as cross-shard receipts."""
@@ -82,7 +82,7 @@ class Ledger:
         return self.genesis_wei - self.banked + self.issued - self.burned
 
     def move(self, name: str, wei: int) -> None:
-        """Make a transfer of the kind `name`: debit its source balance, credit its target, and add `wei` to the epoch's total."""
+        """Move `wei` between the two balances that the transfer `name` in `FLOWS` connects, and add it to that transfer's epoch total."""
         flow = FLOWS[FLOW_INDEX[name]]
         self.flows[FLOW_INDEX[name]] += wei
         if flow.source is None:
@@ -95,7 +95,7 @@ class Ledger:
             self.terms[flow.target] += wei
 
     def note(self, name: str, wei: int) -> None:
-        """Add wei to a subtotal that is kept only for reporting. No balance changes."""
+        """Add wei to a reward subtotal, such as commission, that is tracked only for reports. No balance changes."""
         self.flows[FLOW_INDEX[name]] += wei
 
     def change(self, validator: int, **values: Any) -> None:
@@ -104,14 +104,14 @@ class Ledger:
     def bond(self) -> int:
         """Return the minimum stake, in wei, that the owner of a new validator must deposit.
 
-        It is at least half of the median owner's stake among the validators eligible for shard committees. So a committee seat is never
-        cheap.
+        It is `bond_min`, or half of the median owner's stake if that is more. The median is over validators eligible for shard committees.
+        Seats there have equal weight, so they must not be cheap to obtain.
         """
         stakes = sorted(v.stake for v in self.validators if v.works and v.seated)
         return max(self.rules.bond_min, stakes[(len(stakes) - 1) // 2] // 2) if stakes else self.rules.bond_min
 
     def surplus(self) -> list[int]:
-        """Return each staking total minus the sum of its individual records, in wei. All values are 0 if the books are right."""
+        """Compare each staking balance, such as all delegated wei, with the sum of its records. Return the differences, normally all 0."""
         found = {
             Term.STAKES: sum(v.stake for v in self.validators),
             Term.DELEGATED: sum(v.pool for v in self.validators),

@@ -23,7 +23,7 @@ from primitives.types import ZERO_ADDRESS, Address
 _ENTRY = Struct(">I12s16s")
 """Binary layout of one entry in a shard's batch of delegation requests: validator, wei to delegate, and shares to undelegate."""
 ORDERS_MAX = 2**32 - 1
-"""Each batch of delegation requests from a shard (an "order") has a sequence number, from 1 up to this maximum."""
+"""Highest sequence number of an "order", which is a shard's batch of delegation requests. Numbers start at 1."""
 DEPOSIT_BYTES = 48 + 96 + 4 + 20
 """Size in bytes of the data of a validator deposit: public key, signature, commission and fee address."""
 
@@ -32,17 +32,17 @@ Proves = Callable[[bytes, bytes, int, bytes], bool]
 
 
 class Message(IntEnum):
-    """The kind of a staking receipt, given by the first byte of its data."""
+    """The kind of a message from a shard's Staking contract, given by the first byte of the receipt's data."""
 
     ORDER = 1
     DEPOSIT = 2
     TOP_UP = 3
     LEAVE = 4
-    """An owner's request to make its slashed or idle validator exit. It needs no signature by the validator key, which may be lost."""
+    """An owner's request to make its slashed or idle validator exit. The validator's key need not sign it, as the key may be lost."""
 
 
 class Outcome(IntEnum):
-    """The result code of a staking receipt or validator instruction. A rejected receipt's value is refunded."""
+    """The result code of a staking or governance request. If a receipt is rejected, its value is refunded, less any call fee."""
 
     DONE = 0
     MALFORMED = 1
@@ -58,11 +58,11 @@ class Outcome(IntEnum):
     HAS_LEFT = 11
     NEEDS_THE_KEY = 12
     REFUSED = 13
-    """A validator's instruction could not be executed."""
+    """A request signed by a validator, such as a withdrawal or a governance vote, was not allowed."""
 
 
 class ReceiptResult(NamedTuple):
-    """The beacon chain's result for a staking receipt."""
+    """The result of processing a receipt from a shard's Staking contract: a result code and the affected validator."""
 
     outcome: Outcome
     validator: int = 0
@@ -170,7 +170,7 @@ def _deposit(ledger: Ledger, owner: tuple[int, bytes], body: bytes, wei: int, pr
 def new_validator(
     key: bytes, fee_address: bytes, owner: tuple[int, bytes], stake: int, shards: int, commission: int, *, entered: int, trust: int = 0
 ) -> Validator:
-    """Return the record of a new validator. `trust` is how many idle epochs it is allowed. If above 0, it may join committees at once."""
+    """Return the record of a new validator. `trust` is how many epochs it may be idle. If 0, it cannot join shard committees yet."""
     return Validator(
         public_key=key, stake=stake, fee_address=fee_address, slashed_at=0, home=owner[0], owner=owner[1], pool=0, shares=0,
         held=(0,) * shards, commission=commission, next_commission=0, commission_from=0, entered=entered, leaving=0, trust=trust,

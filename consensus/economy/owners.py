@@ -42,7 +42,7 @@ def set_commission(ledger: Ledger, validator: int, rate: int) -> None:
 
 
 def require_working(ledger: Ledger, validator: int) -> Validator:
-    """Return the validator's record. Raise `InvalidBlock` (BAD_OPERATION) if it has left or was slashed."""
+    """Return the validator's record. Raise `InvalidBlock` (BAD_OPERATION) if it has no stake, is leaving or was slashed."""
     v = ledger.validators[validator]
     if not v.works:
         raise _bad(f"validator {validator} has left or was slashed")

@@ -17,7 +17,7 @@ RESULTS_MAX = 124
 ORDER_ENTRIES_MAX = RESULTS_MAX // 2
 """Maximum number of validators named in one shard's batch of delegation requests.
 
-Each can produce two results, one for delegating and one for undelegating. So this is half of `RESULTS_MAX`.
+Each validator can yield two results, one for delegating and one for undelegating. So the limit is half of `RESULTS_MAX`.
 """
 PROPOSALS_MAX = 8
 
@@ -45,11 +45,11 @@ class Validator(ValidatorRecord):
     leaving: Uint8
     """1 once the owner has requested the withdrawal of its whole stake."""
     trust: Uint8
-    """Number of further epochs that the validator may be idle before it loses its voting weight. Voting regularly resets it."""
+    """Number of further epochs that the validator may be idle before its voting weight drops to 1 wei. Regular voting restores it."""
     seated: Uint8
     """1 while the validator is eligible for seats on shard committees."""
     operations: Uint64
-    """Number of this validator's signed instructions that blocks have included. Its next instruction must carry this number."""
+    """Sequence number that the validator's next signed request must carry. Like an account's nonce, it prevents replays."""
 
     @property
     def total(self) -> int:
@@ -73,7 +73,7 @@ class RequestKind(IntEnum):
 
 
 WEI_REQUESTS = (RequestKind.DELEGATE, RequestKind.ADD)
-"""The kinds of stake change that bring wei with them: delegations and owners' top-ups."""
+"""The kinds of stake change whose amount is wei paid in: delegations and owners' top-ups."""
 
 
 @dataclass(frozen=True)
@@ -86,7 +86,7 @@ class Request(Container):
     validator: Uint32
     shard: Uint32
     order: Uint64
-    """Shards send delegation requests in numbered batches. This is the number of this request's batch, or 0 if an owner sent it."""
+    """Sequence number of the shard's batch of delegation requests that contained this one. 0 if a validator's owner sent it."""
     amount: Uint256
 
 
@@ -97,11 +97,11 @@ class Lot(Container):
     caches_root: ClassVar[bool] = True
 
     release: Uint64
-    """The unbonding stake is released when this epoch ends."""
+    """Epoch at whose end this stake is released."""
     validator: Uint32
     shard: Uint32
     order: Uint64
-    """Sequence number of the shard's request batch that undelegated this stake. 0 if the stake is the owner's own."""
+    """Sequence number of the shard's batch of requests that undelegated this stake. 0 if the validator's owner withdrew it."""
     wei: Uint256
 
 
@@ -129,7 +129,7 @@ class Result(Container):
 PARAMETERS = tuple(Policy.model_fields)
 """Names of the policy parameters that proposals can change, indexed by `Proposal.subject`."""
 PAYMENT = len(PARAMETERS)
-"""The `Proposal.subject` value that means a payment from the treasury."""
+"""Value of `Proposal.subject` for a governance proposal that pays from the treasury instead of changing a parameter."""
 
 
 @dataclass(frozen=True)

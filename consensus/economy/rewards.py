@@ -7,9 +7,9 @@ from consensus.economy.ledger import Ledger, Reward
 from primitives.economy import BP, COINS_LIMIT
 
 FULL_VOTES = 2, 3
-"""Fraction of its expected votes that a validator needs on chain to earn full rewards, as (numerator, denominator).
+"""Fraction of a validator's expected votes that blocks must include for it to earn full rewards, as (numerator, denominator).
 
-It is below 1 because a certificate needs only a quorum, so it can leave out a vote that was cast in time.
+It is below 1 because a certificate needs only a quorum, and so may leave out a vote that was cast in time.
 """
 
 
@@ -25,7 +25,10 @@ def issuance(ledger: Ledger, staked: int) -> int:
 
 
 def pay_rewards(ledger: Ledger) -> None:
-    """Distribute the fee pool and new issuance. Rewards that an absent validator misses go to nobody, so rivals gain nothing from it."""
+    """Pay the epoch's fees and newly issued wei to the validators, according to their stake and votes.
+
+    Rewards that a validator misses are burned or never issued. So its rivals gain nothing by leaving out its votes.
+    """
     policy, fees = ledger.policy, ledger.terms[Term.FEE_POOL]
     burned, kept = fees * policy.burn_bp // BP, fees * policy.treasury_bp // BP
     ledger.move("feesToTreasury", kept)

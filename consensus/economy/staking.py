@@ -12,7 +12,7 @@ from primitives.economy import BP
 from primitives.types import Address
 
 SHARES_PER_WEI = 10**9
-"""Number of shares that one wei buys from a validator without delegators. It is high to keep rounding errors far below one wei."""
+"""Initial number of delegation shares issued per wei delegated to a validator. It is high to keep rounding errors far below one wei."""
 
 
 def queue_owner_request(ledger: Ledger, kind: RequestKind, validator: int, amount: int) -> None:
@@ -26,7 +26,7 @@ def queue_owner_request(ledger: Ledger, kind: RequestKind, validator: int, amoun
 
 
 def apply_requests(ledger: Ledger) -> None:
-    """Apply the epoch's queued stake changes. This runs after rewards are paid, so the price of delegation shares includes them."""
+    """Apply the epoch's queued stake changes. Rewards must be paid first, so that the price of delegation shares includes them."""
     requests, ledger.requests = ledger.requests, []
     for request in requests:
         match request.kind:
@@ -76,7 +76,7 @@ def _with(held: tuple[int, ...], shard: int, more: int) -> tuple[int, ...]:
 
 
 def _unbond(ledger: Ledger, validator: int, shard: int, order: int, wei: int) -> None:
-    """Put wei into the exit queue. Each epoch releases at most `churn_bp` basis points of all bonded and unbonding stake."""
+    """Queue wei for release. The limit per epoch is `churn_bp` basis points of all stake, or `bond_min` wei if that is more."""
     everything = ledger.terms[Term.STAKES] + ledger.terms[Term.DELEGATED] + ledger.terms[Term.UNBONDING]
     room = max(everything * ledger.rules.churn_bp // BP, ledger.rules.bond_min)
     first = ledger.epoch + ledger.rules.unbonding
@@ -100,7 +100,7 @@ def leave(ledger: Ledger) -> None:
 def release(ledger: Ledger, on_duty: Container[int]) -> None:
     """Pay out stake that has finished unbonding. A leaving validator's own stake is held while it still serves on a shard committee.
 
-    Each owner gets one combined payment, because a block can send only a limited number of receipts.
+    The amounts owed to a validator's owner are combined into one payment, because a block can send only a limited number of receipts.
     """
     kept, owed = [], Counter[int]()
     for lot in ledger.lots:

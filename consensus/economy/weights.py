@@ -7,16 +7,16 @@ from consensus.shuffling import compute_shuffled_index
 from primitives.economy import BP
 
 DRIFT = 10
-"""Voting weights are updated only once some validator's weight is off by more than 1/DRIFT of its value.
+"""Divisor for the smallest change in voting weight that is applied. With 10, some weight must change by more than a tenth.
 
-Smaller differences are ignored, because every update forces a committee change.
+Every update of the weights forces a committee change, so smaller changes wait, unless a validator joins at the same time.
 """
 UNTRUSTED = 1
-"""Token voting weight (1 wei) of an idle validator. A new validator also has it, until it casts half of its votes in one epoch."""
+"""Minimal voting weight (1 wei), given to idle validators. New validators have it until they cast half of an epoch's expected votes."""
 
 
 def update_trust(ledger: Ledger) -> None:
-    """Update how many more idle epochs each validator is allowed (`trust`).
+    """Update `Validator.trust`, the number of further epochs that each validator may be idle before it loses its voting weight.
 
     A validator that cast at least half of its expected votes gets the full allowance back. One that cast under a quarter loses one epoch.
     """
@@ -31,7 +31,7 @@ def update_trust(ledger: Ledger) -> None:
 
 
 def update_seating(ledger: Ledger, seed: bytes) -> None:
-    """Make a limited number of actively voting validators eligible for shard committees. Remove idle, leaving and slashed ones."""
+    """Update which validators are eligible for shard committees: remove idle, leaving and slashed ones, and admit a few active ones."""
     for i, v in enumerate(ledger.validators):
         if v.seated and not (v.works and v.trust):
             ledger.change(i, seated=0)
@@ -58,10 +58,10 @@ def next_weights(ledger: Ledger) -> dict[int, int]:
 
 
 def _handed_over(weights: dict[int, int], stakes: dict[int, int]) -> dict[int, int]:
-    """Return new voting weights when every remaining committee member has only the token weight `UNTRUSTED`.
+    """Return new voting weights when all remaining beacon committee members are down to the minimal weight `UNTRUSTED`.
 
-    Members that do vote get equal, real weights at once. Otherwise a validator with no running node would weigh as much as they do. Weights
-    would also stay tiny, since they grow only by a fraction of their total.
+    The members that vote regularly all get the smallest of their stakes as weight. The normal gradual growth would not work here, because
+    it adds only a fraction of the total weight, and offline validators would keep an equal say.
     If no member votes, return an empty dict, which keeps the old committee.
     """
     trusted = {i: stakes[i] for i in weights if stakes[i] > UNTRUSTED}
@@ -73,7 +73,7 @@ def _grows(ledger: Ledger) -> bool:
 
 
 def _grown(weights: dict[int, int], stakes: dict[int, int], ledger: Ledger) -> dict[int, int]:
-    """Raise each voting weight towards the validator's stake. A limited total increase is shared equally among those that need it."""
+    """Raise each voting weight towards the validator's stake, up to a cap. The total increase is limited, and shared equally."""
     kept = sum(weights.values())
     most = kept * ledger.rules.weight_max_bp // BP if len(stakes) >= 4 else max(stakes.values(), default=0)
     rest = kept // ledger.rules.growth

@@ -19,7 +19,7 @@ OWN_PERCENT = 10
 """Percentage of all stake that belongs to the validators' owners."""
 ROWS_PER_YEAR = 12
 ADJUSTMENT_EPOCHS = 30
-"""How slowly simulated delegators react. Each epoch, they close 1/ADJUSTMENT_EPOCHS of the gap between actual and desired stake."""
+"""Reaction time of simulated delegators, in epochs. With 30, each epoch closes 1/30 of the gap between actual and desired stake."""
 
 Curve = tuple[tuple[float, float], ...]
 """A demand curve for staking. Each point is (yield in percent, percentage of all coins staked at that yield), sorted by yield."""

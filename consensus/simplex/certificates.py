@@ -10,10 +10,13 @@ from primitives.votes import Certificate, Instance, VoteKind, base_certificate
 
 
 class CertificateBook:
-    """Stores certificates by view. Each view can have one block certificate and one nullification. View 0 has the starting block."""
+    """Stores certificates by view: at most one notarization or finalization, and one nullification.
+
+    View 0 holds an unsigned placeholder for the block that the committee starts from.
+    """
 
     def __init__(self, instance: Instance, base: Root, first_view: int = 1) -> None:
-        """Start from the block `base`. Views below `first_view` were undone by a developer's snapshot revert, and are skipped."""
+        """Create a store for a committee that builds on `base`. Views below `first_view` predate a snapshot revert and are skipped."""
         self.base = base_certificate(instance, base)
         self._first_view = first_view
         self.notarized: dict[int, Certificate] = {0: self.base}
@@ -26,7 +29,7 @@ class CertificateBook:
         self._first_seen_ms: dict[Root, int] = {}
 
     def start(self, now_ms: int) -> None:
-        """Record `now_ms` as the time at which this consensus instance's starting block was first seen."""
+        """Record when the committee's starting block was first seen. The first proposal is timed from that moment."""
         self._first_seen_ms[Root(self.base.root)] = now_ms
 
     def has(self, view: int, kind: int) -> bool:
@@ -73,7 +76,7 @@ class CertificateBook:
         return self.notarized.get(below)
 
     def newest_below(self, view: int) -> Certificate:
-        """Return the newest notarization before `view`, even if the views after it are not known to be nullified."""
+        """Return the newest notarization before `view`. Unlike `parent_for`, do not require the views in between to be nullified."""
         return self.notarized[max(v for v in self.notarized if v < view)]
 
     def prune(self, below: int) -> Iterator[Certificate]:
@@ -85,7 +88,7 @@ class CertificateBook:
         self._first_seen_ms = {root: held for root, held in self._first_seen_ms.items() if root in roots}
 
     def overflow(self) -> Iterator[Certificate]:
-        """Evict and yield the oldest certificates while over `CERTIFIED_VIEWS_MAX`. The newest finalization and notarization stay."""
+        """Evict and yield the oldest certificates beyond `CERTIFIED_VIEWS_MAX`. The newest notarized and final views stay."""
         while len(self.notarized) + len(self.nullified) > CERTIFIED_VIEWS_MAX:
             oldest = min(v for book in (self.notarized, self.nullified) for v in book if v not in (self.final, self.newest))
             for book in (self.notarized, self.nullified):

@@ -79,8 +79,8 @@ def _may_propose(state: State) -> bool:
 def _propose(state: State, turn: Turn, schedule: Schedule, parent: Certificate, block: BlockInfo, sees_work: bool) -> None:
     """Act as the view's leader: once it is time to propose, emit `Build` to request a block.
 
-    Until then, emit `Prepare` if there is something to include, so that the block can be filled early. If the parent is the committee's
-    last block, propose that block again, without its body, instead of a new one.
+    Until then, emit `Prepare` if there is something to include, so that building can start early. Nothing may be built on a committee's
+    last block, so if `block` is that one, propose it again instead, without its body.
     """
     if not _may_propose(state):
         return
@@ -112,10 +112,10 @@ def publish(state: State, turn: Turn, parent: Certificate, root: Root, block: by
 
 
 def on_built(state: State, turn: Turn, view: int, parent_root: Root, block: bytes | None, info: BlockInfo | None) -> None:
-    """Propose a freshly built block, unless the view has changed or this node has voted in it.
+    """Propose a freshly built block, unless the view has changed or this node has already voted in the view.
 
-    Executing the parent may have revealed that it is the committee's last block. The new block is then dropped, and the parent is proposed
-    again.
+    While the block was being built, its parent may have turned out to be the committee's last block. The new block is then dropped, and
+    the parent is proposed again.
     """
     parent = state.building_on
     if state.ended or view != state.view or parent is None or parent.root != parent_root:
@@ -133,7 +133,7 @@ def on_built(state: State, turn: Turn, view: int, parent_root: Root, block: byte
 
 
 def _watch_leader(state: State, turn: Turn, leader: int) -> None:
-    """Vote nullify at once if the leader nullified its own view, or was silent throughout the last `skip_views` views."""
+    """Vote to skip the view at once if its leader has voted to skip it, or has not voted at all in the last `skip_views` views."""
     if not state.local or state.has_voted(VoteKind.NULLIFY):
         return
     position = state.committee.position(leader)
@@ -149,7 +149,7 @@ def _watch_leader(state: State, turn: Turn, leader: int) -> None:
 
 
 def _reject(state: State, turn: Turn, entry: Entry, reason: ConsensusReason) -> None:
-    """Reject a proposal and vote nullify. No peer is penalized, because the leader signed it and peers only relayed it."""
+    """Reject a proposal and vote to skip the view. No peer is penalized: the leader is at fault, and peers only relayed it."""
     entry.stage = Stage.SETTLED
     state.proposals.release(entry)
     turn.reject(None, reason)
@@ -157,7 +157,7 @@ def _reject(state: State, turn: Turn, entry: Entry, reason: ConsensusReason) -> 
 
 
 def _try_check(state: State, turn: Turn, entry: Entry) -> None:
-    """Request validation of a proposal. First fetch its parent block, and nullifications of the views in between, if they are missing."""
+    """Request validation of a proposal, once this node has its parent block and proof that all views since the parent were skipped."""
     info = state.block(entry.vote.root)
     if info is not None and not _fits(state, turn, entry, info):
         return
@@ -179,7 +179,7 @@ def _try_check(state: State, turn: Turn, entry: Entry) -> None:
 
 
 def _fits(state: State, turn: Turn, entry: Entry, info: BlockInfo) -> bool:
-    """Return whether the block may be proposed in this view. Drop attached parent certificates that do not match its parent.
+    """Return whether the block may be proposed in this view. Also discard received parent certificates that name the wrong block.
 
     Nothing may be built on a committee's last block. That block can only be proposed again, with its own notarization attached.
     """
@@ -200,7 +200,7 @@ def _fits(state: State, turn: Turn, entry: Entry, info: BlockInfo) -> bool:
 
 
 def on_checked(state: State, turn: Turn, root: Root, view: int, verdict: Verdict) -> None:
-    """Vote on a validated proposal, unless its view has passed or it was validated against the wrong parent certificate."""
+    """Vote according to a proposal's validation result. Do not vote if the view is over, or if validation assumed the wrong parent."""
     entry = state.proposals.find(view, root)
     if state.ended or view != state.view or entry is None or entry.stage != Stage.CHECKING:
         return
@@ -222,7 +222,7 @@ def on_checked(state: State, turn: Turn, root: Root, view: int, verdict: Verdict
 
 
 def _timers(state: State, turn: Turn, schedule: Schedule, leads: bool, sees_work: bool) -> list[int]:
-    """Fire the view's expired timers, and return all deadlines. The proposal timeout is suspended while a block is being validated."""
+    """Fire the view's expired timers, and return all deadlines. The proposal timeout is off while a block is being built or validated."""
     now, moments = turn.now_ms, []
     proposals = state.proposals.of(state.view)
     if leads and _may_propose(state):
@@ -250,9 +250,10 @@ def _timers(state: State, turn: Turn, schedule: Schedule, leads: bool, sees_work
 
 
 def _resend_ms(state: State, schedule: Schedule) -> int:
-    """Return the time of the next retransmission of this node's consensus messages.
+    """Return the monotonic time at which to retransmit this node's consensus messages.
 
-    That is 4 network delays after the proposal was due, or after a notarization that is still not final, whichever comes first.
+    The wait is 4 network delays. It starts when the proposal was due, or earlier if a notarized block still awaits finalization, and
+    restarts after each retransmission.
     """
     interval = RESEND_DELTAS * schedule.delta
     moment = max(schedule.due, state.resent_ms) + interval

@@ -37,7 +37,7 @@ from primitives.votes import Certificate, Instance, VoteKind
 
 
 class Simplex:
-    """A pure state machine for one consensus instance. Times are local monotonic ms. Votes are persisted before they are sent."""
+    """Pure state machine that runs consensus for one chain under one committee. Times are local monotonic ms."""
 
     def __init__(
         self,
@@ -55,7 +55,7 @@ class Simplex:
         first_view: int = 1,
         careful_below: int = 0,
     ) -> None:
-        """Create the engine for a consensus instance that starts from the finalized block `base`.
+        """Create the engine for a committee that builds on the finalized block `base`.
 
         `local` lists the validators that vote on this node. It is empty on a non-validator, or after the vote log was lost. `records` holds
         what the engine persisted before a restart. `verified` is a certificate cache that other code may share.
@@ -63,7 +63,7 @@ class Simplex:
         In views below `careful_below` only nullify votes are cast, because the record of earlier votes may have been lost.
 
         Raises:
-            InvalidEncoding: the records are damaged or belong to another instance.
+            InvalidEncoding: the records are damaged or belong to another chain or committee.
         """
         verified = VerifiedCache() if verified is None else verified
         self._state = State(
@@ -101,12 +101,12 @@ class Simplex:
 
     @property
     def delta_ms(self) -> int:
-        """The network delay in ms that view timeouts are based on. It grows after failed views."""
+        """The assumed network delay in ms. View timeouts are multiples of it, and it grows after failed views."""
         return self._state.delta_ms
 
     @property
     def silent(self) -> tuple[ValidatorIndex, ...]:
-        """Committee members with no vote in recent views. For display only: unverified votes count, so a forgery can fool it."""
+        """Committee members with no vote in recent views. Use this only for display: a forged vote can make a member look active."""
         state = self._state
         views = range(max(1, state.view - state.parameters.skip_views), state.view + 1)
         return tuple(
@@ -121,7 +121,7 @@ class Simplex:
         return self._state.certificates.newest_finalization
 
     def with_all_votes(self, certificate: Certificate) -> Certificate:
-        """Return the certificate with the votes added that arrived after the quorum, so that those voters earn rewards too."""
+        """Return the certificate extended with the votes that arrived after it was formed, so that late voters earn rewards too."""
         state = self._state
         if certificate.instance != state.instance or certificate.kind == VoteKind.BASE:
             return certificate
@@ -133,7 +133,7 @@ class Simplex:
 
     @property
     def newest_notarization(self) -> Certificate:
-        """The newest notarization or finalization. Until there is one, an unsigned placeholder for the starting block."""
+        """The newest notarization or finalization. If there is none yet, an unsigned placeholder for the committee's starting block."""
         return self._state.certificates.notarized[self._state.certificates.newest]
 
     def certificates(self, first: int, last: int) -> tuple[Certificate, ...]:
@@ -231,7 +231,7 @@ class Simplex:
             duties.act(state, turn)
 
     def _on_finalized(self, turn: Turn, certificate: Certificate) -> None:
-        """Delete the votes and certificates that a newly final block makes obsolete. End the instance if that was its last block."""
+        """Delete the votes and certificates that a newly final block makes obsolete. Stop voting if it is the committee's last block."""
         state = self._state
         assert certificate.instance == state.instance
         view = certificate.view

@@ -26,10 +26,10 @@ class BlockInfo:
     view: View
     """The view in which the block was first proposed. It stays the same if the block is proposed again in a later view."""
     epoch: int
-    """Identifies the committee that built the block, by the first epoch of that committee's term."""
+    """First epoch of the committee that built the block. It is not necessarily the epoch in which the block was built."""
     proposer: ValidatorIndex
     is_boundary: bool
-    """Whether this is the last block of its consensus instance (docs/reference/protocol/beacon.md#epochs-and-committees)."""
+    """Whether this is the last block before a new committee takes over (docs/reference/protocol/beacon.md#epochs-and-committees)."""
 
 
 class ChainView(Protocol):
@@ -42,7 +42,7 @@ class ChainView(Protocol):
         """Return whether a block on `parent` would have anything to include, such as transactions. Idle chains build less often."""
 
     def wants_now(self, parent: Root) -> bool:
-        """Return whether a developer has requested a child of `parent` immediately. Only single-node networks allow this."""
+        """Return whether a developer wants the next block on `parent` built at once. Only single-node networks allow such requests."""
 
     def interval_ms(self, parent: Root) -> int | None:
         """Return the fixed block interval that a developer has set, or None to use the network's normal pacing."""
@@ -110,7 +110,7 @@ class BlockBuilt:
 
 @dataclass(frozen=True, slots=True)
 class BlockChecked:
-    """Event: validation of a proposed block has finished. From now on `ChainView.block` knows the block, if it could be decoded."""
+    """Event: validation of a proposed block has finished. If the block could be decoded, `ChainView.block` now returns it."""
 
     root: Root
     view: View
@@ -169,7 +169,7 @@ class SendTo:
 
 @dataclass(frozen=True, slots=True)
 class Prepare:
-    """Effect: start filling a block ahead of time. No event answers it. A `Build` effect follows when it is time to propose."""
+    """Effect: start executing transactions for a block that this node will propose soon. A `Build` effect follows when it is due."""
 
     parent_root: Root
     view: View
@@ -183,7 +183,7 @@ class Build:
     """Effect: build a block for a view that a local validator leads. The response is `BlockBuilt`."""
 
     parent: Certificate
-    """Certificate of the parent block. A beacon block embeds it."""
+    """Certificate of the parent block. On the beacon chain, it is included in the new block."""
     parent_root: Root
     view: View
     leader: ValidatorIndex
@@ -198,10 +198,10 @@ class Check:
     """The encoded block to validate. If these bytes are empty or do not hash to `root`, the node must fetch the block from peers."""
     view: View
     parent: Certificate
-    """Certificate of the proposed block's parent. If a notarized block is being proposed again, this is its own certificate instead."""
+    """Certificate of the proposed block's parent. If `is_reproposal` is true, the certificate of the proposed block itself."""
     leader: ValidatorIndex
     is_reproposal: bool
-    """True if the block is its committee's last and is being proposed again so that it can be finalized. It is not executed again."""
+    """True if the block was already notarized in an earlier view. A committee's last block is proposed again until it is final."""
     peer: Peer | None
     """The peer that delivered the block. It is penalized if the bytes do not match `root`."""
 
@@ -230,7 +230,7 @@ class FetchCertificates:
 
 @dataclass(frozen=True, slots=True)
 class Penalize:
-    """Effect: a peer's message was rejected. The peer is penalized only if `reason.fault` blames it."""
+    """Effect: report a peer whose message was rejected. Its score drops only if `reason.fault` says that the peer is to blame."""
 
     peer: Peer
     reason: Reason

@@ -21,7 +21,10 @@ _OUTCOMES = {VoteKind.NOTARIZE: "notarized", VoteKind.NULLIFY: "nullified", Vote
 
 
 def _is_ours(state: State, turn: Turn, peer: Peer, instance: Instance) -> bool:
-    """Return whether a message is for this consensus instance and can be used. If the instance has ended, reply with its finalization."""
+    """Return whether a message is for this engine's chain and committee, and the committee is still active.
+
+    If the committee has finalized its last block, send that finalization to the peer, which is lagging.
+    """
     if instance != state.instance:
         later = instance.chain == state.instance.chain and instance.epoch > state.instance.epoch
         turn.reject(peer, ConsensusReason.FUTURE_INSTANCE if later else ConsensusReason.OTHER_INSTANCE)
@@ -42,7 +45,7 @@ def _is_near(state: State, turn: Turn, peer: Peer, view: int) -> bool:
 
 
 def apply(turn: Turn, outcome: Outcome) -> None:
-    """Emit the effects that storing or counting votes calls for: peer penalties, metrics on limits reached, and slashing evidence."""
+    """Emit the effects for an `Outcome` of storing or counting votes: peer penalties, slashing evidence and limit metrics."""
     for peer in outcome.blamed:
         turn.reject(peer, ConsensusReason.BAD_VOTE_SIGNATURE)
     if outcome.over_limit:
@@ -53,7 +56,7 @@ def apply(turn: Turn, outcome: Outcome) -> None:
 
 
 def on_vote(state: State, turn: Turn, peer: Peer, vote: Vote) -> None:
-    """Handle a peer's vote. Signatures are verified in aggregate once a quorum exists, or at once if two votes contradict."""
+    """Store a peer's vote. Its signature is verified later, in aggregate with a quorum, unless it contradicts another vote."""
     if not _is_ours(state, turn, peer, vote.instance):
         return
     if vote.kind not in _OUTCOMES or vote.view < 1 or (vote.kind == VoteKind.NULLIFY) != (vote.root == ZERO_ROOT):
@@ -96,7 +99,7 @@ def form_certificates(state: State, turn: Turn) -> None:
 
 
 def on_certificate(state: State, turn: Turn, peer: Peer, certificate: Certificate) -> bool:
-    """Handle a peer's certificate. Return True if this node now has it, or has a finalization that supersedes it."""
+    """Verify and store a peer's certificate. Return whether this node now has it, or has a finalization of the same view."""
     if not _is_ours(state, turn, peer, certificate.instance):
         return False
     if certificate.kind in _OUTCOMES and certificate.view < state.certificates.final:
@@ -119,7 +122,10 @@ def on_certificate(state: State, turn: Turn, peer: Peer, certificate: Certificat
 
 
 def accept(state: State, turn: Turn, certificate: Certificate, stored: bool = False) -> None:
-    """Store a new, verified certificate and act on it: vote to finalize, and advance the view. `stored` means it was read from disk."""
+    """Store a new, verified certificate, advance past its view, and vote to finalize if it is a notarization.
+
+    `stored` is true if the certificate was loaded from disk, so that it is not persisted or broadcast again.
+    """
     view, kind = certificate.view, VoteKind(certificate.kind)
     state.certificates.add(certificate, turn.now_ms)
     state.activity.certificate(view, positions_of(certificate.participation))
@@ -224,6 +230,6 @@ def _add_proposal(state: State, turn: Turn, peer: Peer, proposal: Proposal) -> N
 
 
 def on_wake(state: State, turn: Turn, peer: Peer, wake: Wake) -> None:
-    """Handle a peer's wake message. It asks a view's leader to propose soon, instead of waiting as long as on an idle chain."""
+    """Record a peer's wake message, which tells a view's leader that there is something to include and it should propose soon."""
     if _is_ours(state, turn, peer, wake.instance) and wake.view >= state.view and _is_near(state, turn, peer, wake.view):
         state.woken.add(wake.view)

@@ -33,7 +33,7 @@ class EnteredView(Container):
 
 @dataclass(frozen=True, slots=True)
 class Restored:
-    """The decoded on-disk records of one consensus instance."""
+    """The view, votes, certificates and proposal that a consensus engine reads back from disk after a restart."""
 
     view: int
     """The last view entered, or 0 if the instance was never started."""
@@ -55,7 +55,7 @@ def certificate_key(certificate: Certificate) -> bytes:
 
 
 def binds(key: bytes) -> bool:
-    """Return whether `key` stores a vote or the current view. These records keep a restarted validator from voting twice."""
+    """Return whether `key` is the database key of a vote or of the current view. Those records prevent double votes after a restart."""
     return key == VIEW_KEY or key.startswith(VOTE_PREFIX)
 
 
@@ -80,10 +80,10 @@ def persist_certificate(certificate: Certificate) -> Persist:
 
 
 def read_records(records: Mapping[bytes, bytes]) -> Restored:
-    """Decode the persisted records of one consensus instance.
+    """Decode the view, votes, certificates and proposal that a consensus engine persisted.
 
     Raises:
-        InvalidEncoding: the records are damaged. The local validators must then not vote until the next instance.
+        InvalidEncoding: the records are damaged. The local validators must then not vote until the next committee takes over.
     """
     view, votes, certificates, proposal = 0, [], [], None
     for key, value in sorted(records.items()):

@@ -15,10 +15,10 @@ View timeouts are multiples of delta. The limit is high so that even a slow mach
 """
 SETBACKS_PER_DOUBLING = 3
 LATE_SETBACKS = 2
-"""Number of back-off steps added when a view is notarized but not finalized. Each step moves towards longer view timeouts.
+"""Number of back-off steps added for a view that is notarized but not finalized. View timeouts double every few steps.
 
-A timely finalization removes one step, so two good views cancel one such view. Faulty leaders would have to lead a third of all views to
-keep the timeouts high this way.
+A timely finalization removes one step, so two good views cancel one bad view. Faulty leaders that provoke such views would therefore
+have to lead a third of all views to keep the timeouts long.
 """
 BOUNDARY_WAIT_DELTAS = 2
 PROPOSAL_TIMER_DELTAS = 2
@@ -54,11 +54,11 @@ class Backoff:
     def __init__(self, parameters: Parameters) -> None:
         self._parameters = parameters
         self._settled = 0
-        """Number of timeout back-off steps as of the newest finalized view. Later views are not counted yet."""
+        """Number of back-off steps, which lengthen view timeouts, accumulated up to the newest finalized view."""
         self._ended: list[EndedView] = []
         """Views that have ended since the newest finalization."""
         self._max = SETBACKS_PER_DOUBLING * ((DELTA_MAX_MS - 1) // parameters.delta_ms).bit_length()
-        """Upper limit on the timeout back-off steps. Further steps would not lengthen timeouts, but would take longer to undo."""
+        """Maximum number of back-off steps. At this number, view timeouts are already as long as they can get."""
 
     def leave(self, ended: EndedView) -> None:
         self._ended.append(ended)
@@ -76,7 +76,7 @@ class Backoff:
 
     @property
     def delta_ms(self) -> int:
-        """The assumed network delay in ms, with back-off. A view that was just notarized does not count as failed yet."""
+        """The assumed network delay in ms, with back-off. The last view adds no back-off if it is notarized and may still be finalized."""
         pending = bool(self._ended) and not self._ended[-1].nullified
         return delta_ms(self._parameters, self._sum(self._ended[:-1] if pending else self._ended))
 
@@ -88,7 +88,7 @@ class Schedule:
     due: int
     """Time at which the leader should propose."""
     wake: int
-    """If no proposal has arrived by this time, a validator that has something to include asks the leader to propose."""
+    """Time at which a validator with something to include reminds the leader to propose, if no proposal has arrived."""
     proposal_timer: int
     advance_timer: int
     delta: int
@@ -102,7 +102,7 @@ def compute_schedule(
 
     `delta` is the assumed network delay. `parent_seen_ms` is when this node first saw the parent's notarization, and `work_seen_ms` when it
     first had something to include. `above_boundary` means that the parent is the committee's last block.
-    Developer controls set `requested_ms`, when an immediate block was requested, and `interval_ms`, which replaces both block times.
+    `requested_ms` is when a developer asked for an immediate block. `interval_ms` is a fixed block interval that a developer has set.
     """
     if above_boundary:
         wait = min(parameters.block_time_ms, BOUNDARY_WAIT_DELTAS * delta)
@@ -142,17 +142,17 @@ class Activity:
         self._last_seen[position] = max(self._last_seen.get(position, 0), view)
 
     def span(self, view: int) -> range:
-        """Return the recent views in which the leader of `view` must have voted. A leader with no vote in any of them is skipped.
+        """Return the recent views to search for a vote by the leader of `view`. If there is none, the leader is considered offline.
 
-        Return an empty range if this node lacks a certificate for any of them, because it then cannot tell who voted.
+        Return an empty range if this node lacks a certificate for any of these views, because it then cannot tell who voted.
         """
         views = range(view - self._skip_views, view)
         return views if self._certified.issuperset(views) else range(0)
 
     def seen_since(self, view: int, position: int) -> bool:
-        """Return whether the member voted in `view` or later."""
+        """Return whether the committee member at `position` voted in `view` or later."""
         return self._last_seen.get(position, 0) >= view
 
     def enter(self, view: int) -> None:
-        """Drop the views that are too old to be checked for a silent leader, now that `view` has started."""
+        """Record the start of `view`, and drop older views that no longer matter for detecting offline leaders."""
         self._certified = {v for v in self._certified if v >= view - self._skip_views}

@@ -16,7 +16,7 @@ class Stage(Enum):
     """The processing stage of a proposal on this node."""
 
     WAITING = "waiting"
-    """Validation waits for the parent block, or for proof that the views between the parent and the proposal were nullified."""
+    """Validation has not started. It needs the parent block, and proof that all views since the parent were skipped (nullified)."""
     CHECKING = "checking"
     SETTLED = "settled"
     """Processing has finished: this node has voted for the proposal or rejected it."""
@@ -32,9 +32,9 @@ class Entry:
 
     vote: Vote
     block: bytes
-    """The encoded block. It is empty after it was handed over for validation, or if the block must be fetched from peers."""
+    """The encoded block. It is empty once a `Check` effect has taken it for validation, or if it must still be fetched from peers."""
     parents: list[tuple[Certificate, Peer | None]]
-    """Parent certificates received with this proposal, newest first. Each is paired with its sending peer, or None if local."""
+    """Candidate certificates for the block's parent, highest view first. Each is paired with the peer that sent it, or None."""
     block_from: Peer | None
     """The peer that delivered the block. It is penalized if the block is not the one that the leader signed."""
     stage: Stage = Stage.WAITING
@@ -43,7 +43,7 @@ class Entry:
 
 
 def check_form(proposal: Proposal, base: Certificate) -> None:
-    """Check a proposal's structure, but neither its signatures nor its leader. `base` is the certificate of the starting block.
+    """Check a proposal's structure, but not its signatures or leader. `base` stands for the block that the committee started from.
 
     Raises:
         InvalidConsensusMessage: PROPOSAL_WITHOUT_VOTE or PARENT_MISMATCH.
@@ -72,14 +72,13 @@ class ProposalBook:
         return self._entries.get(view, [])
 
     def find(self, view: int, root: bytes) -> Entry | None:
-        """Return the proposal of block `root` in `view`, or None."""
         return next((entry for entry in self.of(view) if entry.vote.root == root), None)
 
     def full(self, view: int) -> bool:
         return len(self.of(view)) >= PROPOSALS_PER_VIEW_MAX
 
     def add(self, proposal: Proposal, peer: Peer | None) -> bool:
-        """Store a proposal. The caller has verified its leader's vote. Return False if its block was left out to save memory."""
+        """Store a proposal whose signature the caller has verified. Return False if it was stored without its block, to save memory."""
         entry = self.find(proposal.vote.view, proposal.vote.root)
         if entry is not None:
             self._add_parent(entry, proposal.parent, peer)
@@ -99,7 +98,7 @@ class ProposalBook:
         del entry.parents[PARENTS_PER_PROPOSAL_MAX:]
 
     def release(self, entry: Entry) -> bytes:
-        """Take the encoded block out of a stored proposal and return it. It no longer counts towards the memory limit."""
+        """Remove the encoded block from a stored proposal and return it. This frees room under `PROPOSAL_BYTES_HELD_MAX`."""
         block, entry.block = entry.block, b""
         self._bytes -= len(block)
         return block

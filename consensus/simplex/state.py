@@ -22,7 +22,7 @@ _Key = TypeVar("_Key")
 
 
 class State:
-    """The mutable state of one consensus instance on one node."""
+    """The mutable state of a consensus engine: its view, votes, certificates, proposals and timers."""
 
     def __init__(
         self,
@@ -56,9 +56,9 @@ class State:
         """Monotonic time in ms when the current view's leader should propose. It is recomputed after every batch of events."""
         self.backoff = pacing.Backoff(parameters)
         self.ended = False
-        """Whether the last block of this consensus instance is final."""
+        """Whether the committee's last block is final, so that no more votes are cast."""
         self.decided: dict[tuple[int, int], Root] = {}
-        """Maps (vote kind, view) to the block root that this node voted for, until that view is final. Local validators vote alike."""
+        """Maps (vote kind, view) to the block root that all of this node's validators voted for. Finalized views are removed."""
         self.own_votes: dict[tuple[int, int, int], Vote] = {}
         """This node's signed votes in views after the newest finalized view, keyed by (view, vote kind, validator)."""
         self.own_proposal: Proposal | None = None
@@ -71,7 +71,7 @@ class State:
         self.building_on: Certificate | None = None
         """Certificate of the parent of the block that this node is building in the current view. None if it is not building."""
         self.prepared: Root | None = None
-        """Root of the block on which this node has started to fill a child early (`Prepare`) in the current view, or None."""
+        """Root of the parent block for which a `Prepare` effect was emitted in this view, or None. It prevents emitting it twice."""
         self.resent_ms = 0
         self.uncounted: deque[tuple[int, int, Root]] = deque()
         """Queue of (view, vote kind, block root) that received a new vote and must be checked for a quorum."""
@@ -84,7 +84,7 @@ class State:
 
     @property
     def delta_ms(self) -> int:
-        """The network delay in ms that view timeouts are based on. It grows after failed views."""
+        """The assumed network delay in ms. View timeouts are multiples of it, and it grows after failed views."""
         return self.backoff.delta_ms
 
     @property

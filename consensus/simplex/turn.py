@@ -1,4 +1,4 @@
-"""Ordering of an event's effects, so that a crash cannot make a validator contradict itself."""
+"""Ordering of the engine's effects: disk writes come before messages, so a validator cannot forget a sent vote in a crash."""
 
 from __future__ import annotations
 
@@ -33,14 +33,13 @@ class Turn:
         self._visible.append(Observe(name, value, labels))
 
     def reject(self, peer: Peer | None, reason: Reason) -> None:
-        """Count a rejected message and report the peer that sent it. `peer` is None if there is no peer to blame."""
+        """Count a rejected message in the metrics, and emit `Penalize` for its sender. `peer` is None if no peer is to blame."""
         self.count("simplex_rejected_total", reason=reason.code)
         if peer is not None:
             self.add(Penalize(peer, reason))
             self.blames = self.blames or reason.fault is Fault.PEER
 
     def limit(self, name: str) -> None:
-        """Increment the metric `simplex_limit_hits_total` for the resource limit `name`."""
         self.count("simplex_limit_hits_total", limit=name)
 
     def effects(self) -> list[Effect]:

@@ -15,7 +15,7 @@ from primitives.types import Root
 from primitives.votes import Certificate, Instance, Vote, vote_signing_root
 
 Ballot = tuple[int, bytes]
-"""A pair (vote kind, block root). A certificate aggregates votes that have the same pair and the same view."""
+"""The choice that a vote expresses, as (vote kind, block root). Within a view, only votes for the same choice can be aggregated."""
 
 
 @dataclass(slots=True)
@@ -37,11 +37,10 @@ class Outcome:
     over_limit: bool = False
     evidence: Evidence | None = None
     blamed: list[Peer] = field(default_factory=list)
-    """Peers that delivered votes with invalid signatures."""
 
 
 class VoteBook:
-    """The votes of one consensus instance, by view and member. At most `ROOTS_PER_VOTER_MAX` are kept per member, view and kind."""
+    """Stores a committee's votes by view and member, detects double votes, and aggregates quorums into certificates."""
 
     def __init__(self, instance: Instance, committee: Committee, scheme: SignatureScheme, fork_version: int, genesis_root: Root) -> None:
         self._instance, self._committee, self._scheme = instance, committee, scheme
@@ -58,12 +57,11 @@ class VoteBook:
         return ballots[kind, root]
 
     def verify(self, vote: Vote, position: int) -> bool:
-        """Verify a vote's signature against the key of the member at `position`."""
         message = self.message(vote.view, vote.kind, vote.root)
         return self._scheme.verify(self._committee.members[position].public_key, message, vote.signature)
 
     def _check(self, entry: Entry, outcome: Outcome) -> bool:
-        """Return whether a stored vote's signature is valid, verifying it once. Remove a bad vote and blame the peer that delivered it."""
+        """Return whether a stored vote's signature is valid, caching a success. Remove an invalid vote and blame its sender."""
         entry.verified = entry.verified or self.verify(entry.vote, entry.position)
         if not entry.verified:
             mine = self._votes.get(entry.vote.view, {}).get(entry.position, [])
@@ -162,7 +160,7 @@ class VoteBook:
         return () if by_member is None else tuple(by_member.get(position, ()))
 
     def has_vote(self, view: int, position: int) -> bool:
-        """Return whether any vote in this member's name is stored for `view`, verified or not."""
+        """Return whether any vote that claims to be from this committee member is stored for `view`, even an unverified one."""
         return bool(self._of(view, position))
 
     def prune(self, below: int) -> None:

@@ -17,7 +17,7 @@ class BundleRouter:
     """Passes batches of cross-shard receipts from peers and local executors to their destination chain."""
 
     def __init__(self, context: Context, shards: Mapping[int, ShardChain], beacon: BeaconChain) -> None:
-        """Create the router. `shards` is not copied, so the router sees the shards that the core adds or removes later."""
+        """Create the router. It keeps a reference to the `shards` mapping, and so sees shards that are added or removed later."""
         self._shards, self._beacon = shards, beacon
         self.inbox = BeaconInbound(context, shards, beacon.final_state)
         beacon.pages = self.inbox.pages
@@ -32,7 +32,7 @@ class BundleRouter:
         return inbound is not None and self._wake_if_new(bundle.destination, inbound.offer(peer, bundle))
 
     def read(self, event: OutgoingRead) -> None:
-        """Add a batch of cross-shard receipts that was read from this node's own executor for the source shard."""
+        """Add a batch of cross-shard receipts that came from a shard hosted on this node, rather than from a peer."""
         inbound = self._channels_to(event.destination)
         if inbound is not None:
             self._wake_if_new(event.destination, inbound.read(event.source, event.bundle))

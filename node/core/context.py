@@ -25,7 +25,7 @@ from primitives.votes import Certificate, Proposal, Vote, Wake
 
 
 class Transition(Protocol):
-    """Signature of the beacon state transition, `consensus.beacon.transition.process_block`."""
+    """The type of a beacon state transition function, such as `consensus.beacon.transition.process_block`."""
 
     def __call__(
         self,
@@ -80,9 +80,9 @@ class Context:
     new_evidence: list[Evidence] = field(default_factory=list)
     """Slashing evidence that the consensus engines found while handling the current batch of events."""
     imbalance: str = ""
-    """Description of the first failed supply check, or an empty string if none has failed. Only a restart clears it."""
+    """Error message of the first check that found the coin supply wrong, or "". While it is set, the node does not vote."""
     on_imbalance: Callable[[], None] = lambda: None
-    """Callback that stops all consensus engines from voting when a supply check fails."""
+    """Callback that stops all consensus engines from voting when the coin supply is found not to add up."""
 
     def __post_init__(self) -> None:
         self.vote_recovery = VoteRecovery(self.genesis, self.local, self.read, self.persist, self.fetcher.peers)
@@ -102,7 +102,7 @@ class Context:
 
     @property
     def first_view(self) -> int:
-        """The lowest view number in use since the last snapshot revert. It is above all earlier views, to prevent double votes."""
+        """The first view number after a developer's latest snapshot revert. Views are not reused, so that no validator votes twice."""
         return (self.incarnation << INCARNATION_VIEW_BITS) + 1
 
     def emit(self, effect: Effect) -> None:
@@ -117,14 +117,14 @@ class Context:
         self.broadcasts.setdefault(chain, []).append(message)
 
     def report_imbalance(self, problem: str) -> None:
-        """Report a failed supply check, and stop voting on all chains until restart. Do nothing if `problem` is empty."""
+        """Report that the coin supply does not add up, and stop voting on all chains until restart. Do nothing if `problem` is empty."""
         if problem and not self.imbalance:
             self.imbalance = problem
             self.observe("unsound", why=problem)
             self.on_imbalance()
 
     def request(self, need: tuple[object, ...], request: Request, prefer: Peer | None = None, interval_ms: int | None = None) -> None:
-        """Send `request` to a peer. Requests with the same key `need` go out at most once per `interval_ms` (default: 2 * `delta_ms`)."""
+        """Send `request` to a peer, at most once per `interval_ms` (default: 2 * `delta_ms`). `need` is the key for spotting repeats."""
         interval = 2 * self.parameters.delta_ms if interval_ms is None else interval_ms
         self.effects.extend(self.fetcher.request(need, request, self.now.monotonic_ms, interval, prefer))
 

@@ -119,9 +119,9 @@ class Core:
         return self._finish_turn()
 
     def release(self, shard: int, now: fx.Now, *, is_resync: bool = False) -> list[fx.Effect]:
-        """Stop following a shard and delete its records. Later events for it are ignored.
+        """Stop following a shard and delete its records. Later events for the shard are ignored.
 
-        With `is_resync`, its stored votes are kept: the node will rejoin with a newer state, and must not contradict them.
+        `is_resync` means that the node will follow the shard again from a newer state. Its votes are then kept, to prevent double votes.
         """
         self.context.now = now
         del self.shards[shard]
@@ -235,8 +235,8 @@ class Core:
     ) -> tuple[list[Added | InvalidTransaction], list[fx.Effect]]:
         """Add validated transactions to a shard's pool, and gossip those from local clients.
 
-        Return each transaction's pool result or rejection, and the effects. `root` is the block at which the senders' accounts were read.
-        It must be the current final head, because the pool trusts these accounts, and stale ones would reset senders to used nonces.
+        Return each transaction's pool result or rejection, and the effects. The senders' nonces and balances must have been read at `root`,
+        the current final head. The pool trusts them, so older values would make it accept nonces that are already used.
         """
         self.context.now = now
         chain = self.shards[shard]
@@ -261,7 +261,7 @@ class Core:
         return results, self._finish_turn()
 
     def submit_instruction(self, instruction: Instruction, now: fx.Now) -> list[fx.Effect]:
-        """Pool and gossip a validator instruction from a client. Raise `InvalidBlock` if it is invalid."""
+        """Pool and gossip a validator's signed staking or governance request from a client. Raise `InvalidBlock` if it is invalid."""
         self.context.now = now
         self.instructions.submit(instruction)
         self.beacon.post(simplex.ChainChanged())
@@ -291,7 +291,7 @@ class Core:
         return Status(self.context.genesis.root, rows)
 
     def on_status(self, peer: str, genesis_root: bytes, rows: tuple[ChainStatus, ...]) -> None:
-        """Record a peer's status, from a request or a response. A peer with a different genesis gets no further requests."""
+        """Record the chain heights and views that a peer reports. A peer with a different genesis gets no further requests."""
         if genesis_root == self.context.genesis.root:
             self.context.fetcher.set_heights(peer, {row.chain: row.height for row in rows})
             self.context.vote_recovery.on_peer_status(peer, rows)
@@ -389,7 +389,7 @@ class Core:
                 self.context.emit(fx.Publish(Topic(TopicKind.RECEIPTS, event.destination), event.bundle))
 
     def _proposed_head(self, source: int) -> bool:
-        """Return whether a local validator proposed the shard's newest final block. Only the proposer's node gossips its receipts."""
+        """Return whether a local validator proposed the shard's newest final block. Only that node gossips the block's receipts."""
         return source in self.shards and self.shards[source].tree.head.info.proposer in self.context.local
 
     # -- between the chains
@@ -399,7 +399,7 @@ class Core:
         return [link for link in links.values() if link is not None]
 
     def _publish_head(self, shard: int) -> None:
-        """Gossip a shard's final head for nodes that do not host the shard, if a local validator proposed it."""
+        """Gossip a shard's newest final header if a local validator proposed it, so that any beacon leader can crosslink it."""
         if self.context.parameters.committees is not Committees.EVERYONE and self._proposed_head(shard):
             head = self.shards[shard].newest_final
             if head is not None:
@@ -419,7 +419,7 @@ class Core:
             shard.follow_beacon(state)
 
     def _announce_readiness(self) -> bool:
-        """Announce each shard that local validators have synced for a future seat. Return whether the beacon chain has new work."""
+        """Gossip `Ready` for local validators that have synced a shard they will serve. Return whether the beacon chain must run again."""
         has_announced = self.readiness.announce(self.shards)
         if has_announced:
             self.beacon.post(simplex.ChainChanged())

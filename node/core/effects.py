@@ -93,7 +93,7 @@ class BlockExecuted:
 
 @dataclass(frozen=True, slots=True)
 class ExecutionWithdrawn:
-    """Event: an `Execute` job was cancelled before it could determine whether the block is valid."""
+    """Event: the execution of a shard block was cancelled, so it is still unknown whether the block is valid."""
 
     shard: int
     root: bytes
@@ -132,7 +132,7 @@ class ShardFinalized:
 
 @dataclass(frozen=True, slots=True)
 class OutgoingRead:
-    """Event: a `ReadOutgoing` job has finished. `bundle` has the cross-shard receipts, or is None if the executor lacks them."""
+    """Event: an executor has answered `ReadOutgoing`. `bundle` has the requested cross-shard receipts, or is None if it lacks them."""
 
     source: int
     destination: int
@@ -148,7 +148,7 @@ class ShardTruncated:
     result: BlockResult | None
     """Execution result of the new head block, or None if the executor crashed."""
     accounts: Mapping[bytes, tuple[int, int]]
-    """(nonce, balance) after the rollback, for each account whose nonce rose or whose balance fell in a removed block."""
+    """Maps address to (nonce, balance) after the rollback. It covers accounts that used a nonce or lost wei in a removed block."""
     transactions: tuple[bytes, ...]
     """Raw signed user transactions of the removed blocks."""
 
@@ -301,7 +301,7 @@ class Finalize:
 
 @dataclass(frozen=True, slots=True)
 class Truncate:
-    """Effect: roll a shard's canonical chain back to the block `root`, after a fork or a forced committee handover."""
+    """Effect: roll a shard's chain back to the block `root`. This follows a fork, or the forced replacement of a committee."""
 
     shard: int
     root: bytes
@@ -311,7 +311,7 @@ class Truncate:
 class MarkCrosslinked:
     """Effect: move a shard's `finalized` block tag to `height`.
 
-    `taken` gives, for each destination chain, the number of this shard's receipts that it has received. The executor can prune those.
+    `taken` maps each destination chain to the number of receipts from this shard that it has received. The executor may delete those.
     """
 
     shard: int
@@ -331,9 +331,9 @@ class ReadOutgoing:
 
 @dataclass(frozen=True, slots=True)
 class Admit:
-    """Effect: validate raw transactions outside the core, then pass them to `Core.submit`.
+    """Effect: validate raw transactions outside the core, then pass them to `Core.submit` to enter the pool.
 
-    The core emits it for the transactions of rolled-back blocks. The driver creates one itself for each batch gossiped by a peer.
+    The core emits this for the transactions of rolled-back blocks. The daemon and simulator also use it for transactions from peers.
     """
 
     shard: int

@@ -14,22 +14,22 @@ from node.core.effects import Now, Observe
 from primitives.receipts import Summary
 
 BLOCK_AGE_SECONDS_MAX = 60
-"""A block that is older than this many seconds when it becomes final here yields no latency metrics. The node is just catching up."""
+"""Maximum age in seconds of a newly final block that yields latency metrics. An older block means that the node is catching up."""
 HEIGHTS_REMEMBERED_MAX = 4096
-"""The time when a block became final is remembered for this many recent blocks per chain."""
+"""Maximum number of recent blocks per chain whose time of finalization is remembered."""
 QUEUED_REMEMBERED_MAX = 16_384
-"""The time when a cross-shard transaction entered the pool is remembered for this many transactions, over all shards."""
+"""Maximum number of cross-shard transactions, over all shards, whose time of entering the pool is remembered."""
 MARKS_MAX = 1024
-"""Maximum number of timestamps kept per channel for one delivery step, such as being crosslinked.
+"""Maximum number of nonce ranges per channel whose time of reaching a delivery step, such as being crosslinked, is remembered.
 
-Each timestamp covers a range of receipts. At the limit the oldest is dropped, and its receipts get no latency metric.
+At the limit the oldest range is dropped, and its receipts get no latency metric.
 """
 
 Key = TypeVar("Key")
 STEPS = ("included", "shard_final", "crosslinked", "beacon_final", "bundle", "delivered")
 """Names of the steps in delivering a cross-shard message, in order. Each step's latency is measured from the previous one."""
 PAGES_REMEMBERED_MAX = 1024
-"""The arrival time is remembered for this many recent batches of cross-shard receipts per channel, even after their delivery."""
+"""Maximum number of recent batches of cross-shard receipts per channel whose arrival time is remembered."""
 Run = tuple[int, int]
 """A group of cross-shard receipts that reached a delivery step together, as (number of receipts, monotonic time in ms)."""
 
@@ -40,32 +40,31 @@ class _Marks:
 
     end: int = 0
     marks: deque[tuple[int, int, int]] = field(default_factory=lambda: deque(maxlen=MARKS_MAX))
-    """Ranges of receipts that reached this delivery step, in nonce order. Each is (first nonce, end nonce, monotonic time in ms)."""
+    """Ranges of receipts with the time when they reached one step of delivery, as (first nonce, end nonce, monotonic ms)."""
 
     def reach(self, end: int, at_ms: int | None) -> list[Observe]:
-        """Record that all receipts below nonce `end` have reached this delivery step. `at_ms` is None if the time is unknown."""
+        """Record that all receipts below nonce `end` reached the tracked delivery step at `at_ms`, which is None if unknown."""
         first, self.end = self.end, max(self.end, end)
         return self.add(first, end, at_ms) if end > first and at_ms is not None else []
 
     def truncate(self, end: int) -> None:
-        """Discard the recorded times of receipts from nonce `end` on, after a rollback."""
         self.end = min(self.end, end)
         while self.marks and self.marks[-1][0] >= end:
             self.marks.pop()
 
     def runs(self, first: int, end: int) -> Iterator[Run]:
-        """Yield (number of receipts, time at which they reached this delivery step) for the nonces in [first, end)."""
+        """Yield (number of receipts, monotonic time in ms) for each recorded nonce range that overlaps [first, end)."""
         for start, stop, at in self.marks:
             count = min(stop, end) - max(start, first)
             if count > 0:
                 yield count, at
 
     def prune(self, below: int) -> None:
-        """Discard the recorded times of receipts before nonce `below`, which have reached a later delivery step."""
+        """Discard the recorded times of receipts with nonces less than `below`."""
         self.marks = deque((mark for mark in self.marks if mark[1] > below), maxlen=MARKS_MAX)
 
     def add(self, first: int, end: int, at_ms: int) -> list[Observe]:
-        """Record that receipts [first, end) reached this delivery step. Return a `limit_hits` metric if that evicted an older range."""
+        """Record a time for the receipts with nonces [first, end). Return a `limit_hits` metric if that evicted an older range."""
         is_full = len(self.marks) == MARKS_MAX
         self.marks.append((first, end, at_ms))
         return [Observe("limit_hits", {"limit": "message_marks_max"})] if is_full else []
@@ -117,7 +116,7 @@ class MessageTimings:
     # -- events
 
     def on_queued(self, transaction: bytes, arrived_ms: int, received_ms: int, now: Now) -> Observe:
-        """Record when a now final cross-shard transaction entered the pool. Return a metric of how long it waited for its block."""
+        """Record when a cross-shard transaction in a newly final block entered the pool. Return its wait for inclusion as a metric."""
         self._cache(self._queued, transaction, now.wall_ms - (now.monotonic_ms - arrived_ms), QUEUED_REMEMBERED_MAX)
         return _step("included", 1, received_ms - arrived_ms)
 

@@ -1,6 +1,6 @@
 """Keys and records of the node's store, which has consensus and beacon data. Shard blocks and state are in the executors' stores.
 
-A key is one byte for the kind of record, usually the chain number, and then a suffix that depends on the kind.
+A key starts with one byte for the kind of record. Most keys continue with the chain number, and then a suffix that depends on the kind.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ CLOCK_KEY = b"k"
 INCARNATION_KEY = b"j"
 """Store key for the number of times that a developer has reverted to a snapshot (8 bytes)."""
 INCARNATION_VIEW_BITS = 32
-"""A view number's low bits count views, and its high bits count a developer's snapshot reverts. This is the number of low bits.
+"""Number of low bits in a view number that count views. The higher bits count how often a developer has reverted to a snapshot.
 
 Each revert thus jumps to unused view numbers, so no validator votes twice in one view.
 """
@@ -92,7 +92,7 @@ def set_proof_key(chain: int, epoch: int) -> bytes:
 
 
 def careful_key(chain: int, epoch: int) -> bytes:
-    """Return the store key for the view (8 bytes) where normal voting resumes after a lost vote log. There is one per committee term."""
+    """Return the store key for the view (8 bytes) where normal voting resumes after a lost vote log. `epoch` identifies the committee."""
     return _key(b"m", chain, epoch.to_bytes(8, "big"))
 
 
@@ -102,12 +102,12 @@ def evidence_key(validator: int | None = None) -> bytes:
 
 
 def crosslink_key(shard: int, height: int) -> bytes:
-    """Return the store key that records which beacon block crosslinked a shard block: its height and timestamp, 8 bytes each."""
+    """Return the store key for the height and timestamp (8 bytes each) of the beacon block that crosslinked a given shard block."""
     return _key(b"x", shard, height.to_bytes(8, "big"))
 
 
 def surplus_key(shard: int) -> bytes:
-    """Return the store key for a shard's supply mismatch (signed, in wei) at the time that its state was synced from peers."""
+    """Return the store key for the wei (signed) by which a shard's balances were off when its state was synced from peers."""
     return _key(b"w", shard)
 
 
@@ -117,7 +117,7 @@ def branch_key(shard: int, height: int | None = None) -> bytes:
 
 
 def silent_key(chain: int) -> bytes:
-    """Return the store key that marks a committee term in which a fork made this node stop voting. The value is its first epoch."""
+    """Return the store key for the first epoch of a committee in which this node stopped voting, after a fork or an unusable state."""
     return _key(b"z", chain)
 
 
@@ -141,7 +141,7 @@ def accounts_key(epoch: int) -> bytes:
 
 
 def answer_key(operation: bytes) -> bytes:
-    """Return the key of the beacon chain's result for a staking call or validator instruction with this ID."""
+    """Return the store key for the result of a staking or governance request. `operation` is the request's ID."""
     return b"t" + operation
 
 
@@ -160,17 +160,17 @@ class ReferenceRecord(Container):
 
     reference: ShardReference
     instance_epoch: Uint64
-    """First epoch of the shard's current consensus instance, according to this beacon block."""
+    """First epoch of the committee that is in charge of the shard, according to the referenced beacon block."""
     closing: Uint8
-    """1 if the shard's committee is handing over. A shard block that references this beacon block is then the committee's last."""
+    """1 if the shard is changing committees. A shard block that references this beacon block is then the old committee's last."""
 
 
 @dataclass(frozen=True, slots=True)
 class Opening(Container):
-    """The start of a consensus instance (one committee's term): its members, and the block on which they start building."""
+    """The data that a new committee needs to take over a chain: its members, and the block on which they start building."""
 
     members: EpochSet
-    """The committee's members and the seed for leader selection, as of the first epoch of its term."""
+    """The committee's members, its first epoch, and the seed for leader selection."""
     base_height: Uint64
     base_root: Bytes32
     """Root of the final block on which the committee starts building."""

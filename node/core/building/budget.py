@@ -8,19 +8,21 @@ from __future__ import annotations
 from collections.abc import Collection
 
 MIN_BUDGET_DIVISOR = 32
-"""The CPU time allowed for building a block adapts, but never falls below its maximum divided by this number."""
+"""Ratio of the largest to the smallest CPU time budget for building a block. The budget adapts between the two."""
 
 
 class ExecutionBudget:
-    """CPU time allowed for building a shard block. It grows by 50% when the chain accepts this node's block, and is halved otherwise."""
+    """Adaptive CPU time limit for building a shard block.
+
+    It starts at half of its maximum, grows by 50% when the chain accepts a block of this node, and is halved when one is orphaned.
+    """
 
     def __init__(self, max_ms: int) -> None:
-        """Start at half of `max_ms`. The budget grows to `max_ms` while other validators keep accepting this node's blocks."""
         self._max_ms, self._min_ms = max_ms, max(1, max_ms // MIN_BUDGET_DIVISOR)
         self.work_ms = max(1, max_ms // 2)
         """CPU time allowed for the transactions of one block."""
         self._last: bytes | None = None
-        """Hash of the last block that this node built. It is reset to None once the chain has accepted or orphaned that block."""
+        """Hash of the last block that this node built, or None once the budget has been adjusted for its acceptance or orphaning."""
 
     def on_built(self, block_hash: bytes) -> None:
         """Remember a locally built block. The next budget depends on whether the chain accepts it."""
@@ -32,9 +34,9 @@ class ExecutionBudget:
             self._adjust(was_accepted=True)
 
     def next(self, above_head: Collection[bytes]) -> int:
-        """Return the next block's budget in ms. `above_head` has the hashes of that block's unfinalized ancestors.
+        """Return the CPU time budget in ms for a new block. `above_head` has the hashes of the new block's unfinalized ancestors.
 
-        The budget grows if this node's previous block is among them, and shrinks if that block was orphaned.
+        The budget grows if the last block that this node built is among them, and shrinks if it was orphaned.
         """
         if self._last is not None:
             self._adjust(was_accepted=self._last in above_head)

@@ -14,7 +14,7 @@ from shard.pool import DropReason, Pool
 from shard.results import BlockResult, BuildContext, BuiltBlock, FillProgress
 
 RETRYABLE_REJECTIONS = frozenset({"nonce_too_low", "nonce_too_high", "fee_below_base"})
-"""Rejection codes that depend on the parent block's state. A transaction rejected with one may be valid later, so it stays pooled."""
+"""Reasons for rejecting a transaction that may not apply to a later block, such as a nonce gap. The transaction stays in the pool."""
 
 
 class Builder:
@@ -28,10 +28,10 @@ class Builder:
     def start(
         self, parent: BlockResult, above_head: Sequence[BlockResult], context: BuildContext, only: Address | None = None
     ) -> PendingBlock:
-        """Start a block on `parent`, replacing any pending block. If `only` is given, include only that sender's transactions.
+        """Start building a block on `parent`, replacing any pending block. If `only` is given, include only that sender's transactions.
 
-        `above_head` lists the unfinalized ancestors. Their transactions are still in the pool and must be skipped. The block's CPU time is
-        limited, except on a dev node.
+        `above_head` lists the new block's unfinalized ancestors. Their transactions are still in the pool and must be skipped. The block's
+        CPU time is limited, except on a dev node.
         """
         nonces = {Address(sender): nonce for result in above_head for sender, (nonce, _) in result.senders.items()}
         draw = self._pool.draw(int.from_bytes(parent.next_base_fee, "big"), nonces, only)

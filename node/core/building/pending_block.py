@@ -7,16 +7,13 @@ from shard.pool import Draw
 from shard.results import BuildContext, FillProgress
 
 CANDIDATES_WAITING_MAX = 4096
-"""Maximum number of transactions queued at the executor for the block being built. More are sent as it works through them."""
+"""Maximum number of transactions that wait at the executor to be added to the block being built."""
 FILL_MS = 40
-"""Time in ms that the executor spends adding transactions to a new block before it checks for other jobs."""
+"""Duration in ms of one step of adding transactions to a new block. Between steps, the executor can run other jobs."""
 SEAL_MS = 40
-"""The last build step seals the block. It gets at least this many ms to execute transactions, even if the deadline has passed."""
+"""Minimum time in ms for executing transactions in the step that seals a block, even if the block's deadline has passed."""
 RESTART_WORKED_MS_MAX = 100
-"""If cross-shard receipts arrive while a block is being built, building restarts in order to include them.
-
-It does not restart once more than this many ms have been spent executing the block, because that work would be lost.
-"""
+"""Maximum execution time in ms that is thrown away to restart a block so that it includes newly arrived cross-shard receipts."""
 
 
 class PendingBlock:
@@ -31,7 +28,6 @@ class PendingBlock:
         self._worked_ms = 0.0
 
     def matches(self, parent: bytes, epoch: int, view: int) -> bool:
-        """Return whether this block is being built for the given parent, epoch and view."""
         return (self.parent, self.context.epoch, self.context.view) == (parent, epoch, view)
 
     @property
@@ -44,9 +40,10 @@ class PendingBlock:
         self._seal_by_ms = moment_ms
 
     def is_outdated(self, fresh: BuildContext, *, is_time_ordered: bool) -> bool:
-        """Return whether the block should be rebuilt, because the current build context `fresh` has more receipts or another timestamp.
+        """Return whether to restart the block with the newer inputs `fresh`.
 
-        Timestamps are compared only if `is_time_ordered` is true, as on a dev node, where a developer may have set the time.
+        Restart if more cross-shard receipts are available and little work would be lost. With `is_time_ordered`, as on a dev node, also
+        restart if the timestamp has jumped, because a developer may have set the time.
         """
         if is_time_ordered and not 0 <= fresh.timestamp - self.context.timestamp <= 1:
             return True

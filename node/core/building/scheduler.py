@@ -29,9 +29,9 @@ class ExecutorScheduler:
         self._running, self._is_withdrawn = None, False
 
     def withdraw(self, needed: Callable[[], Iterable[bytes]]) -> bytes | None:
-        """Return the root of the block being executed if the job should be cancelled, or None. Each job is reported only once.
+        """Return the root of the block whose running execution should be cancelled, or None. Each execution is returned only once.
 
-        A job is cancelled if its block is neither final nor among the roots that `needed` returns.
+        An execution is cancelled if its block is neither final nor among the roots that `needed` returns.
         """
         running = self._running
         if not isinstance(running, Execute) or running.certified or self._is_withdrawn or running.root in needed():
@@ -42,10 +42,10 @@ class ExecutorScheduler:
     def next(
         self, pending_block: PendingBlock | None, now_ms: int, needed: Callable[[], Iterable[bytes]], is_stored: Callable[[bytes], bool]
     ) -> Build | Execute | None:
-        """Return the executor's next job, or None if it is busy or there is nothing to do.
+        """Return the executor's next job, or None if it is busy or there is nothing to do. `now_ms` is monotonic.
 
-        Sealing a block that consensus has requested comes first, then executing the blocks in `needed` in order, then filling a block
-        early. Queued executions of blocks for which `is_stored` is false are dropped. `now_ms` is monotonic.
+        The priorities are: finish a block that is due to be proposed, execute the blocks that `needed` returns, then build ahead of time.
+        A queued execution is dropped if `is_stored` says that its block is gone.
         """
         if self._running is not None:
             return None

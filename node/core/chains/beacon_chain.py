@@ -41,9 +41,9 @@ CrosslinkSource = Callable[[BeaconState], list[Crosslink]]
 BLOCKS_DECODED_MAX = 16
 """Size of the cache of decoded beacon blocks. Each block is read several times between arrival and finality."""
 REFERENCES_CACHED_MAX = 64
-"""Size of the LRU cache of decoded `ReferenceRecord`s, the beacon data that shard blocks use. Each block reads its record repeatedly."""
+"""Maximum number of decoded `ReferenceRecord`s in the LRU cache. A record holds the beacon data needed to validate a shard block."""
 VALIDATED_PER_TURN_MAX = 8
-"""Maximum number of beacon blocks validated in one call into the core.
+"""Maximum number of beacon blocks validated per batch of events. The rest wait for the next batch.
 
 Each block takes a few ms. Without a limit, a syncing node would be too busy to serve its peers.
 """
@@ -71,23 +71,23 @@ class BeaconChain(Chain[BeaconState]):
         self.chain_of: Callable[[int], Chain[Any] | None] = lambda number: None
         """Callback that returns a followed chain by its number, or None."""
         self.operations: Callable[[BeaconState], tuple[Ready, ...]] = lambda state: ()
-        """Callback that takes a beacon state and returns the `Ready` messages (a validator has synced a shard) for the next block."""
+        """Callback that returns the `Ready` messages to include in a block on a given state. Each says that a validator synced a shard."""
         self.pages: Callable[[BeaconState], tuple[Inbound, ...]] = lambda state: ()
         """Callback that takes a beacon state and returns the batches of staking receipts to include in the next block."""
         self.instructions: Callable[[BeaconState], tuple[Instruction, ...]] = lambda state: ()
-        """Callback that takes a beacon state and returns the validator instructions to include in the next block."""
+        """Callback that returns the validators' signed staking and governance requests to include in a block on a given state."""
         self.evidence = EvidencePool(context)
         self.listener: Callable[[BeaconState, list[tuple[int, records.Opening]]], None] = lambda state, openings: None
-        """Callback invoked when beacon blocks become final. It receives the new state, and the shard committees that took over."""
+        """Callback for newly final beacon blocks. It receives the new state, and (shard, `Opening`) for each new shard committee."""
         self.first_members = tuple(members_in(genesis_state, chain, 0) for chain in range(number + 1))
         """Each chain's committee at genesis, indexed by chain number."""
         self._open = tuple(shard.instance_epoch for shard in state.shards)
-        """First epoch of each shard's current consensus instance, according to the newest final beacon block."""
+        """First epoch of each shard's current committee, as of the newest final beacon block. It is kept to detect committee changes."""
         self.has_more = False
-        """True if some validation or building was postponed to keep a call into the core short. The next call resumes it."""
+        """True if validation or building was postponed so that other events get handled. The next batch of events resumes it."""
         self._validated = 0
         self._head_references: tuple[BlockEntry[BeaconState] | None, dict[int, records.ReferenceRecord]] = None, {}
-        """Cache of the data that each shard reads from a beacon block, as (block, records by shard). A new final head resets it."""
+        """Cache of the `ReferenceRecord`s of the newest final beacon block, as (block, records by shard)."""
         context.report_imbalance(state_imbalance(state))
         self.outgoing = Outgoing(context, state)
         context.timings.init_beacon({shard: record.summary for shard, record in enumerate(state.shards)})
@@ -115,14 +115,14 @@ class BeaconChain(Chain[BeaconState]):
 
     @staticmethod
     def _info(block: BeaconBlock, root: Root) -> simplex.BlockInfo:
-        """Return the block fields that consensus needs. `is_boundary` (last block of its committee) stays False until execution."""
+        """Return the block fields that consensus needs. Whether it is its committee's last block is set later, after execution."""
         return simplex.BlockInfo(
             root, Root(block.parent_root), Height(block.height), View(block.view), block.parent_certificate.instance.epoch,
             ValidatorIndex(block.proposer), is_boundary=False,
         )  # fmt: skip
 
     def start_turn(self) -> None:
-        """Begin a new call into the core: reset the count of validated blocks, and resume any work that the last call deferred."""
+        """Prepare for a new batch of events: reset the count of validated blocks, and resume any postponed validation or building."""
         self._validated = 0
         if self.has_more:
             self.has_more = False
@@ -130,7 +130,7 @@ class BeaconChain(Chain[BeaconState]):
             self.post(simplex.ChainChanged())
 
     def mine(self, until: int) -> None:
-        """Mine up to height `until`, one block per call into the core, so that a long request cannot block other events."""
+        """Mine up to height `until`. Only one block is mined per batch of events, so that a long request cannot block the node."""
         super().mine(until)
         self.has_more = True
 
@@ -143,7 +143,7 @@ class BeaconChain(Chain[BeaconState]):
         return self._info(*decode_block(data))
 
     def validate(self, entry: BlockEntry[BeaconState], parent: BlockEntry[BeaconState]) -> None:
-        """Run the state transition on a block, or defer it if this call into the core has reached `VALIDATED_PER_TURN_MAX`."""
+        """Run the state transition on a block. Postpone it if `VALIDATED_PER_TURN_MAX` blocks were validated in this batch of events."""
         if self._validated >= VALIDATED_PER_TURN_MAX:
             self.has_more = True
         else:
@@ -214,12 +214,12 @@ class BeaconChain(Chain[BeaconState]):
         )
 
     def _with_all_votes(self, link: Crosslink) -> Crosslink:
-        """Add late votes to the crosslink's certificate and return it. They are known only if this node follows the shard."""
+        """Return the crosslink with late votes added to its certificate. This node has such votes only for shards that it follows."""
         chain = self.chain_of(link.shard)
         return link if chain is None else replace(link, finalization=chain.engine.with_all_votes(link.finalization))
 
     def commit(self, path: list[BlockEntry[BeaconState]], certificate: Certificate) -> None:
-        """Write newly final beacon blocks to the node's store, and complete the commit at once."""
+        """Write newly final beacon blocks to the node's store, and make the last one the head. Unlike on a shard, this is synchronous."""
         for entry in path:
             self._persist_final(entry)
         self.committed(path, certificate)
@@ -300,18 +300,18 @@ class BeaconChain(Chain[BeaconState]):
         return any(members.runs[chain] == epoch for members in self.final_state.epoch_sets)
 
     def reaches(self, opening: records.Opening) -> bool:
-        """Return True. The next beacon committee always starts from the final head, so no rollback or catching up is needed."""
+        """Return True: the block that a new beacon committee starts from is always this node's newest final block."""
         assert opening.base_root == self.tree.head.info.root, "a beacon instance starts from the head"
         return True
 
     def on_view(self) -> None:
-        """Do nothing when a view starts. Only shard chains need to record that moment, to judge proposals by it."""
+        """Do nothing. The beacon chain has nothing to record when a new view starts."""
 
     def has_work(self, parent: BlockEntry[BeaconState]) -> bool:
-        """Return whether a block on `parent` is needed: as the chain's first block, or for evidence, receipts, instructions or crosslinks.
+        """Return whether a beacon block on `parent` is needed, because there is something to include or the chain is still at genesis.
 
-        A crosslink counts if it is a shard's first, ends a committee's term, or reports new receipts, fees or burns. `Ready` messages count
-        if they let a new shard committee take over.
+        Evidence, staking receipts and validators' signed requests always count. A crosslink counts if it is a shard's first, is of a
+        committee's last block, or reports new receipts, fees or burns. `Ready` messages count if they let a new shard committee take over.
         """
         state = parent.outcome
         assert state is not None

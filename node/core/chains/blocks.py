@@ -26,7 +26,7 @@ REQUIRED_BLOCKS_MAX = 64
 
 
 class BlockHandler(ABC, Generic[Outcome]):
-    """Interface through which `BlockStore` and `Pacer` call their chain. `Outcome` is the result of executing a block."""
+    """Interface that a chain implements for its `BlockStore` and `Pacer`. The type parameter is the result of executing a block."""
 
     @abstractmethod
     def decode(self, data: bytes) -> simplex.BlockInfo:
@@ -34,7 +34,10 @@ class BlockHandler(ABC, Generic[Outcome]):
 
     @abstractmethod
     def validate(self, entry: BlockEntry[Outcome], parent: BlockEntry[Outcome]) -> None:
-        """Validate a block whose parent is executed, and report to `BlockStore.set_outcome`. If data is missing, it is retried."""
+        """Validate a block whose parent is executed, and pass the result to `BlockStore.set_outcome`.
+
+        If data is missing, report nothing. The method is then called again later.
+        """
 
     @abstractmethod
     def vote_refusal(self, entry: BlockEntry[Outcome]) -> BlockReason | None:
@@ -96,7 +99,7 @@ class BlockStore(Generic[Outcome]):
             self._context.persist(body_key(self._number, root), entry.data)
 
     def reset(self) -> None:
-        """Discard all unfinalized blocks and pending validations, so that a new consensus instance can start from the final head."""
+        """Discard all unfinalized blocks and pending validations, so that consensus can restart from the newest final block."""
         for entry in self._tree:
             self._context.persist(body_key(self._number, entry.info.root), None, durable=False)
         head = self._tree.head
@@ -115,7 +118,7 @@ class BlockStore(Generic[Outcome]):
         self._checks = {root: check for root, check in self._checks.items() if check.view > view}
 
     def require_executed(self, root: bytes, view: int) -> None:
-        """Schedule a block certified in `view` for execution, even if this node did not vote for it: others may build on it."""
+        """Schedule a notarized or finalized block for execution. Later blocks may build on it even if this node did not vote for it."""
         entry = self._tree.get(root)
         if entry is not None and entry.status in (Status.VALID, Status.INVALID):
             return
@@ -192,7 +195,7 @@ class BlockStore(Generic[Outcome]):
             self._report_verdict(self._tree.head)
 
     def fetch_parent(self, path: list[BlockEntry[Outcome]], missing: bytes) -> None:
-        """Request the missing parent of the first block in `path`. Skip it if it is far above the head: range sync fetches those."""
+        """Request the block `missing`, the parent of `path[0]`. Do nothing if it is so far ahead that range sync will fetch it."""
         if not path or not is_far(path[0].info.height - 1, self._tree.head.info.height):
             self.fetch_block(missing)
 
@@ -243,18 +246,18 @@ class BlockStore(Generic[Outcome]):
 
 
 class Pacer(Generic[Outcome]):
-    """Decides when a chain needs its next block: when there is work, or when the development controls request one."""
+    """Decides when a chain needs its next block: when there is something to include, or when a developer requests one."""
 
     def __init__(self, context: Context, number: int, tree: BlockTree[Outcome], handler: BlockHandler[Outcome]) -> None:
         self._context, self._number, self._tree, self._handler = context, number, tree, handler
         self.started_height = 0
-        """Height of the highest block that this node has started to build. Blocks mined on request go on top of it."""
+        """Height of the highest block that this node has started to build. A developer's request to mine counts blocks from here."""
         self.mine_until = 0
-        """A developer has asked to mine up to this height. Until it is reached, blocks are built back to back, even if empty."""
+        """Height up to which a developer has asked to mine. Until it is reached, blocks are built back to back, even if empty."""
         self.idle_on: int | None = None
-        """While the head is at this height, the shard builds no empty block. None if a developer has not asked for that.
+        """Height at which a developer has paused empty blocks, or None. The next block is built only once it has content.
 
-        It keeps an empty block from using up the settings, such as a timestamp, that the developer made for the next block.
+        Otherwise an empty block could use up the settings, such as a timestamp, that the developer made for the next block.
         """
 
     def sees_work(self, parent: Root) -> bool:

@@ -8,7 +8,7 @@ from node.core.context import Context
 from node.core.records import branch_key
 
 ROOTS_MAX = 65_536
-"""Maximum number of a shard's final blocks since its last crosslink whose roots are tracked. Forks in later blocks go undetected."""
+"""Maximum number of roots stored for a shard's final blocks that are not crosslinked yet. Forks beyond the limit go undetected."""
 
 
 class BlockId(NamedTuple):
@@ -27,10 +27,9 @@ class Branch:
         self.truncate(head.height)
         self.add(head)
         self.base = BlockId(min(self._roots), self._roots[min(self._roots)])
-        """The block to roll back to after a fork: the newest local block known to be crosslinked, or else the oldest tracked one."""
+        """The block to roll back to after a fork. It is the newest local block known to be crosslinked, or else the oldest stored."""
 
     def add(self, block: BlockId) -> None:
-        """Record a block that has become final on this node."""
         if len(self._roots) >= ROOTS_MAX:
             self._context.observe("limit_hits", limit="branch_roots_max")
         elif self._roots.get(block.height) != block.root:
@@ -42,7 +41,7 @@ class Branch:
         return self._roots.get(block.height, block.root) != block.root
 
     def set_base(self, block: BlockId) -> None:
-        """Record that a locally final block has been crosslinked, and delete the roots below it."""
+        """Record that a final block of this node has been crosslinked, and delete the stored roots of its ancestors."""
         self.add(block)
         self._delete([height for height in self._roots if height < block.height])
         self.base = block

@@ -26,7 +26,7 @@ from primitives.votes import Certificate, Instance, VoteKind
 
 Outcome = TypeVar("Outcome")
 EXECUTIONS_LOST_MAX = 3
-"""If the executor crashes this many times on the same unfinalized block, the node gives up and treats the block as invalid."""
+"""Maximum number of executor crashes on one unfinalized block. At the limit, the node treats the block as invalid."""
 
 
 class Chain(BlockHandler[Outcome]):
@@ -48,12 +48,12 @@ class Chain(BlockHandler[Outcome]):
         self.pending_finalization: Certificate | None = None
         """The newest finalization certificate that cannot be applied yet, because its blocks must first be fetched or executed."""
         self.committing: simplex.BlockInfo | None = None
-        """The block being written to disk as final, or None. A rollback sets it to the head. While set, nothing else is finalized."""
+        """The block that is being written to disk as final, or the old head during a rollback. Unless None, finalization pauses."""
         self._ranges = RangeSync(context.replay_blocks_max if number != context.parameters.beacon else None)
         self._build: simplex.Prepare | simplex.Build | None = None
         self._inbox: deque[simplex.Event] = deque()
         self._entered: tuple[int, View] | None = None
-        """The consensus engine's (epoch, view) at the last check. A different value means that a new view has started."""
+        """The last (epoch, view) seen on the consensus engine. It is compared with the current pair to detect a new view."""
         self.engine = self._make_engine(instances.engine_records())
 
     def _make_engine(self, records: Mapping[bytes, bytes]) -> Simplex:
@@ -68,7 +68,7 @@ class Chain(BlockHandler[Outcome]):
         )  # fmt: skip
 
     def start_engine(self, records: Mapping[bytes, bytes]) -> None:
-        """Create and start the engine of the current consensus instance from its persisted records."""
+        """Create and start the consensus engine for the current committee. `records` has its persisted votes and certificates."""
         self.engine = self._make_engine(records)
         self._apply(self.engine.start(self.context.now.monotonic_ms))
 
@@ -81,7 +81,7 @@ class Chain(BlockHandler[Outcome]):
         return self.engine.committee
 
     def open_next(self, opening: Opening) -> None:
-        """Queue the chain's next consensus instance, which the beacon chain has announced, and stop voting in the current one."""
+        """Queue the next committee, which the beacon chain has announced, and stop voting with the current one."""
         self.instances.announce(opening)
         self.engine.abstain()
 
@@ -96,22 +96,22 @@ class Chain(BlockHandler[Outcome]):
 
     @abstractmethod
     def commit(self, path: list[BlockEntry[Outcome]], certificate: Certificate) -> None:
-        """Write the executed blocks in `path` to disk as final. Call the `committed` method when done, which may be asynchronously."""
+        """Write the executed blocks in `path` to disk as final. Call `committed` when done, either at once or on a later event."""
 
     @abstractmethod
     def on_final(self, path: list[BlockEntry[Outcome]]) -> None: ...
 
     @abstractmethod
     def on_view(self) -> None:
-        """Handle the engine's entry into a new view, before any of that view's effects are applied."""
+        """Handle the start of a new consensus view. This hook runs before the engine's effects for the view are applied."""
 
     @abstractmethod
     def is_coming(self, epoch: int) -> bool:
-        """Return whether a consensus instance of this chain is known to start in `epoch`."""
+        """Return whether a new committee of this chain is known to start in `epoch`."""
 
     @abstractmethod
     def reaches(self, opening: Opening) -> bool:
-        """Return whether the next committee's starting block is the final head. If the head is past that block, start a rollback."""
+        """Return whether the final head is the block that the next committee starts from. If the head is higher, start a rollback."""
 
     # -- queries from the engine
 
@@ -144,9 +144,9 @@ class Chain(BlockHandler[Outcome]):
         self.drain()
 
     def receive(self, instance: Instance, event: Message) -> None:
-        """Pass a peer's consensus message to the engine, if it is for the current consensus instance.
+        """Pass a peer's consensus message to the engine, if it is for the current committee.
 
-        Buffer a message for an upcoming instance. Answer one for an ended instance with the finalization that ended it.
+        Buffer a message for an upcoming committee. If it is for a past committee, send the peer a finalization that helps it catch up.
         """
         if instance.chain != self.number or instance == self.instance:
             self.post(event)
@@ -195,7 +195,7 @@ class Chain(BlockHandler[Outcome]):
         self._retry_build()
 
     def _enter_next(self) -> None:
-        """Switch to the next consensus instance, which starts from the current final head."""
+        """Switch consensus to the next committee, which builds on the newest final block, and deliver the messages buffered for it."""
         self.instances.enter()
         self.start_instance(self.instances.engine_records())
         for event in self.instances.pop_early():
@@ -346,11 +346,11 @@ class Chain(BlockHandler[Outcome]):
         return True
 
     def _is_void(self, blocks: Sequence[simplex.BlockInfo]) -> bool:
-        """Return whether `blocks` go past the height at which the next committee takes over. Such blocks can never become final."""
+        """Return whether `blocks` extend beyond the block that the next committee starts from. Such blocks are discarded."""
         return bool(self.instances.next) and blocks[-1].height > self.instances.next[0].base_height
 
     def committed(self, path: list[BlockEntry[Outcome]], certificate: Certificate) -> None:
-        """Complete a commit: make the last block of `path` the final head and drop the work that it makes obsolete."""
+        """Finish finalizing `path` once it is on disk: make its last block the head, and drop obsolete blocks and builds."""
         self.committing = None
         head = path[-1]
         for entry in path:
@@ -411,7 +411,7 @@ class Chain(BlockHandler[Outcome]):
         self._ranges.fail()
 
     def abandon_ranges(self) -> None:
-        """Discard the block ranges fetched by range sync and the peer's reported height, because they are on an abandoned branch."""
+        """Discard the downloaded block ranges and the sync target height, because they belong to a fork that has lost."""
         self._ranges.fail()
         self._ranges.clear()
 

@@ -14,9 +14,9 @@ from primitives.blocks import EVIDENCE_PER_BLOCK_MAX, Evidence
 from primitives.errors import Busy
 
 EVIDENCE_CHECKED_PER_SECOND_MAX = 16
-"""Maximum number of pieces of slashing evidence verified per second. Peers and RPC clients each have this allowance.
+"""Maximum number of pieces of slashing evidence verified per second, counted separately for all peers and for all RPC clients.
 
-Above it, evidence from peers is dropped, and clients get a `Busy` error.
+Above the limit, evidence from peers is dropped, and clients get a `Busy` error.
 """
 
 CLIENT = "client"
@@ -31,7 +31,7 @@ class EvidencePool:
         stored = (Evidence.decode(record) for record in context.scan(evidence_key()).values())
         self._by_validator = {evidence.first.validator: evidence for evidence in stored}
         self._checked = {is_client: deque[int](maxlen=EVIDENCE_CHECKED_PER_SECOND_MAX) for is_client in (False, True)}
-        """Monotonic times in ms of recent evidence checks, for rate limiting. Key True has RPC clients' checks, and False peers'."""
+        """Monotonic times in ms of recent signature checks, for rate limiting. The key is True for RPC clients and False for peers."""
 
     def add(self, state: BeaconState, evidence: Evidence, peer: Peer | None) -> bool:
         """Store and gossip evidence, unless it is known or the validator cannot be slashed in `state`. Return whether it was stored.

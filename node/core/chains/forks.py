@@ -27,7 +27,7 @@ class ForkHandler:
         self.is_lost = False
         """True if no rollback can bring the shard onto the crosslinked branch, so the node must sync the shard's state from peers."""
         self._recorded = self.branch.base
-        """Newest crosslinked block of the shard's current committee. This node may not have the block yet."""
+        """The crosslinked block that the local chain must contain, normally the newest one. This node may not have the block yet."""
         self._marked_height = marked_height
         """Height of the block that the shard's JSON-RPC `finalized` tag points to."""
         self._followed: BlockId | None = None
@@ -40,9 +40,9 @@ class ForkHandler:
         return self._context.parameters.rules.resolves_forks
 
     def follow_crosslink(self, crosslinked: BlockId) -> None:
-        """Record the newest crosslinked block, which the local chain must lead to.
+        """Record the newest crosslinked block. The local chain must contain it, or else it is on a fork.
 
-        If a new committee is about to take over, record its starting block instead, because local blocks above that may be rolled back.
+        If a new committee is about to take over, record the block that it starts from instead. Higher local blocks may be rolled back.
         """
         following = self._chain.instances.next
         self._recorded = BlockId(following[0].base_height, following[0].base_root) if following else crosslinked
@@ -61,7 +61,7 @@ class ForkHandler:
             self._mark_crosslinked(recorded.height)
 
     def _follow(self, recorded: BlockId) -> None:
-        """Finalize a crosslinked block using the certificate from its crosslink. A dishonest committee may never gossip that one."""
+        """Schedule a crosslinked block for finalization with the crosslink's certificate, which a dishonest committee may not gossip."""
         stored = self._context.read(certificate_key(self._chain.number, recorded.height))
         certificate = None if stored is None else Certificate.decode(stored)
         if certificate is not None and certificate.root == recorded.root:
@@ -75,7 +75,7 @@ class ForkHandler:
             self._context.emit(MarkCrosslinked(shard, height, taken))
 
     def reaches(self, opening: Opening) -> bool:
-        """Return whether the next committee's starting block is the final head. Roll back if the head is past it or on a fork."""
+        """Return whether the final head is the block that the next committee starts from. Roll back if it is higher or on a fork."""
         head, base = self._chain.tree.head.info, BlockId(opening.base_height, opening.base_root)
         if head.root == base.root:
             return True
@@ -91,7 +91,7 @@ class ForkHandler:
         return self.is_enabled and any(info.height == self._recorded.height and info.root != self._recorded.root for info in blocks)
 
     def on_conflict(self, certificate: Certificate, why: str) -> None:
-        """Drop a finalization of an invalid or conflicting block. If that block is crosslinked, also abandon the local branch."""
+        """Discard a certificate that finalizes an invalid or conflicting block. If the block is crosslinked, leave the local fork."""
         self._context.observe("forks_seen", chain=str(self._chain.number), why=why)
         self._chain.pending_finalization = self._followed = None
         self._chain.abandon_ranges()
@@ -99,7 +99,7 @@ class ForkHandler:
             self._leave(why)
 
     def _leave(self, why: str) -> None:
-        """Roll back to the last crosslinked block on the local branch. If that is already the head, resync the shard from peers."""
+        """Abandon the local fork by rolling back to its last crosslinked block. If there is nothing to undo, resync from peers."""
         if self._chain.tree.head.info.root == self.branch.base.root:
             self.mark_lost(why)
         else:

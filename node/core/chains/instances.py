@@ -18,9 +18,9 @@ from primitives.types import ZERO_ROOT, Height, Root, ValidatorIndex, View
 from primitives.votes import Certificate, Instance
 
 EARLY_MESSAGES_MAX = 128
-"""Maximum number of messages buffered per chain for a future committee's consensus instance. Further messages are dropped."""
+"""Maximum number of consensus messages buffered per chain for committees that have not taken over yet. The rest are dropped."""
 EARLY_MESSAGES_PER_PEER_MAX = 16
-"""Maximum number of one peer's messages buffered for a future committee's consensus instance. Further messages are dropped."""
+"""Maximum number of one peer's consensus messages buffered for committees that have not taken over yet. The rest are dropped."""
 EARLY_BYTES_MAX = 2 * 1024 * 1024
 """Maximum total size in bytes of the proposed blocks buffered per chain for a future committee. Further proposals are dropped."""
 
@@ -28,19 +28,19 @@ Message = simplex.ProposalReceived | simplex.VoteReceived | simplex.CertificateR
 
 
 class Instances:
-    """Tracks a chain's current consensus instance (one committee's term) and the upcoming ones. Every change is persisted at once."""
+    """Tracks a chain's current and upcoming consensus instances, one per committee. Every change is persisted at once."""
 
     def __init__(self, context: Context, chain: int, first: Opening, head: simplex.BlockInfo) -> None:
-        """Load a chain's consensus instances from the store. `first` is the one at genesis, and `head` is the newest final block."""
+        """Load a chain's current and upcoming committees from the store. `first` is the genesis one, and `head` the final head."""
         self._context, self._chain = context, chain
         self.running = first
         self.next: deque[Opening] = deque()
-        """Consensus instances that the beacon chain has announced but this node has not started yet, oldest first."""
+        """Committees that the beacon chain has announced but that have not taken over on this node yet, oldest first."""
         self._early: deque[tuple[Instance, Message]] = deque()
         self._notified_ms: OrderedDict[Peer, int] = OrderedDict()
         silent = context.read(silent_key(chain))
         self._silent = None if silent is None else int.from_bytes(silent, "big")
-        """This node has stopped voting in the consensus instance that began in this epoch. None if it has never stopped."""
+        """First epoch of the latest committee in which `stop_voting` was called, or None if it never was."""
         entered = context.read(running_key(chain))
         if entered is not None:
             self.running = self._opening(int.from_bytes(entered, "big"), first)
@@ -61,7 +61,7 @@ class Instances:
 
     @property
     def instance(self) -> Instance:
-        """Identifier (chain and first epoch) of the running consensus instance."""
+        """Identifier of the current committee in votes and certificates: the chain and the committee's first epoch."""
         return Instance(self._chain, self.running.members.epoch)
 
     @property
@@ -74,16 +74,16 @@ class Instances:
 
     @property
     def base(self) -> simplex.BlockInfo:
-        """Block from which the current consensus instance starts. Its parent, view and proposer fields are unused placeholders."""
+        """The block that the current committee started from. Its parent, view and proposer fields are unused placeholders."""
         return simplex.BlockInfo(
             Root(self.running.base_root), ZERO_ROOT, Height(self.running.base_height), View(0), self.running.members.epoch,
             ValidatorIndex(0), is_boundary=False,
         )  # fmt: skip
 
     def engine_records(self) -> dict[bytes, bytes]:
-        """Return the persisted votes and certificates of the current consensus instance, and delete those of earlier instances.
+        """Return the persisted votes and certificates for the current committee, and delete those for earlier committees.
 
-        Records of later instances stay. A node that re-syncs a lost shard database may already have voted in them, and must not vote twice.
+        Records for later committees stay. A node that is resyncing a shard may have voted there before it lost the shard's database.
         """
         every, own = engine_key(self._chain), engine_key(self._chain, self.running.members.epoch)
         found = {}
@@ -100,7 +100,7 @@ class Instances:
         return bool(self.next) or self._silent == self.running.members.epoch
 
     def stop_voting(self) -> None:
-        """Stop voting in the current consensus instance, even after a restart. Delete its stored votes, which are no longer needed."""
+        """Stop voting with the current committee, even after a restart. Delete the engine's stored votes and certificates."""
         epoch = self.running.members.epoch
         self._silent = max(epoch, self._silent or 0)
         self._context.persist(silent_key(self._chain), self._silent.to_bytes(8, "big"))
@@ -108,12 +108,12 @@ class Instances:
             self._context.persist(key, None)
 
     def announce(self, opening: Opening) -> None:
-        """Persist and queue an upcoming consensus instance. The node switches to it once its starting block is the final head."""
+        """Persist and queue an upcoming committee. It takes over once this node has finalized the block that it starts from."""
         self._context.persist(instance_key(self._chain, opening.members.epoch), opening.encode())
         self.next.append(opening)
 
     def enter(self) -> None:
-        """Switch to the next queued consensus instance, and persist the switch."""
+        """Make the next queued committee the current one, and persist the switch."""
         self.running = self.next.popleft()
         self._notified_ms.clear()
         self._context.persist(running_key(self._chain), self.running.members.epoch.to_bytes(8, "big"))
@@ -122,7 +122,7 @@ class Instances:
     # -- messages for other instances
 
     def buffer(self, instance: Instance, event: Message) -> None:
-        """Buffer a message for a consensus instance that this node has not started yet, or drop it if the buffer is full."""
+        """Buffer a consensus message for a committee that has not taken over on this node yet. Drop it if the buffer is full."""
         limit = self._exceeded_limit(event)
         if limit is None:
             self._early.append((instance, event))
@@ -139,13 +139,13 @@ class Instances:
         return None
 
     def pop_early(self) -> list[Message]:
-        """Remove and return the buffered messages for the current consensus instance, and discard those for earlier ones."""
+        """Remove and return the messages that arrived early for the current committee. Discard those for past committees."""
         ready = [event for instance, event in self._early if instance == self.instance]
         self._early = deque(early for early in self._early if early[0].epoch > self.instance.epoch)
         return ready
 
     def notify_ended(self, peer: Peer) -> None:
-        """Send a lagging peer the finalization that ended the previous committee's term, at most once per `delta_ms`."""
+        """Send a lagging peer the finalization of the previous committee's last block. Each peer gets it at most once per `delta_ms`."""
         now_ms, delta_ms = self._context.now.monotonic_ms, self._context.parameters.delta_ms
         last_ms = self._notified_ms.get(peer)
         if last_ms is not None and now_ms - last_ms < delta_ms:

@@ -1,4 +1,4 @@
-"""A shard chain as a node follows it. The core checks each block's beacon reference and receipts, and an executor process runs it."""
+"""A shard chain as a node follows it. The core checks each block against the beacon chain, and an executor process runs the block."""
 
 from __future__ import annotations
 
@@ -49,11 +49,11 @@ class ShardChain(Chain[ShardOutcome]):
         self.beacon, self.pool, self._hosted = beacon_chain, pool, hosted
         self._commit: tuple[list[BlockEntry[ShardOutcome]], Certificate] | None = None
         self._link: tuple[BeaconState, Certificate | None, BlockEntry[ShardOutcome], Crosslink | None] | None = None
-        """Cache for the `crosslink` method, which runs on every event: its inputs (beacon state, certificate, head) and its result."""
+        """Cached last call of the `crosslink` method, as (beacon state, head certificate, head block, resulting crosslink)."""
         self._reference: tuple[BlockEntry[BeaconState], ShardReference] | None = None
-        """Cache of the beacon data that new shard blocks use, as (beacon block, data). A new final beacon block makes it stale."""
+        """Cached beacon data for building shard blocks, as (final beacon block that it came from, data)."""
         self._closing_since_ms: int | None = None
-        """Monotonic time when this node learned that the shard's committee handover had begun. None if there is no handover."""
+        """Monotonic time when this node learned that the shard is changing committees. None if no change is in progress."""
         self._view_start = ViewStart(context.now.monotonic_ms, beacon_chain.tree.head.info.height, is_closing=False, is_ending=False)
         self.times = BlockTimes()
         self._scheduler = ExecutorScheduler()
@@ -143,7 +143,7 @@ class ShardChain(Chain[ShardOutcome]):
         )
 
     def _check_body(self, entry: BlockEntry[ShardOutcome], header: ShardHeader, block: ShardBlock) -> bool:
-        """Return whether the body matches the header. If not, drop the body to fetch it again: the block itself may be valid."""
+        """Return whether a block's body matches its header. If not, drop the block so that it is fetched again: it may be valid."""
         if not entry.is_body_checked:
             try:
                 check_body(header, block, self.context.parameters.receipt_form)
@@ -198,8 +198,8 @@ class ShardChain(Chain[ShardOutcome]):
     def vote_refusal(self, entry: BlockEntry[ShardOutcome]) -> BlockReason | None:
         """Return the reason not to vote for a valid block, or None.
 
-        The block may be from the future, ignore a due committee handover, reference a stale beacon block, or omit available receipts. The
-        last three are judged by what was known when the view started.
+        The reasons are a timestamp in the future, a committee that should have handed over by now, a stale beacon reference, and omitted
+        receipts. The last three are judged by what this node knew when the view started, since the leader may have known no more.
         """
         assert entry.outcome is not None
         parameters, started = self.context.parameters, self._view_start
@@ -356,7 +356,7 @@ class ShardChain(Chain[ShardOutcome]):
         self._view_start = ViewStart.now(self.context, self.beacon, self.number, self.instance.epoch)
 
     def has_work(self, parent: BlockEntry[ShardOutcome]) -> bool:
-        """Return whether a block on `parent` is needed: there are transactions or receipts, a handover, or no blocks yet."""
+        """Return whether a block on `parent` is needed: for transactions, receipts or a committee change, or as the shard's first."""
         assert parent.outcome is not None
         if self.tree.head.info.height == 0:
             return True
@@ -374,7 +374,7 @@ class ShardChain(Chain[ShardOutcome]):
     # -- beacon chain and receipts
 
     def follow_beacon(self, state: BeaconState) -> None:
-        """Update the shard from a new final beacon state: its newest crosslink, committee handover and deliverable receipts."""
+        """Update the shard from a new final beacon state: its newest crosslink, any committee change, and the receipts sent to it."""
         record = state.shards[self.number]
         self._supply.check_record(state)
         self.forks.follow_crosslink(BlockId(record.height, record.hash))
@@ -387,12 +387,12 @@ class ShardChain(Chain[ShardOutcome]):
         self.post(simplex.ChainChanged())
 
     def _is_past_boundary(self) -> bool:
-        """Return whether the committee handover is overdue, so that this node votes only for a block that ends the committee's term."""
+        """Return whether the committee should have handed over by now. This node then votes only for a block that completes that."""
         started, since_ms = self._view_start, self._closing_since_ms
         return started.is_closing or (since_ms is not None and started.at_ms - since_ms >= 2 * self.context.parameters.delta_ms)
 
     def ends_instance(self, entry: BlockEntry[ShardOutcome]) -> bool:
-        """Return whether the block is its committee's last, because the beacon block that it references has started a handover."""
+        """Return whether the block is its committee's last. It is if the beacon block that it references shows a committee change."""
         assert entry.outcome is not None
         header = ShardHeader.decode(entry.outcome.result.header)
         if header.number == 0:

@@ -14,11 +14,11 @@ from primitives.types import Height, Root, ValidatorIndex, View
 from shard.results import BlockResult
 
 BLOCKS_DECODED_MAX = 4
-"""Size of the cache of decoded shard blocks. It can be small, because a block's two reads (arrival, execution) are usually close."""
+"""Maximum number of decoded shard blocks in the cache. Few are needed, because a block is usually executed soon after it arrives."""
 SUMMARIES_DECODED_MAX = 64
 """Size of the cache of decoded block summaries (receipt and fee totals). Each is read at execution and again at finalization."""
 BODY_REASONS = frozenset({BlockReason.BAD_BODY, BlockReason.MALFORMED})
-"""Rejection reasons that concern only a block's body. The header, which is what validators vote on, may still be valid."""
+"""Rejection reasons that may only mean that a peer sent a wrong block body. The block is then fetched again, not marked invalid."""
 
 
 @dataclass(frozen=True, slots=True)

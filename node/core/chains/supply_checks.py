@@ -27,7 +27,7 @@ def state_imbalance(state: BeaconState) -> str:
 
 
 def record_imbalance(shard: int, state: BeaconState, genesis_supply: int) -> str:
-    """Return an error message if a shard's supply in a final beacon state contradicts its transfers, otherwise an empty string."""
+    """Return an error message if a shard's supply in the beacon state is not its genesis supply plus net inflow, otherwise ""."""
     record = state.shards[shard]
     wei = record.supply - genesis_supply - record.summary.net
     return f"the recorded supply of shard {shard} is off by {wei} wei at beacon block {state.height}: {ABSTENTION_NOTICE}" if wei else ""
@@ -40,7 +40,7 @@ def block_imbalance(shard: int, number: int, supply: int, genesis_supply: int, s
 
 
 class ShardSupply:
-    """Checks a shard's coin supply. If the state was synced from peers, a mismatch that it already had then is tolerated."""
+    """Checks that a shard's balances add up to its expected supply. A mismatch inherited from a peer's state snapshot is tolerated."""
 
     def __init__(self, context: Context, shard: int, genesis_supply: int, *, is_at_genesis: bool) -> None:
         self._context, self._shard, self._genesis_supply = context, shard, genesis_supply
@@ -49,7 +49,7 @@ class ShardSupply:
             context.persist(surplus_key(shard), None)
             stored = None
         self.surplus = 0 if stored is None else int.from_bytes(stored, "big", signed=True)
-        """The sum of the shard's balances minus its expected supply, in wei, when its state was synced from peers. May be negative."""
+        """Wei by which the shard's balances exceeded its expected supply when its state was synced from peers. May be negative."""
         self._is_from_peers = stored is not None
 
     def accept(self, result: BlockResult, summary: Summary) -> None:
@@ -61,9 +61,9 @@ class ShardSupply:
             self._context.observe("supply_differs", shard=str(self._shard), height=str(result.number), wei=str(self.surplus))
 
     def is_forged(self, result: BlockResult, summary: Summary) -> bool:
-        """Return whether the balances after a block do not add up, and the shard's state was originally synced from peers.
+        """Return whether the balances after a block do not add up, on a shard whose state was synced from peers.
 
-        The cause is then probably not a local fault: a dishonest committee may have altered the system contracts in that state.
+        Such a mismatch is probably not this node's fault: a dishonest committee may have altered the system contracts in the synced state.
         """
         is_wrong = small(result.supply) != self._genesis_supply + self.surplus + summary.net
         return is_wrong and self._is_from_peers and self._context.parameters.rules.checks_block_supply

@@ -41,7 +41,7 @@ class BlockEntry(Generic[Outcome]):
     since_ms: int = 0
     """Monotonic time at which the block's body arrived."""
     certified: bool = False
-    """True if a certificate finalizes this block or a descendant. The cross-shard receipts in the block are then not verified."""
+    """True if a certificate finalizes this block or a descendant. Its incoming cross-shard receipts are then trusted unchecked."""
     peer: str | None = None
     """Peer that delivered the body, or None if it was built or loaded locally."""
     executions_lost: int = 0
@@ -59,7 +59,7 @@ class PendingCheck:
     is_reproposal: bool
 
     def fits(self, info: BlockInfo) -> bool:
-        """Return whether the block's view and parent match the proposal's. Always true for an old block that is proposed again."""
+        """Return whether the block has the view and parent that its proposal claims. A block that is proposed again always passes."""
         return self.is_reproposal or (info.view == self.view and info.parent == self.parent.root)
 
 
@@ -72,7 +72,6 @@ class BlockTree(Generic[Outcome]):
         self._bytes = 0
 
     def get(self, root: bytes) -> BlockEntry[Outcome] | None:
-        """Return the unfinalized block or final head with this root, or None."""
         return self.head if root == self.head.info.root else self._blocks.get(root)
 
     def insert(self, entry: BlockEntry[Outcome]) -> bool:
@@ -110,9 +109,9 @@ class BlockTree(Generic[Outcome]):
             self._bytes -= len(entry.data)
 
     def path(self, root: bytes) -> tuple[list[BlockEntry[Outcome]], bytes | None]:
-        """Return (blocks, missing): the stored blocks from just above the head up to `root`, and the root of a missing ancestor or None.
+        """Return the stored blocks from just above the head up to `root`, and the root of the first missing ancestor or None.
 
-        If an ancestor is missing, the list has only the blocks above it. A branch that forks off below the head is reported the same way.
+        If an ancestor is missing, the list has only the blocks above it. A branch that forks off below the head also has a missing root.
         """
         found: list[BlockEntry[Outcome]] = []
         while root != self.head.info.root:

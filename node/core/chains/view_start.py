@@ -1,4 +1,4 @@
-"""Snapshot of the beacon chain when a shard's view starts. Proposals are judged against it, as the leader may know nothing newer."""
+"""Snapshot of the beacon chain at the start of a shard's view, so that its leader is not blamed for missing later beacon blocks."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from node.core.chains.beacon_chain import BeaconChain
 from node.core.context import Context
 
 CROSSLINKING_BLOCKS = 2
-"""Number of beacon blocks that it can take to crosslink a final shard block. The very next one may be too far along to include it."""
+"""Number of beacon blocks allowed for crosslinking a final shard block. It is 2 because the next one may already be built."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -20,18 +20,18 @@ class ViewStart:
     beacon_height: int
     """Height of the local final beacon head when the view started."""
     is_closing: bool
-    """True if the shard's committee handover began before the newest beacon block, which need not be final.
+    """True if the shard began to change committees before the newest notarized beacon block.
 
-    Validators then vote only for the committee's last block. Ordinary blocks would be at risk: if the handover times out, all blocks that
-    are not crosslinked yet are rolled back.
+    Validators then vote only for a block that ends the old committee's service. Any other block could be lost: if the change times out,
+    all blocks that are not crosslinked yet are rolled back.
     """
 
     is_ending: bool
-    """True if the committee handover is about to time out. No new shard block could be crosslinked before then, so none gets a vote."""
+    """True if the shard's committee is about to be replaced by force. A new block could not be crosslinked in time, so gets no vote."""
 
     @classmethod
     def now(cls, context: Context, beacon: BeaconChain, shard: int, epoch: int) -> ViewStart:
-        """Take a snapshot of the beacon chain's status for a shard whose current consensus instance started in `epoch`."""
+        """Take a snapshot of the beacon chain's status for a shard. `epoch` is the first epoch of the shard's current committee."""
         state = beacon.newest_state
         record = state.shards[shard]
         is_closing = record.instance_epoch == epoch and 0 < record.closes_from < state.height

@@ -1,4 +1,4 @@
-"""Pools of gossiped items that wait for a beacon block: validator instructions, `Ready` announcements and shard heads.
+"""Pools of gossiped items that wait for a beacon block: validators' signed requests, `Ready` announcements and final shard headers.
 
 Each pool keeps at most one item per validator, committee seat or shard, so peers cannot flood it.
 """

@@ -1,4 +1,4 @@
-"""Validator instructions that wait for a beacon block (docs/reference/protocol/economy.md#instructions-and-decisions)."""
+"""Pool of validators' signed staking and governance requests (docs/reference/protocol/economy.md#instructions-and-decisions)."""
 
 from __future__ import annotations
 
@@ -17,23 +17,26 @@ from primitives.operations import decode_operation, encode_operation
 
 
 class InstructionPool:
-    """Pending validator instructions. A validator's new instruction replaces its previous one, so nobody can flood the pool."""
+    """Validators' signed staking and governance requests ("instructions") that wait for a beacon block.
+
+    A validator's new request replaces its previous one, so nobody can flood the pool.
+    """
 
     def __init__(self, context: Context, state: BeaconState, beacon: BeaconChain) -> None:
-        """Create an empty pool that validates against `state`, and register it as the source of instructions for `beacon`."""
+        """Create an empty pool that validates against `state`, and make `beacon` draw on it when building blocks."""
         beacon.instructions = self.pending
         self._context, self._state = context, state
         self._by_validator: dict[int, Instruction] = {}
 
     def follow(self, state: BeaconState) -> None:
-        """Move to a new final beacon state, and drop the instructions that were included or can no longer be applied."""
+        """Switch to a new final beacon state, and drop the pooled requests that were included or have become invalid."""
         self._state = state
         self._by_validator = {
             index: pooled for index, pooled in self._by_validator.items() if not instruction_error(state, pooled, self._context.parameters)
         }
 
     def submit(self, instruction: Instruction) -> None:
-        """Pool and gossip a client's instruction. Raise `InvalidBlock` if it cannot be applied or its validator did not sign it."""
+        """Pool and gossip a validator's request sent by a client. Raise `InvalidBlock` if it would fail or has a bad signature."""
         why = instruction_error(self._state, instruction, self._context.parameters)
         if not why and not self._is_signed(instruction):
             why = f"validator {instruction.validator} did not sign it for this network"
@@ -43,7 +46,7 @@ class InstructionPool:
         self._context.emit(Publish(Topic(TopicKind.OPERATIONS, self._state.beacon), OperationBatch((encode_operation(instruction),))))
 
     def add_batch(self, batch: OperationBatch, peer: Peer) -> bool:
-        """Add the valid instructions in a peer's batch of operations. Return whether any was new."""
+        """Pool the valid staking and governance requests in a peer's gossip message. Return whether any was new."""
         is_new = False
         for encoded in batch.operations:
             try:
@@ -62,7 +65,7 @@ class InstructionPool:
         return is_new
 
     def pending(self, state: BeaconState) -> tuple[Instruction, ...]:
-        """Return the instructions to include in a beacon block on top of `state`."""
+        """Return the validators' pooled requests that a beacon block on top of `state` can include."""
         if not self._by_validator or not isinstance(state, StakedState):
             return ()
         due = [

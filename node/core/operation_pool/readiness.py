@@ -26,11 +26,11 @@ class ReadinessPool:
         self._by_seat: dict[tuple[int, int], Ready] = {}
         """Pending announcements that a validator has synced a shard, keyed by (shard, validator)."""
         self._own: list[Ready] = []
-        """`Ready` announcements that the local validators still owe. Each is signed and sent once this node has synced its shard."""
+        """Unsigned `Ready` announcements that local validators have yet to send. Each is sent once this node has synced its shard."""
         self.follow(state)
 
     def follow(self, state: BeaconState) -> None:
-        """Move to a new final beacon state. Drop obsolete `Ready` messages, and resend this node's own if the state lacks them."""
+        """Switch to a new final beacon state. Drop obsolete `Ready` messages, and queue this node's unrecorded ones for resending."""
         self._state = state
         self._by_seat = {seat: ready for seat, ready in self._by_seat.items() if not ready_error(state, ready)}
         self._own = self._missing(state) if isinstance(state, SeatedState) else []
@@ -46,7 +46,7 @@ class ReadinessPool:
         return list(found.values())
 
     def announce(self, shards: Mapping[int, ShardChain]) -> bool:
-        """Gossip a signed `Ready` for each local validator whose upcoming shard is now synced. Return whether any was sent."""
+        """Gossip a signed `Ready` for each local validator that has now synced a shard it will serve. Return whether any was sent."""
         if not self._own or self._context.imbalance:
             return False
         due = [ready for ready in self._own if ready.shard in shards and self._has_state(shards[ready.shard])]
@@ -71,7 +71,7 @@ class ReadinessPool:
         return Ready(ready.validator, ready.shard, ready.epoch, self._context.scheme.sign(ready.validator, message))
 
     def add_batch(self, batch: OperationBatch, peer: Peer) -> bool:
-        """Add the `Ready` announcements in a peer's batch, stopping at the first invalid operation. Return whether any was new."""
+        """Pool a peer's `Ready` announcements, and return whether any was new. On a malformed or forged one, penalize the peer and stop."""
         is_new = False
         for encoded in batch.operations:
             try:

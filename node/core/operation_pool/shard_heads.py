@@ -14,10 +14,9 @@ from primitives.headers import ShardHeader
 
 
 class ShardHeads:
-    """The newest gossiped head of each shard, for crosslinking.
+    """The newest final block header of each shard, as gossiped by peers. A beacon leader builds crosslinks from them.
 
-    Only heads that yield a valid crosslink are stored. Otherwise a dishonest committee could displace valid heads with a higher invalid
-    one.
+    Only headers that yield a valid crosslink are stored. Otherwise a dishonest committee could displace one with a higher, invalid one.
     """
 
     def __init__(self, context: Context) -> None:
@@ -53,7 +52,7 @@ class ShardHeads:
         return self._crosslink(state, known) is not None
 
     def newest(self, shard: int) -> ShardHead | None:
-        """Return the newest gossiped head of a shard, or None if none was received."""
+        """Return the newest valid header and finalization that peers have gossiped for a shard, or None."""
         return self._heads.get(shard)
 
     def crosslinks(self, state: BeaconState) -> dict[int, Crosslink]:

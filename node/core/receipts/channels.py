@@ -1,7 +1,7 @@
 """Verifying the receipts that one source chain has sent to one destination (docs/reference/protocol/receipts.md#delivery).
 
-Receipts arrive in batches ("bundles") and form a hash chain. A batch is proven if it ends at a known hash: one that the beacon chain has
-recorded, or the start of an already proven batch (a "page"). So a long backlog can be verified in small batches, newest first.
+A channel's receipts form a hash chain, and arrive in batches ("bundles"). A batch is verified if its hash chain ends at a hash that the
+beacon chain has recorded, or where an already verified batch (a "page") begins. So a long backlog is verified in batches, newest first.
 """
 
 from __future__ import annotations
@@ -15,9 +15,9 @@ from primitives.receipts import BUNDLE_RECEIPTS_MAX, Bundle, ChannelTotals, Cros
 PENDING_BUNDLES_MAX = 16
 """Maximum number of unverified receipt batches buffered per channel. A batch cannot be verified until its crosslink arrives."""
 CHECKPOINTS_MAX = 256
-"""Maximum number of checkpoints kept per channel. A checkpoint is a crosslink's running hash of receipts, used to verify batches."""
+"""Maximum number of crosslinked running hashes kept per channel. A batch of receipts is verified by hashing up to one of them."""
 HELD_RECEIPTS_MAX = 16_384
-"""Maximum number of verified receipts stored per channel, as a dishonest shard could send any number. The lowest nonces are kept."""
+"""Maximum number of verified receipts stored per channel. Above it, those with the highest nonces are evicted and fetched later."""
 
 
 @dataclass(slots=True)
@@ -26,7 +26,6 @@ class _Page:
     accumulator_before: bytes
     receipts: tuple[CrossShardReceipt, ...]
     since_ms: int
-    """Monotonic time at which this batch of receipts was verified."""
 
     @property
     def end(self) -> int:
@@ -45,7 +44,7 @@ class InboundChannel:
     target: ChannelTotals
     """Count, value and running hash of the receipts sent on this channel, according to the newest final beacon block."""
     missing_since_ms: int | None = None
-    """Monotonic time when this node began to lack receipts that the beacon chain records as sent. None if it has them all."""
+    """Monotonic time since which receipts that the beacon chain records as sent have been missing. None if none need fetching."""
     forged: int = 0
     """Number of buffered receipt batches that turned out to be forged when their crosslink arrived."""
     newly_proven: list[tuple[int, int]] = field(default_factory=list)
@@ -55,13 +54,13 @@ class InboundChannel:
     _checkpoints: dict[int, bytes] = field(default_factory=dict)
     _pending: list[Bundle] = field(default_factory=list)
     _horizon: tuple[int, bytes] | None = None
-    """The first receipt that was evicted for lack of room, as (nonce, running hash of the earlier receipts). None if there is room.
+    """The lowest receipt that was evicted for lack of room, as (nonce, running hash of the earlier receipts). None if there is room.
 
     While this is set, only receipts with lower nonces are requested.
     """
 
     def advance_target(self, target: ChannelTotals, now_ms: int) -> None:
-        """Record the beacon chain's new totals of sent receipts, and try to verify the buffered batches against them."""
+        """Record that the beacon chain has crosslinked more receipts on this channel, and try to verify the buffered batches."""
         if target.count > self.target.count:
             self.target = target
             self._checkpoints[target.count] = target.accumulator
@@ -79,7 +78,7 @@ class InboundChannel:
         self._clear_if_complete()
 
     def advance_base(self, base: ChannelTotals) -> None:
-        """Record the destination's new totals of delivered receipts, and drop those receipts."""
+        """Record that the destination has processed more receipts on this channel, and drop them from memory."""
         self.base = base
         self._pages = [page for page in self._pages if page.end > base.count]
         self._checkpoints = {count: acc for count, acc in self._checkpoints.items() if count > base.count}
@@ -149,7 +148,7 @@ class InboundChannel:
         return _Page(first, before.accumulator, bundle.receipts[skipped : end - bundle.first_nonce], now_ms)
 
     def _defer(self, bundle: Bundle) -> None:
-        """Buffer a batch of receipts that cannot be verified yet. If full, drop the one with the highest nonce, the likeliest fake."""
+        """Buffer a batch of receipts that cannot be verified yet. If the buffer is full, drop the batch with the highest nonces."""
         if all(held.first_nonce != bundle.first_nonce for held in self._pending):
             self._pending.append(bundle)
             self._pending.sort(key=lambda held: held.first_nonce)

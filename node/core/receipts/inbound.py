@@ -21,7 +21,7 @@ from shard.inbound import is_covered
 
 @dataclass(frozen=True, slots=True)
 class MissingReceipts:
-    """Receipts of one channel that the beacon chain records as sent but that this node lacks. They do not delay other channels."""
+    """A range of receipts that the beacon chain records as sent on one channel, but that have not reached this node."""
 
     source: int
     destination: int
@@ -29,7 +29,6 @@ class MissingReceipts:
     end_nonce: int
     """One past the nonce of the last missing receipt."""
     for_ms: int
-    """How long the channel has been missing receipts without interruption, in ms."""
 
 
 class Inbound:
@@ -38,7 +37,7 @@ class Inbound:
     def __init__(self, context: Context, shard: int, hosted: Container[int], summary: Summary, from_beacon: Outgoing | None = None) -> None:
         self._context = context
         self._from_beacon = from_beacon
-        """Store of the receipts sent by the beacon chain. Every node derives them from beacon blocks, so it needs no peer for them."""
+        """Store of the receipts that the beacon chain sends. Each node derives them from beacon blocks instead of asking peers."""
         self._shard = shard
         self._hosted = hosted
         """Shards hosted on this node. Receipts from them are read from the local executor instead of being fetched from peers."""
@@ -52,7 +51,7 @@ class Inbound:
         }
 
     def follow(self, recorded: Sequence[ChannelTotals]) -> None:
-        """Update each channel with the beacon chain's totals of sent receipts, then fetch the receipts that are missing."""
+        """Update each channel with the receipt count and hash that the beacon chain records as sent, then fetch what is missing."""
         for source, channel in self.channels.items():
             before = channel.forged
             channel.advance_target(recorded[source], self._context.now.monotonic_ms)
@@ -132,7 +131,7 @@ class Inbound:
                 yield MissingReceipts(source, self._shard, *missing, max(0, now_ms - channel.missing_since_ms))
 
     def is_deliverable(self, summary: Summary, reference: ShardReference) -> bool:
-        """Return whether the next block could deliver a cross-shard receipt. `summary` says which ones earlier blocks delivered."""
+        """Return whether the next block could deliver a cross-shard receipt. The parent's `summary` says which are already delivered."""
         for source, channel in self.channels.items():
             taken, recorded = summary.incoming[source], reference.inbound[source]
             receipt = channel.next(taken.count, recorded.count)
@@ -141,7 +140,7 @@ class Inbound:
         return False
 
     def available(self, summary: Summary, reference: ShardReference) -> dict[int, tuple[CrossShardReceipt, ...]]:
-        """Return the verified receipts that the next block may deliver, by source. `summary` says which are already delivered."""
+        """Return the verified receipts that the next block may deliver, by source chain. `summary` belongs to the block's parent."""
         found = {
             source: channel.available(summary.incoming[source].count, reference.inbound[source].count)
             for source, channel in self.channels.items()
@@ -149,10 +148,10 @@ class Inbound:
         return {source: receipts for source, receipts in found.items() if receipts}
 
     def available_for_ms(self, source: int, summary: Summary, at_ms: int) -> int:
-        """Return how long, as of `at_ms`, this node has had the oldest undelivered receipt from `source`. Return 0 if it lacks it.
+        """Return how long before `at_ms` this node got the next receipt from `source` that a proposed block leaves undelivered, or 0.
 
-        `summary` belongs to a proposed block. A long wait suggests that its proposer censors the source. Only the oldest receipt counts,
-        because a busy source always has newer ones waiting.
+        `summary` belongs to the proposed block. A long wait suggests that the proposer is censoring `source`. Later receipts are ignored,
+        because a busy source always has some waiting.
         """
         channel = self.channels.get(source)
         since_ms = None if channel is None else channel.proven_at_ms(summary.incoming[source].count)

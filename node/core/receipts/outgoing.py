@@ -20,7 +20,7 @@ class Outgoing:
             self._undelivered.append({sent.receipt.nonce: sent for sent in stored})
 
     def follow(self, state: BeaconState) -> None:
-        """Store the receipts sent by the final beacon block with this post-state, and delete those that shards have since processed."""
+        """Store the receipts that a newly final beacon block sent, given its post-state. Delete those that shards have processed."""
         if not isinstance(state, StakedState):
             return
         for sent in state.economy.sent:

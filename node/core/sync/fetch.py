@@ -9,7 +9,6 @@ from node.core.effects import Effect, Observe, Peer, SendRequest
 from p2p.messages import BlocksByRange, BlocksByRoot, BundleByNonce, CertificatesByView, Request
 
 IN_FLIGHT_MAX = 64
-"""Maximum number of requests that await a response."""
 NEEDS_REMEMBERED_MAX = 4096
 PEERS_MAX = 256
 
@@ -43,7 +42,7 @@ class Fetcher:
         self.foreign_peers: set[Peer] = set()
         """Connected peers with a different genesis. They receive no requests."""
         self._follows: dict[Peer, Mapping[int, int]] = {}
-        """Maps each peer to the final heights, by chain, from its last status message. Only chains that it follows are listed."""
+        """Maps each peer to the chains that it follows and its final height on each, according to its last status message."""
         self._in_flight: dict[int, PendingRequest] = {}
         self._needs: set[tuple[object, ...]] = set()
         self._last_ms: dict[tuple[object, ...], int] = {}
@@ -68,7 +67,6 @@ class Fetcher:
         return True
 
     def set_heights(self, peer: Peer, heights: Mapping[int, int]) -> None:
-        """Record the chains that a peer follows and its final height on each."""
         if peer in self.peers:
             self._follows[peer] = heights
 
@@ -85,7 +83,7 @@ class Fetcher:
     def request(
         self, need: tuple[object, ...], request: Request, now_ms: int, interval_ms: int, prefer: Peer | None = None
     ) -> list[Effect]:
-        """Return the effects that send `request` to a peer. Skip it if one for the same `need` is in flight or was sent recently."""
+        """Return the effects that send `request` to a peer, or none if the same data (key `need`) is pending or was just requested."""
         if need in self._needs or not self.peers:
             return []
         last = self._last_ms.get(need)
@@ -113,5 +111,5 @@ class Fetcher:
         return pending
 
     def allow_retry(self, need: tuple[object, ...]) -> None:
-        """Allow the request with the key `need` to be sent again at once. Called after a useful response."""
+        """Lift the rate limit for the data identified by `need`, so that it can be requested again at once."""
         self._last_ms.pop(need, None)

@@ -16,7 +16,7 @@ from primitives.votes import Certificate, VoteKind
 RANGES_HELD_MAX = 3
 """Maximum number of downloaded block ranges per chain that wait to be executed. At the limit, no further range is requested."""
 WALK_BLOCKS_MAX = 16
-"""Missing blocks up to this many heights above the final head are fetched one by one. Higher blocks are fetched in ranges."""
+"""Maximum distance above the final head at which missing blocks are fetched one by one. Higher blocks are fetched in ranges."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -29,7 +29,7 @@ class RangeSync:
     """Range sync state of one chain: the final height that peers report, and the downloaded ranges of blocks leading up to it."""
 
     def __init__(self, replay_blocks_max: int | None = None) -> None:
-        """Create the sync state. A chain at genesis that is over `replay_blocks_max` blocks behind waits for state sync instead."""
+        """Start with no sync target. A chain at genesis that lags by over `replay_blocks_max` blocks waits for a snapshot."""
         self._replay_blocks_max = replay_blocks_max
         self._awaits_snapshot = False
         self.height = 0
@@ -45,7 +45,7 @@ class RangeSync:
             self.height, self.peer = height, peer
 
     def fail(self) -> None:
-        """Forget the sync target after a failed request. Otherwise one peer's falsely high claim would override honest peers."""
+        """Reset the sync target height after a failed request. Otherwise a peer could block syncing by claiming a false, huge height."""
         self.height, self.peer, self.has_failed = 0, None, True
 
     def next_range(self, final: int) -> tuple[int, int] | None:

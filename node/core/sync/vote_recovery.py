@@ -1,7 +1,7 @@
 """Protection against double votes by validators that restart without their vote log (docs/reference/protocol/beacon.md#sync-and-restart).
 
-An empty store means that the network is new or that the node lost its data. The local validators abstain until peers show which, and the
-node has caught up. If votes may be lost, they then cast only nullify votes until all views in which they may have voted are over.
+An empty store means either that the network is new or that the node lost its data. The local validators abstain until peers show which it
+is, and the node has caught up. After a loss, they then cast only nullify votes until all views in which they may have voted are over.
 Each chain resumes separately, because on a new network one shard may already have blocks while another still needs this node's votes.
 """
 
@@ -18,27 +18,27 @@ from primitives.genesis import Genesis
 from primitives.votes import Instance
 
 CAREFUL_VIEWS = 2
-"""After losing its vote log, a node casts only nullify votes in this many views, starting with the newest that peers report.
+"""Number of views in which a node casts only nullify votes after losing its vote log, counted from the newest view of its peers.
 
 Two views are enough, because a lost vote can be at most one view ahead of the peers.
 """
 CLAIMED_VIEWS_MAX = 16
-"""A peer's claim about the current view is believed only up to this many views beyond this node's own view."""
+"""Maximum number of views that a peer may claim to be ahead of this node and be believed, when recovering from a lost vote log."""
 CLAIM_TIMEOUT_MS = 120_000
-"""Maximum time in ms that a peer's unproven claim of progress can keep this node from voting after a lost vote log.
+"""Maximum time in ms that a node with a lost vote log delays voting because a peer claims to be ahead but gives no proof.
 
-A true claim is proven sooner, because honest nodes resend their certificates at least every 64 s.
+An honest peer proves its claim sooner, because it resends its certificates at least every 64 s.
 """
 STATUS_TIMEOUT_MS = 6_000
-"""A node with an empty store asks its peers if the network is new. Once one says so, it waits this many ms for the others."""
+"""Time in ms that a node with an empty store waits for the remaining peers' statuses, once one peer says that a chain is new."""
 NOTHING_LOST = -1
-"""Special value for "the last epoch with lost votes". It means that all votes of the local validators are on disk."""
+"""Sentinel for `VoteRecovery._until`, the last epoch with lost votes. It means that this node has lost no votes."""
 EPOCH_KEY = b"l"
-"""Store key that records up to which epoch this node's votes may be lost. The value (8 bytes) is that epoch plus 1, or 0 for none."""
+"""Store key for the last epoch in which this node may have lost votes. The value (8 bytes) is the epoch plus 1, or 0 for none."""
 
 
 class ChainProgress(NamedTuple):
-    """This node's progress on one chain: its current consensus instance, view and final height."""
+    """This node's progress on one chain: its current committee, view and final height, and whether it is still syncing."""
 
     instance: Instance
     view: int
@@ -68,9 +68,9 @@ class VoteRecovery:
             self._until = NOTHING_LOST
         self._statuses: dict[Peer, tuple[ChainStatus, ...]] = {}
         self._since_ms: dict[Instance | str, int] = {}
-        """Start time of each wait for peers. Timers are not per peer, so a peer cannot reset one by reconnecting with a new ID."""
+        """Monotonic start time of each wait for peers' replies or proofs. All peers share a timer, so reconnecting cannot reset it."""
         self._careful: dict[Instance, int] = {}
-        """Maps each consensus instance to the view where normal voting resumes. Earlier views get only nullify votes."""
+        """Maps each committee to the view where normal voting resumes after a lost vote log. Earlier views get only nullify votes."""
 
     @property
     def needs_status(self) -> bool:
@@ -83,7 +83,7 @@ class VoteRecovery:
         return self._until != NOTHING_LOST
 
     def is_silent(self, instance: Instance) -> bool:
-        """Return whether the local validators must still abstain in this consensus instance, since they may have lost votes in it."""
+        """Return whether the local validators must still abstain in this committee, because their earlier votes in it may be lost."""
         if self._until is None:
             return True
         return instance.epoch <= self._until and not self.careful_below(instance)
@@ -105,7 +105,7 @@ class VoteRecovery:
         return now_ms - self._since_ms.setdefault(awaited, now_ms) >= timeout_ms
 
     def _is_new(self, chain: int, now_ms: int) -> bool:
-        """Return whether peers agree that a chain has no final block yet. After a timeout, ignore peers that give no reply or no proof."""
+        """Return whether peers agree that a chain is still at genesis. Silent peers and unproven claims are ignored after a timeout."""
         is_awaited = any(peer not in self._statuses for peer in self._peers)
         heights = [row.height for rows in self._statuses.values() for row in rows if row.chain == chain]
         if is_awaited and not self._is_overdue(f"answers {chain}", now_ms, STATUS_TIMEOUT_MS if 0 in heights else CLAIM_TIMEOUT_MS):
@@ -113,9 +113,9 @@ class VoteRecovery:
         return not any(heights) or self._is_overdue(f"blocks {chain}", now_ms)
 
     def update(self, chains: Sequence[ChainProgress], state: BeaconState, now_ms: int) -> list[int]:
-        """Decide from peers' statuses, local progress and the final beacon `state` where it is safe to vote after a lost vote log.
+        """Return the numbers of the chains on which it has just become safe to vote again after a lost vote log.
 
-        Return the numbers of the chains on which voting may now resume. The caller must restart their engines. `now_ms` is monotonic.
+        The caller must restart their engines. `chains` is this node's progress, `state` the final beacon state, and `now_ms` is monotonic.
         """
         if self._until == NOTHING_LOST or not self._peers:
             return []
