@@ -33,8 +33,12 @@ settings.register_profile("untimed", deadline=None)
 settings.load_profile("untimed")
 
 SKIPS = Path(__file__).parent / "skips.toml"
-LONG_FOLDERS = ("tests/network/", "tests/e2e/faults/", "tests/e2e/hostile/")
-"""Folders in which every test is long."""
+LONG_PATHS = (
+    "tests/network/", "tests/e2e/faults/", "tests/e2e/hostile/", "tests/e2e/explorer/", "tests/e2e/joining/", "tests/e2e/test_bridge.py",
+    "tests/e2e/test_load.py", "tests/e2e/test_payments.py", "tests/e2e/test_portable.py", "tests/e2e/test_shutdown.py",
+    "tests/e2e/serving/test_tokens.py", "tests/e2e/serving/test_wallet_pages.py", "tests/e2e/controls/test_tools.py",
+)  # fmt: skip
+"""Folders and files in which every test is long."""
 
 
 def _announced() -> set[str]:
@@ -53,7 +57,7 @@ def _in_ci() -> bool:
 @pytest.hookimpl(tryfirst=True)
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     for item in items:
-        if item.nodeid.startswith(LONG_FOLDERS):
+        if item.nodeid.startswith(LONG_PATHS):
             item.add_marker("long")
 
 

@@ -10,8 +10,9 @@ import coincurve
 
 from primitives.errors import InvalidTransaction
 from primitives.hashing import keccak256
+from primitives.secp256k1 import recover
 from shard.engine import trie
-from shard.transactions import Signature, decode_transaction, recover_sender, signatures, signing_hash
+from shard.transactions import Signature, decode_transaction, recover_sender, signing_hash
 from shard.transactions.rlp import encode_list, encode_number, encode_text, malformed, split
 from tests.conformance.cases import VECTORS, Case
 
@@ -142,7 +143,7 @@ def _key(vector: dict[str, Any]) -> None:
 
 def _signature(vector: dict[str, Any]) -> None:
     v, r, s = (int(vector["sig_of_emptystring"][name]) for name in "vrs")
-    assert signatures._recover(keccak256(b""), Signature(v - 27, r, s)) == bytes.fromhex(vector["addr"])
+    assert recover(keccak256(b""), Signature(v - 27, r, s).encoded) == bytes.fromhex(vector["addr"])
 
 
 def _signed(vector: dict[str, Any]) -> None:

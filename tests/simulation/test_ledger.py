@@ -39,4 +39,4 @@ def test_a_call_whose_result_cannot_come_back_reverts() -> None:
     for method, arguments, leaves in (("sendWithCallback", (1, TO, 50_000, 50_000, REFUND_TO, b""), False), ("transfer", (1, TO), True)):
         shard: Any = Shard()
         transaction = shard.transaction(0, OUTBOX, 10**15, OUTBOX_CONTRACT.encode_call(method, *arguments))
-        assert standing_in._leave(transaction, SENDER) is leaves
+        assert standing_in._call_outbox(transaction, SENDER) is leaves

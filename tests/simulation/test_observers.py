@@ -29,6 +29,7 @@ def caught_up(world: World) -> bool:
 
 
 @pytest.mark.parametrize(("seed", "faults"), [(2, "standard"), pytest.param(3, "heavy", marks=pytest.mark.long)])
+@pytest.mark.long
 def test_those_that_join_late_have_the_validators_roots(seed: int, faults: str) -> None:
     world = World(seed, nodes=4, shards=2, faults=faults, observers=[(0, 1), (0,), (1,), ()], observers_join_ms=60_000)
     world.plan(views=20)

@@ -6,6 +6,7 @@ from tests.simulation.receipt_machine import run_steps
 from tests.simulation.receipt_mutations import BROKEN, caught
 
 
+@pytest.mark.long
 def test_random_programs_lose_no_receipt_and_no_wei() -> None:
     """Enough steps to come across every kind of receipt, crashes and closed channels."""
     counts = run_steps(400, 1)

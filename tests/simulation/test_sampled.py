@@ -82,6 +82,7 @@ def run_own_shards_alone(world):
     return max(gaps)
 
 
+@pytest.mark.long
 def test_leaders_crosslink_shards_that_they_do_not_run(monkeypatch):
     told = run_own_shards_alone(make_world(3, "none", epoch_length=1000))
     monkeypatch.setattr("node.core.core.Core._publish_head", lambda core, shard: None)

@@ -28,7 +28,7 @@ def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
 def test_the_picture_has_the_flows_of_the_last_epoch(cluster, page, home):
     client = cluster.client()
     wait_for("reward of delegators", lambda: any(
-        int(flow["value"], 16) for flow in client.call("beacon_getEconomyHistory", None, "0x1")[0]["flows"]
+        int(flow["value"], 16) for epoch in client.call("beacon_getEconomyHistory", None, "0x1") for flow in epoch["flows"]
         if flow["name"] == "issuedToDelegators"
     ))  # fmt: skip
     page.open(f"{home}#/economy")

@@ -4,6 +4,8 @@ from tests.e2e.harness import lines_of
 
 CUT = "document.documentElement.scrollWidth > window.innerWidth"
 CLIPPED = "[...document.querySelectorAll('.table')].some((table) => table.scrollWidth > table.clientWidth)"
+SALES = """[...document.querySelectorAll('tbody tr')].filter((row) => row.cells[0].textContent === 'sale')
+    .flatMap((row) => [...row.cells].slice(3))"""
 SHOWN = """[...document.querySelectorAll('tbody tr')].map((row) => Object.fromEntries(
     [...row.cells].filter((cell) => cell.offsetParent).map((cell) => [cell.dataset.name, cell.textContent])))"""
 
@@ -16,7 +18,9 @@ def test_a_scenario_adds_up_and_its_streams_are_shown(cluster, page, home):
     assert answer["ok"] is True
     assert (earned["artist Ida"], earned["artist Jon"], earned["collector"], earned["market"]) == (8.225, 3.525, 37.0, 1.25)
     page.open(f"{home}#/revenue")
-    page.wait_text("Streams by epoch", "royalty", "market fee", "46.25")
+    page.wait_text("Streams by epoch", "royalty", "market fee")
+    # The sales may fall into several epochs.
+    page.wait(f"{SALES}.reduce((sum, cell) => sum + (parseFloat(cell.textContent) || 0), 0) === 46.25")
     for width, height in ((390, 844), (1280, 900)):
         page.resize(width, height, is_phone=width == 390)
         assert not page.evaluate(CUT)

@@ -38,7 +38,8 @@ def receipt_of(shard, outcome):
 
 def ask(shard, contract, method, *arguments, sender=None, value=0):
     data = contract.encode_call(method, *arguments)
-    request = CallRequest(sender=sender or address(0), to=contract.address, gas=None, gas_price=b"", value=big(value), data=data)
+    to = OUTBOX if contract is OUTBOX_CONTRACT else INBOX
+    request = CallRequest(sender=sender or address(0), to=to, gas=None, gas_price=b"", value=big(value), data=data)
     return shard.engine.call(shard.root, shard.context(), request)
 
 

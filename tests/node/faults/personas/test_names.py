@@ -51,10 +51,10 @@ def test_only_validators_of_a_devnet_have_one():
     assert persona_type(config("double-voter"), identity) is PERSONAS["double-voter"]
     with pytest.raises(InvalidConfig, match="there is no 'saint'"):
         persona_type(config("saint"), identity)
-    with pytest.raises(InvalidConfig, match="for validators of a network for development"):
+    with pytest.raises(InvalidConfig, match="for validators of a development network"):
         persona_type(config("double-voter"), Identity(GENESIS, KEYS.scheme(None), (), (0,)))
     serious = GENESIS.model_copy(update={"parameters": GENESIS.parameters.model_copy(update={"devnet": False})})
-    with pytest.raises(InvalidConfig, match="for validators of a network for development"):
+    with pytest.raises(InvalidConfig, match="for validators of a development network"):
         persona_type(config("double-voter"), Identity(serious, KEYS.scheme(OWN), (OWN,), (0,)))
 
 
