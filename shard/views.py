@@ -277,7 +277,7 @@ class OutgoingPath(msgspec.Struct, frozen=True):
     accumulator_before: bytes
     """Running hash of all earlier receipts from this shard to the same destination."""
     following: tuple[bytes, ...]
-    """Ids of the later receipts from this shard to the same destination, in order."""
+    """Ids of the receipts that this shard sent to the same destination after `receipt`. They are in the order of sending."""
 
 
 class OutgoingReceipt(msgspec.Struct, frozen=True):

@@ -47,7 +47,10 @@ RECOPY_BLOCKS = 8
 LAST_BLOCKS = 2
 """Number of blocks before a contract moves to another shard within which its prefetched storage is downloaded again to refresh it."""
 POLL_PEERS_BLOCKS = 8
-"""Interval, in beacon blocks, for asking peers which contracts are about to move away from shards that this node does not host."""
+"""Number of beacon blocks between two polls of peers for upcoming contract moves.
+
+A hosted shard's executor reports which contracts will leave that shard. For any other shard, only peers have this information.
+"""
 REMEMBERED_MAX = 1024
 """Maximum number of entries in each of two records of moving contracts: those already prefetched, and those the executor refused."""
 

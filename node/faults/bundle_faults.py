@@ -140,9 +140,10 @@ class BundleFaults:
         self._waiting: list[_Waiting] = []
 
     def begin(self, fault: BundleFault, now: float, margin_seconds: float = 0.0) -> bool:
-        """Start a fault, replacing any of the same kind on the same channel. Return False if too many faults are active.
+        """Start a fault. Return False if too many faults are active.
 
-        A fault with duration 0 only ends the existing one. Without such a command, a fault expires `margin_seconds` after its duration.
+        The new fault replaces any active fault of the same kind on the same channel. If `fault.seconds` is 0, the call only ends that
+        active fault. A fault that no call ends expires after `fault.seconds` plus `margin_seconds`.
         """
         for old in [one for one in self._active if _key(one.fault) == _key(fault)]:
             self._end(old, now)

@@ -95,7 +95,10 @@ class Forwarder:
         self._last: dict[int, PeerId] = {}
         """The peer that last served a forwarded call, by shard. It is preferred, so that consecutive calls see consistent state."""
         self._oldest: dict[int, PeerId] = {}
-        """The peer that last supplied data that another peer had pruned, by shard. It is asked first the next time that data is missing."""
+        """The peer that last supplied data that another peer had pruned, by shard.
+
+        The recorded peer probably has a longer history. So it is tried first when a later response lacks pruned data.
+        """
 
     async def call(self, shard: int, name: str, calls: Sequence[Sequence[object]]) -> list[object]:
         results: list[object] = []

@@ -27,7 +27,10 @@ PEER_TIMEOUT_SECONDS = 2.0
 YOUNG_BLOCKS = 256
 """Minimum number of blocks that the local measurement of a pruned shard's load must cover. With fewer, a peer is asked for the load."""
 BEHIND_BLOCKS = 16
-"""Maximum number of blocks that the local measurement of a shard's load may lag its latest crosslink before a peer is asked instead."""
+"""Maximum number of blocks by which this node's measurement of a shard's load may lag the shard's latest crosslink.
+
+If the measurement lags by more blocks, the node requests the load from a peer.
+"""
 SHARED_MAX = 128
 """Maximum number of contracts, the busiest first, that are checked for having identical code on all hosted shards."""
 OWNER_TIMEOUT_SECONDS = 0.05

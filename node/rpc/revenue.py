@@ -42,7 +42,10 @@ def epoch_times(context: Context, epoch: int) -> tuple[int, int | None] | None:
 
 
 async def read_incomes(context: Context, epoch: int, stream: bytes | None) -> tuple[dict[Key, Income], list[int]]:
-    """Return contracts' income in an epoch's final blocks, and the shards that could not be read. Timestamps decide a block's epoch."""
+    """Return contracts' income in an epoch, and the numbers of the shards that could not be read.
+
+    Only finalized blocks count. A shard block's timestamp determines which epoch the block belongs to.
+    """
     found: dict[Key, Income] = {}
     missing: list[int] = []
     times = epoch_times(context, epoch)

@@ -1,8 +1,10 @@
-"""Replays recorded load with contracts placed on other shards, to estimate the effect of moving them.
+"""Estimates the effect of moving contracts to other shards. It replays recorded transactions as if the contracts had moved.
 
-A recorded transaction has a sender, the contracts that ran, and their gas. Calls delivered on other shards belong to the transaction that
-sent them. The replay charges as the protocol would: cross-shard calls need messages, and users send coins ahead to the shard of the next
-contract that they use. Everything else stays as recorded.
+A transaction's record lists the sender, the contracts that ran, and the gas that each contract used. A transaction may send calls to
+other shards. The replay counts those calls as part of the sending transaction.
+
+The replay charges gas as the protocol would. A cross-shard call pays for its messages. A user pays to send coins ahead to the shard of
+the next contract that the user calls. All other load stays as recorded.
 """
 
 from __future__ import annotations

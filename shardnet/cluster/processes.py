@@ -81,7 +81,10 @@ def last_lines(path: Path, count: int) -> list[str]:
 
 
 def find_nodes(layout: Layout, options: Options) -> dict[int, int]:
-    """Return the process id of each running node of a folder, by node number, whoever started it."""
+    """Return the process id of each running node in the network's folder, by node number.
+
+    A node is recognized by the configuration file on its command line. So nodes that another program started are found too.
+    """
     configs = {str(layout.config(index).resolve()): index for index in options.here}
     found: dict[int, int] = {}
     for process in sorted(psutil.process_iter(), key=lambda process: process.pid):

@@ -54,9 +54,10 @@ class InboundChannel:
     _checkpoints: dict[int, bytes] = field(default_factory=dict)
     _pending: list[Bundle] = field(default_factory=list)
     _horizon: tuple[int, bytes] | None = None
-    """The lowest receipt that was evicted for lack of room, as (nonce, running hash of the earlier receipts). None if there is room.
+    """The point from which receipts were evicted because the channel was full. None if the channel has room.
 
-    While this is set, only receipts with lower nonces are requested.
+    The first item is the lowest evicted nonce. The second item is the running hash of all receipts before that nonce.
+    While this field is set, only receipts below that nonce are requested.
     """
 
     def advance_target(self, target: ChannelTotals, now_ms: int) -> None:

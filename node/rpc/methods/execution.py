@@ -61,7 +61,10 @@ async def create_access_list(context: Context, arguments: list[object]) -> objec
 
 
 async def _suggested_tip(context: Context) -> int:
-    """Return the suggested priority fee: the median, over recent non-empty blocks, of each block's tip at `TIP_PERCENTILE`, capped."""
+    """Return the suggested tip (priority fee) in wei per gas. It is at most `TIP_SUGGESTED_MAX_WEI`.
+
+    Each recent non-empty block gives one sample: the tip at percentile `TIP_PERCENTILE`. The suggestion is the median of the samples.
+    """
     shard, cache = context.shard(), context.cache
     latest = shard.heads().latest
     if cache.tip is not None and cache.tip[0] == latest.hash:

@@ -41,7 +41,10 @@ class KnownMemory:
         self._words: dict[int, Operand] = {}
         """Memory words whose values the translator knows, by byte offset."""
         self._pending: set[int] = set()
-        """Byte offsets of the memory words that the generated code has not written yet."""
+        """Byte offsets of the deferred writes to EVM memory.
+
+        A write is deferred when the translator has recorded the word in `_words` but has not yet emitted the code that stores it.
+        """
 
     @property
     def pending_count(self) -> int:

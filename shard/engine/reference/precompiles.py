@@ -1,4 +1,8 @@
-"""Adapters that plug our precompiles into py-evm. Variants are interruptible, or charge the higher prices of cross-shard calls."""
+"""Adapters that plug our precompiles into py-evm.
+
+There are four tables of precompiles. The two `METERED` tables allow execution to be interrupted. The two `INBOUND` tables charge the
+higher gas prices of cross-shard calls.
+"""
 
 from __future__ import annotations
 

@@ -166,7 +166,11 @@ class Store:
             self._rows("delete from locked where rowid <= (select max(rowid) from locked) - ?", SECRETS_MAX)
 
     def add_claim(self, claim: Claim) -> None:
-        """Store a voucher for the watchtower to claim, unless it has one as recent. Raise Refused if too many channels are watched."""
+        """Store a voucher for the watchtower to claim. Raise `Refused` if its channel is new and `CLAIMS_MAX` channels are watched.
+
+        The watchtower stores one claim per channel and payer. A new claim replaces the stored claim only if it has a higher voucher
+        version, or the same version and more secrets.
+        """
         id, payer = claim.terms.id, claim.signed.voucher.payer
         with self.transaction():
             if not self.has_claim(id) and self._rows("select count(distinct id) from kept")[0][0] >= CLAIMS_MAX:

@@ -1,6 +1,7 @@
-"""The built-in scenarios. Each is a module that implements the `Pack` protocol.
+"""The built-in scenarios. Each module of this package is one scenario and implements the `Pack` protocol.
 
-To add one, copy a module and add its name to `OF_CONTRACTS` or `OF_NETWORK` (docs/apps/scenarios.md#write-your-own).
+To add a scenario, copy a module. Then add the new module's name to `OF_CONTRACTS` or `OF_NETWORK`
+(docs/apps/scenarios.md#write-your-own).
 """
 
 from __future__ import annotations

@@ -1,4 +1,7 @@
-"""Two artists sell a picture, and earn a royalty each time a market resells it on any shard."""
+"""A scenario about NFT sales and royalties.
+
+Two artists sell a picture. They earn a royalty each time a market on any shard resells the picture.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""Token holders vote on how to spend a treasury. One holder has many votes, and another borrows tokens too late for them to count."""
+"""A scenario about votes on how to spend a treasury.
+
+Token holders vote, and one holder has many votes. Another holder borrows tokens too late for those tokens to count as votes.
+"""
 
 from __future__ import annotations
 

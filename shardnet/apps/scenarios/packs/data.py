@@ -1,4 +1,7 @@
-"""People contribute readings to a data pool. Buyers pay per query, and the money goes to those who currently consent."""
+"""A scenario about selling data with consent.
+
+People contribute readings to a data pool, and buyers pay per query. The money goes to the contributors who currently consent.
+"""
 
 from __future__ import annotations
 

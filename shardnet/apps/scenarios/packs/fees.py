@@ -1,4 +1,8 @@
-"""Many payers fill one shard's blocks until the base fee reaches their limit. Then half of them move to another shard, and fees fall."""
+"""A scenario about the base fee of a crowded shard.
+
+Many payers fill one shard's blocks until the base fee reaches the payers' limit. Then half of the payers move to another shard, and
+fees fall.
+"""
 
 from __future__ import annotations
 

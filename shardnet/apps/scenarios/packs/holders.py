@@ -1,4 +1,7 @@
-"""Traders pay fees. Part goes to the pool's liquidity providers, and part to holders who stake the token."""
+"""A scenario about sharing trading fees with token holders.
+
+Traders pay fees to a pool. Part of the fees goes to the pool's liquidity providers, and part to holders who stake the token.
+"""
 
 from __future__ import annotations
 

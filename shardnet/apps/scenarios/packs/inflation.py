@@ -1,4 +1,8 @@
-"""Validators vote to change the share of fees that is burned. Compares the epochs before and after, and ten years of each policy."""
+"""A scenario about inflation and fee burning.
+
+Validators vote to change the share of fees that is burned. The report compares the epochs before and after the change. It also compares
+ten years of each policy.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""A virtual world sells land and earns from activity there: rent, tickets, a shop and advertising."""
+"""A scenario about the income of a virtual world.
+
+The world sells land. It also earns from activity on that land: rent, tickets, a shop and advertising.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""A borrower pledges coins for a loan of tokens, and the coin's price halves. Shows who gains and who loses in the liquidation."""
+"""A scenario about the liquidation of a loan.
+
+A borrower pledges coins for a loan of tokens, and the coin's price halves. The report shows who gains and who loses in the liquidation.
+"""
 
 from __future__ import annotations
 

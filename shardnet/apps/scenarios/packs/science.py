@@ -1,4 +1,7 @@
-"""Backers fund a lab by milestones, and share its income when the result is licensed. Another project misses its funding goal."""
+"""A scenario about funding research.
+
+Backers fund a lab by milestones. They share the lab's income when its result is licensed. Another project misses its funding goal.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""Ten users delegate to two validators. One raises its commission and is later slashed. Its delegators lose unless they left early."""
+"""A scenario about delegation and slashing.
+
+Ten users delegate to two validators. One validator raises its commission and is later slashed. That validator's delegators lose coins
+unless they left early.
+"""
 
 from __future__ import annotations
 

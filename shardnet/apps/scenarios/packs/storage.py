@@ -1,4 +1,7 @@
-"""A client pays three providers for storage. One keeps the data, one loses it, and one never had it."""
+"""A scenario about paid storage.
+
+A client pays three providers to store data. One provider keeps the data, one loses it, and one never had it.
+"""
 
 from __future__ import annotations
 

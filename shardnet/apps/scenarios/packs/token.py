@@ -1,4 +1,7 @@
-"""An arcade accepts only its own token. Players buy tokens to play, some are burned, and the issuer sells its share once that vests."""
+"""A scenario about an arcade that accepts only its own token.
+
+Players buy tokens to play, and some of the tokens are burned. The issuer sells its share of the tokens once that share vests.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""A node sells JSON-RPC calls. Developers pay with signed vouchers, and one transaction settles any number of calls."""
+"""A scenario about a node that sells JSON-RPC calls.
+
+Developers pay for the calls with signed vouchers. One transaction settles any number of calls.
+"""
 
 from __future__ import annotations
 
