@@ -23,7 +23,7 @@ _CHANNEL = re.compile("([0-9]{1,4}):([0-9]{1,4})")
 @click.argument("kind", type=click.Choice(KINDS))
 @click.option("--channel", required=True, metavar="A:B", help="Messages from shard A to shard B.")
 @click.option("--node", "nodes", type=int, multiple=True, help="Affect only this node. May be repeated.  [default: all]")
-@click.option("--match", metavar="WHAT", help="Affect only pages with these receipts: nonce=7, nonce=5-9 or id=0x...")
+@click.option("--match", metavar="WHAT", help="Affect only bundles with these receipts: nonce=7, nonce=5-9 or id=0x...")
 @click.option("--delay", type=Duration(), default=None, help="Length of the delay, for fault delay only.  [default: 500ms]")
 @for_seconds
 @data_dir
@@ -33,7 +33,7 @@ def fault(
 ) -> None:
     """Temporarily disrupt the messages that one shard sends to another. For development networks only.
 
-    Messages travel in pages (batches of receipts). The fault affects a page when a node reads it from its own shard, gossips it, or serves
+    Messages travel in bundles of receipts. The fault affects a bundle when a node reads it from its own shard, gossips it, or serves
     it to a peer. It ends after the time given with --for, or at Ctrl-C. The nodes then fetch what they missed.
     """
     layout, options = require_devnet(data_dir)

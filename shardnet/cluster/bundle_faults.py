@@ -27,7 +27,7 @@ class ChannelFault(OrderedFault):
     @property
     def sentence(self) -> str:
         where = "every node" if len(self._nodes) == self.options.nodes else "node " + ", ".join(map(str, self._nodes))
-        return f"pages of receipts of channel {self._channel}{_match_text(self._fault)} {_effect(self._fault)} at {where}"
+        return f"bundles of receipts of channel {self._channel}{_match_text(self._fault)} {_effect(self._fault)} at {where}"
 
     @property
     def _channel(self) -> str:
@@ -69,9 +69,7 @@ def describe(one: Mapping[str, Any]) -> str:
         if one["nonces"]:
             names |= {"first_nonce": one["nonces"][0], "last_nonce": one["nonces"][1]}
         pages = ", ".join(f"{count} {way}" for way, count in one["pages"].items()) or "none"
-        return (
-            f"{one['kind']}{later} on channel {one['channel']}{_match_text(names)}, {one['seconds_left']:g} s left, pages affected: {pages}"
-        )
+        return f"{one['kind']}{later} on channel {one['channel']}{_match_text(names)}, {one['seconds_left']:g} s left, bundles affected: {pages}"
     return f"{what}, {one['seconds_left']:g} s left"
 
 

@@ -246,7 +246,7 @@ def require_options(layout: Layout) -> Options:
     options = read_options(layout)
     if options is None:
         up = own_command("up", layout.folder)
-        raise StartupRefused(f"there is no network in {layout.folder}: start one with {up}, or name another --data-dir")
+        raise StartupRefused(f"there is no network in {layout.folder.absolute()}: start one with {up}, or name another --data-dir")
     return options
 
 

@@ -40,7 +40,7 @@ def play(stage: Stage, cast: dict[str, Actor]) -> Story:
     filler.calls(pool, "add", COINS_FILLED, TOKENS_FILLED, 0, filler, value=COINS_FILLED)
     maker.calls(vault, "setPrice", _coin_price(pool))
 
-    stage.tell("The borrower leaves 20 coins in the vault and takes 900 dollars.")
+    stage.tell(f"The borrower leaves 20 coins in the vault and takes {BORROWED // COIN:,} dollars.")
     lender.calls(vault, "deposit", LENT, lender)
     borrower.calls(vault, "pledge", PLEDGED, value=PLEDGED)
     borrower.calls(vault, "borrow", BORROWED, borrower)
