@@ -69,7 +69,8 @@ def describe(one: Mapping[str, Any]) -> str:
         if one["nonces"]:
             names |= {"first_nonce": one["nonces"][0], "last_nonce": one["nonces"][1]}
         pages = ", ".join(f"{count} {way}" for way, count in one["pages"].items()) or "none"
-        return f"{one['kind']}{later} on channel {one['channel']}{_match_text(names)}, {one['seconds_left']:g} s left, bundles affected: {pages}"
+        what = f"{one['kind']}{later} on channel {one['channel']}{_match_text(names)}"
+        return f"{what}, {one['seconds_left']:g} s left, bundles affected: {pages}"
     return f"{what}, {one['seconds_left']:g} s left"
 
 
