@@ -55,26 +55,28 @@ class Rules(NamedTuple):
     """If True, a shard block is valid only if all balances add up to the supply expected from the wei sent, received and burned."""
 
 
-VERSIONS = {
-    1: Rules(draft=0, receipt_type=0x7D, presigned=frozenset()),
-    2: Rules(
-        draft=11,
-        receipt_type=0x5A,
-        presigned=frozenset(map(bytes.fromhex, _PRESIGNED)),
-        has_staking=True,
-        has_fee_pool=True,
-        has_sampled_committees=True,
-        has_state_sync=True,
-        has_contract_moves=True,
-        has_replay=True,
-        has_optional_inbound=True,
-        has_call_with_callback=True,
-        bounds_crosslink_time=True,
-        skips_handovers=True,
-        resolves_forks=True,
-        checks_block_supply=True,
-    ),
-}
+_VERSION_1 = Rules(draft=0, receipt_type=0x7D, presigned=frozenset())
+_VERSION_2 = Rules(
+    draft=11,
+    receipt_type=0x5A,
+    presigned=frozenset(map(bytes.fromhex, _PRESIGNED)),
+    has_staking=True,
+    has_fee_pool=True,
+    has_sampled_committees=True,
+    has_state_sync=True,
+    has_contract_moves=True,
+    has_replay=True,
+    has_optional_inbound=True,
+    has_call_with_callback=True,
+    bounds_crosslink_time=True,
+    skips_handovers=True,
+    resolves_forks=True,
+    checks_block_supply=True,
+)
+_VERSION_3 = _VERSION_2._replace(
+    draft=1,
+)
+VERSIONS = {1: _VERSION_1, 2: _VERSION_2, 3: _VERSION_3}
 NEWEST = max(VERSIONS)
 """The rules version that new networks use."""
 DRAFT = VERSIONS[NEWEST].draft

@@ -47,7 +47,7 @@ BLOCK_HASHES_CODE = bytes.fromhex(
 
 OUTBOX_CONTRACT = artefact("outbox")
 """The compiled Outbox contract for the newest protocol rules. Older versions of Outbox share its ABI and storage layout."""
-OUTBOX_CODES = {1: artefact("outbox_v1").code, 2: OUTBOX_CONTRACT.code}
+OUTBOX_CODES = {1: artefact("outbox_v1").code, 2: OUTBOX_CONTRACT.code, 3: OUTBOX_CONTRACT.code}
 """Runtime code of the Outbox contract for each version of the protocol rules."""
 INBOX_CONTRACT = artefact("inbox")
 STAKING_CONTRACT = artefact("staking")
