@@ -11,6 +11,7 @@ from pydantic import BaseModel, ConfigDict, Field, SerializerFunctionWrapHandler
 from primitives.blocks import SHARDS_MAX
 from primitives.callbacks import OUTCOME_HEAD_BYTES
 from primitives.economy import ORDER_BYTES_MAX, EconomyRules
+from primitives.forks import ChainConfig
 from primitives.receipts import RECEIPT_DATA_BYTES_MAX, RECEIPT_FIXED_BYTES, ReceiptForm
 from primitives.rules import VERSIONS, Rules
 from primitives.votes import BLOCK_BYTES_MAX
@@ -109,6 +110,12 @@ class Parameters(BaseModel):
     replay_gas: Annotated[int, Field(ge=100_000, le=2**32)] = 400_000
     """Gas limit of a rollup block, kept low because shards re-execute disputed ones (docs/decisions/0026-rollups.md). Not in version 1."""
 
+    osaka_time: Annotated[int, Field(ge=0, lt=2**63)] | None = 0
+    """Unix time in seconds from which shard blocks follow Osaka instead of Prague. 0 means from genesis, and None means never.
+
+    Versions 1 and 2 of the rules lack this field and stay on Prague, so read it through `chain_config`.
+    """
+
     @property
     def beacon(self) -> int:
         """Chain number of the beacon chain."""
@@ -133,12 +140,18 @@ class Parameters(BaseModel):
         """Return the EIP-155 chain id of a chain number."""
         return self.chain_id_base + chain
 
+    def chain_config(self, chain: int) -> ChainConfig:
+        """Return the chain id and the fork schedule of a chain number."""
+        return ChainConfig(self.chain_id(chain), self.osaka_time if self.rules.has_osaka else None)
+
     @model_serializer(mode="wrap")
     def _as_released(self, write: SerializerFunctionWrapHandler) -> dict[str, Any]:
-        """Serialise the parameters. For rules version 1, omit the newer fields, which would change existing networks' genesis roots."""
+        """Serialise the parameters. Omit fields that are newer than the rules version, because they would change the genesis root."""
         values: dict[str, Any] = write(self)
         if self.rules_version == 1:
             del values["rules_version"], values["rules_draft"], values["economy"], values["replay_gas"]
+        if not self.rules.has_osaka:
+            del values["osaka_time"]
         return values
 
     @model_validator(mode="after")

@@ -53,6 +53,8 @@ class Rules(NamedTuple):
     """True if nodes resolve a shard fork by following the branch that the beacon chain crosslinks. If False, they halt that shard."""
     checks_block_supply: bool = False
     """If True, a shard block is valid only if all balances add up to the supply expected from the wei sent, received and burned."""
+    has_osaka: bool = False
+    """True if the genesis file can schedule Ethereum's Osaka fork for the shards. If False, shards always follow Prague."""
 
 
 _VERSION_1 = Rules(draft=0, receipt_type=0x7D, presigned=frozenset())
@@ -73,9 +75,7 @@ _VERSION_2 = Rules(
     resolves_forks=True,
     checks_block_supply=True,
 )
-_VERSION_3 = _VERSION_2._replace(
-    draft=1,
-)
+_VERSION_3 = _VERSION_2._replace(draft=1, has_osaka=True)
 VERSIONS = {1: _VERSION_1, 2: _VERSION_2, 3: _VERSION_3}
 NEWEST = max(VERSIONS)
 """The rules version that new networks use."""

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from primitives.forks import OSAKA
 from primitives.parameters import Parameters
 from shard.contracts import DEVELOPER, OUTBOX
 from shard.engine.encoding import EMPTY_BLOOM, bloom_of, encode_receipt
@@ -13,11 +14,10 @@ from shard.engine.reference import messages
 from shard.engine.reference.account import EMPTY_CODE_HASH, Account, is_delegation
 from shard.engine.reference.block import ReferenceBlock
 from shard.engine.reference.messages import REFUND_QUOTIENT, MessageResult
-from shard.engine.reference.precompiles import PRECOMPILES
 from shard.transactions import Transaction
 
-_NOT_SIMPLE = frozenset({*PRECOMPILES, DEVELOPER})
-"""Addresses that have no code but still behave specially. A transaction to one of them is not treated as a plain transfer."""
+_NOT_SIMPLE = frozenset({*OSAKA.precompiles, DEVELOPER})
+"""Addresses that have no code but behave specially in some fork. A transaction to one of them is not treated as a plain transfer."""
 
 
 class FastBlock(ReferenceBlock):

@@ -99,7 +99,7 @@ class FastComputation(ShardComputation):
                 frame.contracts_created.append(to)
                 if parent_computation is None:
                     cls.consume_initcode_gas_cost(frame)
-            precompile = cls._precompiles.get(message.code_address)
+            precompile = state.precompiles.get(message.code_address)
             if precompile is None:
                 frame.run(state.programs)
             elif not message.is_delegation:

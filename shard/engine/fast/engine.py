@@ -26,12 +26,12 @@ class FastEngine(ReferenceEngine):
 
     def begin(self, parent_state_root: bytes, context: BlockContext) -> FastBlock:
         accounts = FastAccounts(self._reader, parent_state_root)
-        state = FastState(accounts, context, self._chain_id, self._replay, self.programs)
+        state = FastState(accounts, context, self._config, self._replay, self.programs)
         return FastBlock(state, accounts, self._parameters, self._shard)
 
     def call(self, state_root: bytes, context: BlockContext, request: CallRequest, meter: Meter | None = None) -> CallOutcome:
         accounts = SimulatedAccounts(self._reader, state_root)
-        return simulate(FastState(accounts, context, self._chain_id, self._replay, self.call_programs), request, meter)
+        return simulate(FastState(accounts, context, self._config, self._replay, self.call_programs), request, meter)
 
     def take_evictions(self) -> int:
         before, self._evictions = self._evictions, self.programs.evictions + self.call_programs.evictions
@@ -43,4 +43,4 @@ class FastEngine(ReferenceEngine):
         return reference.access_list(state_root, context, request, meter)
 
     def _state(self, root: bytes, context: BlockContext) -> FastState:
-        return FastState(Accounts(self._reader, root), context, self._chain_id, self._replay, self.programs)
+        return FastState(Accounts(self._reader, root), context, self._config, self._replay, self.programs)

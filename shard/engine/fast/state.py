@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from primitives.forks import ChainConfig
 from shard.engine.fast.computation import FastComputation, FastInboundComputation, FastMeteredComputation, FastMeteredInboundComputation
 from shard.engine.fast.programs import Programs
 from shard.engine.interface import BlockContext, Meter, ReplayFunction
@@ -14,9 +15,9 @@ class FastState(ShardState):
 
     computation_class: type[FastComputation]
 
-    def __init__(self, accounts: Accounts, context: BlockContext, chain_id: int, replay: ReplayFunction, programs: Programs) -> None:
+    def __init__(self, accounts: Accounts, context: BlockContext, config: ChainConfig, replay: ReplayFunction, programs: Programs) -> None:
         self.programs = programs
-        super().__init__(accounts, context, chain_id, replay)
+        super().__init__(accounts, context, config, replay)
 
     def use_meter(self, meter: Meter | None) -> None:
         self.meter = meter

@@ -29,7 +29,7 @@ _STACK_MAX = 1024
 _JUMPDEST = 0x5B
 _FOLDED = {opcode: compile(value_of(e, a="a", b="b", c="c"), "<fold>", "eval") for opcode, e in EXPRESSIONS.items()}
 _LIBRARY = {
-    0x31: (1, 1), 0x3B: (1, 1), 0x3C: (4, 0), 0x3F: (1, 1), 0x40: (1, 1), 0x49: (1, 1), 0x4A: (0, 1), 0x53: (2, 0),
+    0x1E: (1, 1), 0x31: (1, 1), 0x3B: (1, 1), 0x3C: (4, 0), 0x3F: (1, 1), 0x40: (1, 1), 0x49: (1, 1), 0x4A: (0, 1), 0x53: (2, 0),
     0xF0: (3, 1), 0xF1: (7, 1), 0xF2: (7, 1), 0xF4: (6, 1), 0xF5: (4, 1), 0xFA: (6, 1),
 }  # fmt: skip
 """Opcodes delegated to py-evm, each with the number of words that it pops and pushes."""

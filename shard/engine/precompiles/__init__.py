@@ -1,6 +1,6 @@
-"""Prague's precompiled contracts as pure functions of bytes, shared by all engines.
+"""Ethereum's precompiled contracts as pure functions of bytes, shared by all engines.
 
-`PRECOMPILES` is the table. Slow contracts work in short steps and call the meter between them, so that they can be interrupted.
+`BY_FORK` has the tables. Slow contracts work in short steps and call the meter between them, so that they can be interrupted.
 """
 
 from __future__ import annotations
@@ -8,18 +8,24 @@ from __future__ import annotations
 from collections.abc import Mapping
 from types import MappingProxyType
 
+from primitives.forks import OSAKA, PRAGUE, Fork
 from shard.engine.precompiles import bls12, bn254
 from shard.engine.precompiles.blake2 import BLAKE2
 from shard.engine.precompiles.contract import InvalidInput, Precompile
 from shard.engine.precompiles.hashes import ECRECOVER, IDENTITY, RIPEMD160, SHA256
 from shard.engine.precompiles.kzg import POINT_EVALUATION
-from shard.engine.precompiles.modexp import MODEXP
+from shard.engine.precompiles.modexp import MODEXP, OSAKA_MODEXP
+from shard.engine.precompiles.p256 import P256_VERIFY
 
 _IN_ORDER = (
     ECRECOVER, SHA256, RIPEMD160, IDENTITY, MODEXP, bn254.ADD, bn254.MULTIPLY, bn254.PAIRING, BLAKE2, POINT_EVALUATION,
     bls12.G1_ADD, bls12.G1_MSM, bls12.G2_ADD, bls12.G2_MSM, bls12.PAIRING, bls12.MAP_G1, bls12.MAP_G2,
 )  # fmt: skip
 PRECOMPILES: Mapping[int, Precompile] = MappingProxyType(dict(enumerate(_IN_ORDER, 1)))
-"""The precompiled contracts, keyed by their address as an integer."""
+"""Prague's precompiled contracts, keyed by their address as an integer."""
+BY_FORK: Mapping[Fork, Mapping[int, Precompile]] = MappingProxyType(
+    {PRAGUE: PRECOMPILES, OSAKA: MappingProxyType({**PRECOMPILES, 0x05: OSAKA_MODEXP, 0x100: P256_VERIFY})}
+)
+"""The precompiled contracts of each fork, keyed by their address as an integer."""
 
-__all__ = ["PRECOMPILES", "InvalidInput", "Precompile"]
+__all__ = ["BY_FORK", "PRECOMPILES", "InvalidInput", "Precompile"]

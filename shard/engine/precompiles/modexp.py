@@ -1,4 +1,4 @@
-"""The precompiled contract 0x05, modular exponentiation (EIP-198, priced by EIP-2565), in interruptible steps.
+"""The precompiled contract 0x05, modular exponentiation (EIP-198), in interruptible steps.
 
 py-evm uses one call of `pow`. With a block's gas that can take many seconds, during which it cannot be interrupted and no other thread
 runs. GMP is at least ten times faster, and each step here takes a few milliseconds.
@@ -9,10 +9,11 @@ from __future__ import annotations
 from gmpy2 import mpz, powmod
 
 from shard.engine.interface import Meter
-from shard.engine.precompiles.contract import Precompile
+from shard.engine.precompiles.contract import InvalidInput, Precompile
 
 _WORD, _LENGTHS = 32, 96
-_GAS_LEAST, _GAS_DIVISOR = 200, 3
+_OSAKA_NUMBER_BYTES_MAX = 1024
+"""Maximum length of the base, the exponent and the modulus since Osaka (EIP-7823)."""
 _STEP_BYTES_MAX = 1 << 13
 """Maximum number of exponent bytes processed between two interrupt checks. With the smallest modulus, they take about 1 ms."""
 _STEP_WORK = 1 << 17
@@ -53,10 +54,27 @@ def _number(data: bytes, place: int, size: int) -> int:
 
 
 def _gas(data: bytes) -> int:
+    """Return the price in Prague (EIP-2565)."""
     base_size, exponent_size, modulus_size, head = _head(data)
     words = (max(base_size, modulus_size) + 7) // 8
     iterations = max(head.bit_length() - 1, 0) + 8 * max(exponent_size - _WORD, 0)
-    return max(_GAS_LEAST, words * words * max(iterations, 1) // _GAS_DIVISOR)
+    return max(200, words * words * max(iterations, 1) // 3)
+
+
+def _osaka_gas(data: bytes) -> int:
+    """Return the price since Osaka (EIP-7883)."""
+    base_size, exponent_size, modulus_size, head = _head(data)
+    words = (max(base_size, modulus_size) + 7) // 8
+    complexity = 16 if max(base_size, modulus_size) <= _WORD else 2 * words * words
+    iterations = max(head.bit_length() - 1, 0) + 16 * max(exponent_size - _WORD, 0)
+    return max(500, complexity * max(iterations, 1))
+
+
+def _osaka_run(data: bytes, meter: Meter) -> bytes:
+    if max(_head(data)[:3]) > _OSAKA_NUMBER_BYTES_MAX:
+        raise InvalidInput(f"a number is longer than {_OSAKA_NUMBER_BYTES_MAX} bytes")
+    return _run(data, meter)
 
 
 MODEXP = Precompile("modular exponentiation", _gas, _run)
+OSAKA_MODEXP = Precompile(MODEXP.name, _osaka_gas, _osaka_run)

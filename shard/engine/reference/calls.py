@@ -25,7 +25,7 @@ def simulate_accesses(state: ShardState, accesses: AccessListAccounts, request: 
     target = request.to or messages.created_address(request.sender, accesses.get_nonce(request.sender))
     outcome = run(state, request, meter)
     # These addresses are warm anyway, so listing them gains nothing (EIP-2929, EIP-3651).
-    warm = {request.sender, target, state.context.coinbase, *state.computation_class.get_precompiles()}
+    warm = {request.sender, target, state.context.coinbase, *state.fork.precompiles}
     return AccessOutcome(accesses.access_list(warm), outcome)
 
 

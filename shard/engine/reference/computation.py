@@ -12,6 +12,7 @@ from eth.vm.forks.byzantium.opcodes import ensure_no_static
 from eth.vm.forks.cancun.logic import selfdestruct_eip6780
 from eth.vm.forks.prague.computation import PragueComputation
 from eth.vm.forks.tangerine_whistle.constants import GAS_SELFDESTRUCT_EIP150
+from eth.vm.logic.invalid import InvalidOpcode
 from eth.vm.opcode import as_opcode
 from eth_typing import Address
 
@@ -21,10 +22,10 @@ from shard.engine.reference.accounts import Accounts
 from shard.engine.reference.code import Code
 from shard.engine.reference.effects import Effects, NumberedLog
 from shard.engine.reference.moving import run_accounts_opcode
-from shard.engine.reference.precompiles import INBOUND_PRECOMPILES, METERED_INBOUND_PRECOMPILES, METERED_PRECOMPILES, PRECOMPILES
 from shard.engine.reference.replay import run_replay
 from shard.moving.stubs import ACCOUNTS_OPCODE
 
+CLZ_OPCODE, CLZ_GAS = 0x1E, 5
 _METERED = (
     opcode_values.JUMP, opcode_values.JUMPI, opcode_values.CALL, opcode_values.CALLCODE, opcode_values.DELEGATECALL,
     opcode_values.STATICCALL, opcode_values.CREATE, opcode_values.CREATE2, opcode_values.SHA3, opcode_values.SLOAD,
@@ -53,18 +54,31 @@ def _counting_selfdestruct(computation: ComputationAPI) -> None:
         raise
 
 
+def _count_leading_zeros(computation: ComputationAPI) -> None:
+    """Execute CLZ (EIP-7939). The fork is checked on each use, so that opcode tables and translated code are valid in every fork."""
+    if not cast(Any, computation.state).fork.has_clz:
+        InvalidOpcode(CLZ_OPCODE)(computation)
+    computation.consume_gas(CLZ_GAS, reason="CLZ")
+    computation.stack_push_int(256 - computation.stack_pop1_int().bit_length())
+
+
 class ShardComputation(PragueComputation):
-    """An EVM call frame on a shard. It adds two opcodes for system contracts to Prague, and counts the wei that SELFDESTRUCT destroys."""
+    """An EVM call frame on a shard.
+
+    It extends py-evm's Prague with Osaka's CLZ and with two opcodes for system contracts, and counts the wei that SELFDESTRUCT destroys.
+    """
 
     opcodes = {  # noqa: RUF012
         **PragueComputation.opcodes,
         # py-evm's own table entry emits a warning on every use.
         opcode_values.SELFDESTRUCT: as_opcode(ensure_no_static(_counting_selfdestruct), mnemonics.SELFDESTRUCT, GAS_SELFDESTRUCT_EIP150),
+        CLZ_OPCODE: as_opcode(_count_leading_zeros, "CLZ", 0),
         # Traces show both as undefined opcodes, which they are for all other accounts.
         ACCOUNTS_OPCODE: as_opcode(run_accounts_opcode, f"opcode {ACCOUNTS_OPCODE:#x} not defined", 0),
         REPLAY_OPCODE: as_opcode(run_replay, f"opcode {REPLAY_OPCODE:#x} not defined", 0),
     }
-    _precompiles = cast(Any, PRECOMPILES)
+    _precompiles = cast(Any, None)
+    """Disables py-evm's own table. The precompiles depend on the fork, so frames take them from the state."""
     here: bytes
     """Address of the account whose storage this frame uses, like Solidity's `address(this)`."""
     is_mandatory = False
@@ -78,6 +92,11 @@ class ShardComputation(PragueComputation):
         self.code = Code(message.code)
         self._effects = Effects()
         self._is_settled = False
+
+    @property
+    def precompiles(self) -> Any:
+        """The precompiles by address."""
+        return cast(Any, self.state).precompiles
 
     def memory_read_bytes(self, start_position: int, size: int) -> bytes:
         """Return a range of memory with one copy, where py-evm makes two."""
@@ -158,18 +177,15 @@ class MeteredComputation(ShardComputation):
         code: cast(OpcodeAPI, _metered(cast(Callable[..., Any], opcode))) if code in _METERED else opcode
         for code, opcode in ShardComputation.opcodes.items()
     }
-    _precompiles = cast(Any, METERED_PRECOMPILES)
 
 
 class InboundComputation(ShardComputation):
     """A call frame within a cross-shard call, where slow precompiles cost more gas."""
 
     is_mandatory = True
-    _precompiles = cast(Any, INBOUND_PRECOMPILES)
 
 
 class MeteredInboundComputation(MeteredComputation):
     """An interruptible call frame within a cross-shard call, where slow precompiles cost more gas."""
 
     is_mandatory = True
-    _precompiles = cast(Any, METERED_INBOUND_PRECOMPILES)

@@ -45,7 +45,7 @@ class ReferenceEngine:
     def __init__(self, parameters: Parameters, shard: int, reader: NodeReader, replay: ReplayFunction) -> None:
         self._parameters = parameters
         self._shard = shard
-        self._chain_id = parameters.chain_id(shard)
+        self._config = parameters.chain_config(shard)
         self._reader = reader
         self._replay = replay
 
@@ -71,12 +71,12 @@ class ReferenceEngine:
         return ReferenceBlock(self._state(parent_state_root, context), self._parameters, self._shard)
 
     def call(self, state_root: bytes, context: BlockContext, request: CallRequest, meter: Meter | None = None) -> CallOutcome:
-        state = ShardState(SimulatedAccounts(self._reader, state_root), context, self._chain_id, self._replay)
+        state = ShardState(SimulatedAccounts(self._reader, state_root), context, self._config, self._replay)
         return simulate(state, request, meter)
 
     def access_list(self, state_root: bytes, context: BlockContext, request: CallRequest, meter: Meter | None = None) -> AccessOutcome:
         accesses = AccessListAccounts(self._reader, state_root)
-        state = ShardState(accesses, context, self._chain_id, self._replay)
+        state = ShardState(accesses, context, self._config, self._replay)
         return simulate_accesses(state, accesses, request, meter)
 
     def simulation(self, validation: bool, transfers: bool, meter: Meter) -> SimulateBlock:
@@ -87,7 +87,7 @@ class ReferenceEngine:
         )
 
         def run(state_root: bytes, context: BlockContext, block: BlockToSimulate) -> SimulatedResult:
-            state = TracedState(reader, context, self._chain_id, self._replay, state_root, meter)
+            state = TracedState(reader, context, self._config, self._replay, state_root, meter)
             return simulate_block(state, block, options, budget, reader.writes, meter)
 
         return run
@@ -104,7 +104,7 @@ class ReferenceEngine:
         return tuple(trace_items(block, state, items, indices, config, meter))
 
     def _traced(self, state_root: bytes, context: BlockContext, meter: Meter) -> TracedState:
-        return TracedState(self._reader, context, self._chain_id, self._replay, state_root, meter)
+        return TracedState(self._reader, context, self._config, self._replay, state_root, meter)
 
     def terms(self, state_root: bytes) -> tuple[ChannelTerms, ...]:
         return system.read_terms(Accounts(self._reader, state_root).get_storage, self._parameters.shard_count)
@@ -150,7 +150,7 @@ class ReferenceEngine:
         return code
 
     def _state(self, root: bytes, context: BlockContext) -> ShardState:
-        return ShardState(Accounts(self._reader, root), context, self._chain_id, self._replay)
+        return ShardState(Accounts(self._reader, root), context, self._config, self._replay)
 
 
 class _Overlay:

@@ -158,4 +158,4 @@ class RollupEngine(ReferenceEngine):
         return self._on(Accounts(self._reader, root), context)
 
     def _on(self, accounts: Accounts, context: BlockContext) -> RollupState:
-        return RollupState(accounts, context, self._chain_id, self._replay)
+        return RollupState(accounts, context, self._config, self._replay)

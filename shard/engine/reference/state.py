@@ -8,16 +8,21 @@ from eth.vm.execution_context import ExecutionContext
 from eth.vm.forks.prague.state import PragueState
 from eth_typing import Address, BlockNumber, Hash32
 
+from primitives.forks import ChainConfig
 from shard.engine.interface import ANCESTORS_MAX, BlockContext, Call, Meter, ReplayFunction
 from shard.engine.reference.accounts import Accounts
 from shard.engine.reference.computation import InboundComputation, MeteredComputation, MeteredInboundComputation, ShardComputation
+from shard.engine.reference.precompiles import PRECOMPILES
 
 
 class ShardState(PragueState):
     """The state and block environment that py-evm's call frames see while a block executes."""
 
-    def __init__(self, accounts: Accounts, context: BlockContext, chain_id: int, replay: ReplayFunction) -> None:
+    def __init__(self, accounts: Accounts, context: BlockContext, config: ChainConfig, replay: ReplayFunction) -> None:
         self.context = context
+        self.fork = config.fork_at(context.timestamp)
+        self.precompiles = PRECOMPILES[self.fork]
+        """The precompiles by address. eth_simulateV1 can replace this table."""
         self.accounts = accounts
         self.replay = replay
         # py-evm's constructor is skipped: it would build its own account database and rewrite the system contracts' code.
@@ -37,7 +42,7 @@ class ShardState(PragueState):
             mix_hash=Hash32(context.reference.mix),
             gas_limit=context.gas_limit,
             prev_hashes=(),
-            chain_id=chain_id,
+            chain_id=config.chain_id,
             base_fee_per_gas=context.base_fee,
             excess_blob_gas=0,
         )
@@ -56,6 +61,10 @@ class ShardState(PragueState):
         """Return and clear the call statistics of the last transaction. Return None if it ran no contract code."""
         calls, self.calls = self.calls, None
         return None if calls is None else tuple([(*pair, *sums) for pair, sums in calls.items()])
+
+    def is_address_warm(self, address: Address) -> bool:
+        """Return whether the transaction has accessed an address, or the address is a precompile in this block's fork (EIP-2929)."""
+        return self.accounts.is_address_warm(address) or address in self.fork.precompiles
 
     def get_ancestor_hash(self, block_number: int) -> Hash32:
         """Return the hash of one of the last 256 blocks, or empty bytes for any other number."""

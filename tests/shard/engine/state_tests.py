@@ -5,6 +5,7 @@ from typing import Any
 
 from primitives.blocks import ShardReference
 from primitives.errors import InvalidTransaction
+from primitives.forks import ChainConfig
 from primitives.hashing import keccak256
 from primitives.headers import EMPTY_TRIE_ROOT
 from shard.engine.fast.programs import Programs
@@ -77,10 +78,9 @@ def run(test: dict[str, Any], post: dict[str, Any], meter: Any = None, programs:
     root = pre_state(test["pre"], nodes)
     context = context_of(test["env"])
     chain_id = number(test["config"]["chainid"])
+    config = ChainConfig(chain_id, osaka_time=0 if "Osaka" in test["post"] else None)
     accounts = Accounts(nodes, root)
-    state = (
-        ShardState(accounts, context, chain_id, replay) if programs is None else FastState(accounts, context, chain_id, replay, programs)
-    )
+    state = ShardState(accounts, context, config, replay) if programs is None else FastState(accounts, context, config, replay, programs)
     accounts = state.accounts
     state.use_meter(meter)
     rejected, logs = "", ()

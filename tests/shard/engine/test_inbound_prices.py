@@ -6,8 +6,9 @@ import tracemalloc
 import pytest
 
 from primitives.errors import Interrupted
+from primitives.forks import OSAKA
 from primitives.receipts import CrossShardReceipt, ReceiptKind
-from shard.engine.reference.computation import InboundComputation, ShardComputation
+from shard.engine.precompiles import BY_FORK
 from shard.engine.reference.effects import Effects
 from shard.inbound import PRECOMPILE_GAS_FACTORS
 from tests.shard.engine.support import GWEI, Shard
@@ -60,10 +61,8 @@ def test_the_price_falls_back_to_users_after_a_delivery(shard):
 
 
 def test_every_factor_belongs_to_a_contract_and_is_dearer():
-    known = {int.from_bytes(address, "big") for address in InboundComputation.get_precompiles()}
-    assert set(PRECOMPILE_GAS_FACTORS) <= known
+    assert PRECOMPILE_GAS_FACTORS.keys() <= BY_FORK[OSAKA].keys()
     assert min(PRECOMPILE_GAS_FACTORS.values()) > 1
-    assert InboundComputation.get_precompiles().keys() == ShardComputation.get_precompiles().keys()
 
 
 @pytest.mark.parametrize("helper", ["c3", "c4"])

@@ -13,7 +13,6 @@ from eth.vm.logic.invalid import InvalidOpcode
 from eth_typing import Address
 
 from shard.engine.reference.computation import MeteredComputation
-from shard.engine.reference.precompiles import METERED_INBOUND_PRECOMPILES
 
 Run = Callable[..., Any]
 ADDRESS_MASK = 2**160 - 1
@@ -24,17 +23,7 @@ def tracer_of(state: object) -> Any:
     return cast(Any, state).tracer
 
 
-class UntracedComputation(MeteredComputation):
-    """An interruptible call frame without a tracer. It takes its precompiles from the state, so eth_simulateV1 can override them."""
-
-    @property
-    def precompiles(self) -> dict[Address, Callable[[ComputationAPI], Any]]:
-        """The precompiles by address: the state's overridden table if it has one, and else the default."""
-        moved: dict[Address, Callable[[ComputationAPI], Any]] | None = cast(Any, self.state).precompiles
-        return super().precompiles if moved is None else moved
-
-
-class TracedComputation(UntracedComputation):
+class TracedComputation(MeteredComputation):
     """A call frame that reports its start, its end and its logs to the tracer."""
 
     @classmethod
@@ -77,7 +66,6 @@ class InboundTracedComputation(TracedComputation):
     """A `TracedComputation` with the precompile prices of cross-shard calls."""
 
     is_mandatory = True
-    _precompiles = cast(Any, METERED_INBOUND_PRECOMPILES)
 
 
 def stack_item(computation: ComputationAPI, depth: int) -> int:
@@ -143,7 +131,6 @@ class InboundFramesComputation(FramesComputation):
     """A `FramesComputation` with the precompile prices of cross-shard calls."""
 
     is_mandatory = True
-    _precompiles = cast(Any, METERED_INBOUND_PRECOMPILES)
 
 
 def _stepping(code: int, original: Run) -> Run:
@@ -192,4 +179,3 @@ class InboundStepsComputation(StepsComputation):
     """A `StepsComputation` with the precompile prices of cross-shard calls."""
 
     is_mandatory = True
-    _precompiles = cast(Any, METERED_INBOUND_PRECOMPILES)

@@ -20,7 +20,6 @@ from shard.engine.encoding import bloom_of, encode_receipt
 from shard.engine.interface import Log, Meter, SimulatedResult
 from shard.engine.list_root import list_root
 from shard.engine.reference import calls, messages
-from shard.engine.reference.precompiles import METERED_PRECOMPILES
 from shard.engine.reference.tracing.computation import FramesComputation, InboundFramesComputation
 from shard.engine.reference.tracing.state import TracedState
 from shard.engine.reference.tracing.tracer import TraceBudget, TracedTransaction
@@ -119,7 +118,7 @@ def simulate_block(
 
 
 def _move_precompiles(state: TracedState, block: BlockToSimulate) -> None:
-    built_in = dict[bytes, Any](METERED_PRECOMPILES.items())
+    built_in = dict(state.precompiles)
     moved = {to: built_in[address] for address, to in block.moves}
     for override in block.overrides:
         built_in.pop(override.address, None)

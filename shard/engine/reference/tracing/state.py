@@ -2,12 +2,10 @@
 
 from __future__ import annotations
 
-from typing import Any
-
+from primitives.forks import ChainConfig
 from shard.engine.interface import BlockContext, Meter, NodeReader, ReplayFunction
-from shard.engine.reference.computation import MeteredInboundComputation
+from shard.engine.reference.computation import MeteredComputation, MeteredInboundComputation
 from shard.engine.reference.state import ShardState
-from shard.engine.reference.tracing.computation import UntracedComputation
 from shard.engine.reference.tracing.prestate import TouchedAccounts
 from shard.engine.reference.tracing.tracer import Tracer
 
@@ -16,15 +14,13 @@ class TracedState(ShardState):
     """A `ShardState` whose execution can always be interrupted. It reports to the tracer that `set_tracer` attaches."""
 
     def __init__(
-        self, reader: NodeReader, context: BlockContext, chain_id: int, replay: ReplayFunction, state_root: bytes, meter: Meter
+        self, reader: NodeReader, context: BlockContext, config: ChainConfig, replay: ReplayFunction, state_root: bytes, meter: Meter
     ) -> None:
         self._meter = meter
         self.tracer: Tracer | None = None
-        self.precompiles: dict[bytes, Any] | None = None
-        """Precompiles by address, as overridden by eth_simulateV1. None selects the default table."""
         self.touched_accounts = TracedAccounts(reader, state_root)
         self.touched_accounts.state = self
-        super().__init__(self.touched_accounts, context, chain_id, replay)
+        super().__init__(self.touched_accounts, context, config, replay)
 
     def set_tracer(self, tracer: Tracer | None) -> None:
         """Report all following execution to `tracer`, or stop reporting if it is None."""
@@ -34,7 +30,7 @@ class TracedState(ShardState):
     def use_meter(self, meter: Meter | None) -> None:
         """Trace the following messages as user transactions. `meter` is ignored in favour of the one given to the constructor."""
         super().use_meter(self._meter)
-        self.computation_class = UntracedComputation if self.tracer is None else self.tracer.user_class
+        self.computation_class = MeteredComputation if self.tracer is None else self.tracer.user_class
 
     def use_inbound_prices(self, meter: Meter | None) -> None:
         """Trace the following messages as cross-shard calls. `meter` is ignored in favour of the one given to the constructor."""

@@ -9,7 +9,8 @@ from eth.abc import ComputationAPI, MessageAPI
 from eth.exceptions import FullStack, InsufficientStack, OutOfGas, Revert, VMError
 from eth.vm import opcode_values
 
-from shard.engine.reference.computation import ShardComputation
+from primitives.forks import OSAKA, PRAGUE
+from shard.engine.reference.computation import CLZ_OPCODE, ShardComputation
 from shard.engine.reference.tracing.computation import InboundStepsComputation, StepsComputation, stack_item
 from shard.engine.reference.tracing.errors import geth_error
 from shard.engine.reference.tracing.tracer import TraceBudget, TracedTransaction
@@ -28,15 +29,22 @@ _STEP_BYTES = 200
 """Estimated size of one struct log in JSON, without stack, memory and storage."""
 
 
+def _undefined(code: int) -> str:
+    return f"opcode {code:#x} not defined"
+
+
 def _name(code: int) -> str:
     opcode: Any = ShardComputation.opcodes.get(code)
     if opcode is None:
-        return f"opcode {code:#x} not defined"
+        return _undefined(code)
     name = str(getattr(opcode, "mnemonic", None) or opcode.__wrapped__.mnemonic)
     return _GETH_NAMES.get(name, name)
 
 
-_NAMES = [_name(code) for code in range(256)]
+_NAMES = {
+    fork: [_undefined(code) if code == CLZ_OPCODE and not fork.has_clz else _name(code) for code in range(256)] for fork in (PRAGUE, OSAKA)
+}
+"""For each fork, the names of the opcodes as geth's traces show them."""
 
 
 class _OpenFrame:
@@ -131,7 +139,7 @@ class StructLogTracer:
         self._budget.take(_STEP_BYTES + len(details))
         self._steps.append("")
         self.is_full = len(self._steps) == self._limit
-        return len(self._steps) - 1, f'{{"pc":{frame.counter},"op":"{_NAMES[code]}","gas":{frame.gas}', details
+        return len(self._steps) - 1, f'{{"pc":{frame.counter},"op":"{_NAMES[inside.state.fork][code]}","gas":{frame.gas}', details
 
     def after(self, computation: ComputationAPI, code: int, place: tuple[int, str, str] | None) -> None:
         """Complete the struct log of an opcode that succeeded or halted normally, by adding its gas cost."""

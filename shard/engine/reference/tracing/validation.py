@@ -9,7 +9,6 @@ from eth.abc import ComputationAPI, OpcodeAPI
 from eth.vm import opcode_values as op
 from eth.vm.logic.invalid import InvalidOpcode
 
-from shard.engine.reference.precompiles import METERED_INBOUND_PRECOMPILES
 from shard.engine.reference.tracing.computation import ADDRESS_MASK, FramesComputation, Run, stack_item, tracer_of
 from shard.engine.reference.tracing.frames import CallTracer, Frame
 from shard.engine.reference.tracing.tracer import TraceBudget, TracedTransaction
@@ -79,7 +78,6 @@ class InboundValidationComputation(ValidationComputation):
     """A `ValidationComputation` with the precompile prices of cross-shard calls."""
 
     is_mandatory = True
-    _precompiles = cast(Any, METERED_INBOUND_PRECOMPILES)
 
 
 class ValidationTracer(CallTracer):

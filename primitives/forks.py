@@ -1,0 +1,37 @@
+"""The Ethereum hard forks that a shard's EVM can follow. The timestamp of a block selects its fork."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Fork:
+    """The features of the EVM that differ between Ethereum's hard forks."""
+
+    name: str
+    precompiles: frozenset[bytes]
+    """Addresses of the precompiled contracts. They are warm in every transaction (EIP-2929)."""
+    has_clz: bool
+    """True if opcode 0x1e counts leading zeros (EIP-7939). If False, that opcode is undefined."""
+
+
+def _addresses(*numbers: int) -> frozenset[bytes]:
+    return frozenset(number.to_bytes(20, "big") for number in numbers)
+
+
+PRAGUE = Fork("prague", _addresses(*range(0x01, 0x12)), has_clz=False)
+OSAKA = Fork("osaka", PRAGUE.precompiles | _addresses(0x100), has_clz=True)
+
+
+@dataclass(frozen=True, slots=True)
+class ChainConfig:
+    """The chain id and the fork schedule of one chain."""
+
+    chain_id: int
+    osaka_time: int | None
+    """Unix time in seconds from which blocks follow Osaka. None means that the chain stays on Prague."""
+
+    def fork_at(self, timestamp: int) -> Fork:
+        """Return the fork of a block with the given Unix time in seconds."""
+        return OSAKA if self.osaka_time is not None and timestamp >= self.osaka_time else PRAGUE
