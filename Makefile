@@ -12,8 +12,9 @@ HAVE := $(wildcard $(PACKAGES))
 # Two workers run networks of real nodes, which mostly wait. The others compute meanwhile (tests/scheduling.py).
 TEST_JOBS ?= 3
 PARALLEL = $(PYTHON) -m pytest -n $(TEST_JOBS) --dist loadgroup
-# Floods take a whole processor, and the Docker engine has its own target.
-RUN_ALONE := --ignore tests/e2e/hostile --ignore tests/docker/engine
+# Floods and a network of eight nodes would starve the tests beside them. The Docker engine has its own target.
+HEAVY := tests/e2e/hostile tests/e2e/test_rotation.py
+RUN_ALONE := $(foreach path,$(HEAVY) tests/docker/engine,--ignore $(path))
 WITH_PROCESSES := tests/e2e tests/docker tests/network
 # Makes Python import the modules that mypyc compiled instead of those in the working directory.
 ON_COMPILED := PYTHONSAFEPATH=1 PYTHONPATH="$(CURDIR)/build/compiled"
@@ -41,7 +42,7 @@ test: setup-checks ## Run all tests except the long ones
 
 test-long: setup-checks ## Run the long tests: faults, floods and partitions; as root
 	$(PARALLEL) -m long $(RUN_ALONE) $(ARGS)
-	$(PYTHON) -m pytest tests/e2e/hostile $(ARGS)
+	$(PYTHON) -m pytest $(HEAVY) $(ARGS)
 
 test-unit: setup ## Run the tests that start no node process
 	$(PARALLEL) $(foreach folder,$(WITH_PROCESSES) tests/simulation,--ignore $(folder)) $(ARGS)

@@ -159,7 +159,7 @@ REQUEST_LIMITS: Mapping[type[Request], MessageLimit] = {
         "pooled", 64, TRANSACTIONS_PER_BATCH_MAX, 1, Rate(8, 64), Rate(MIB, 16 * MIB), "a pool of 10,000 when a node takes up a shard",
     ),
 }  # fmt: skip
-PING_LIMIT = MessageLimit("ping", 0, 0, 0, Rate(16, 64), Rate(KIB, KIB), "one for every 5 s of silence")
+PING_LIMIT = MessageLimit("ping", 0, 0, 0, Rate(16, 64), Rate(KIB, KIB), "one per ping interval, with a wide margin")
 UNKNOWN_LIMIT = MessageLimit("unknown_request", KIB, 0, 0, Rate(1, 8), Rate(KIB, 8 * KIB), "no honest peer sends one")
 STREAM_LIMIT = MessageLimit(
     "streams", 0, 0, 0, Rate(512, 2048), Rate(1, 1), "one per request and one for gossip: more than all kinds of requests together"

@@ -28,7 +28,6 @@ SLOWEST = (
     "tests/network/faults",
     "tests/e2e/faults/test_chaos.py",
     "tests/e2e/joining/test_observer_joins.py",
-    "tests/e2e/test_rotation.py",
     "tests/e2e/test_bridge.py",
     "tests/e2e/test_new_validator.py",
     "tests/e2e/test_payments.py",

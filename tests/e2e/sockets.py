@@ -17,6 +17,11 @@ SENDER = 7
 WORD = "0x" + (0xFACADE).to_bytes(32, "big").hex()
 
 
+def open_websocket(url: str) -> ClientConnection:
+    """Connect to a node's HTTP address. The queue is unbounded, so that pings are answered while the test reads nothing."""
+    return connect(url.replace("http://", "ws://"), max_queue=None, ping_interval=None, open_timeout=RECEIVE_SECONDS_MAX)
+
+
 class Socket:
     """A connection whose notifications are kept by subscription."""
 
@@ -64,7 +69,7 @@ def check_notifications(url: str, client: Client, other: Client, shard: int = 0)
     """Heads, logs and pooled transactions of a shard, at the node of `url` and `client`; `other` is of another node."""
     sender = known_account(SENDER)
     keeper = receipt_of(client, submit(client, sender, shard, data=KEEPER_INIT, gas=200_000))["contractAddress"]
-    with connect(url.replace("http://", "ws://")) as connection:
+    with open_websocket(url) as connection:
         it = Socket(connection)
         heads = it.call("eth_subscribe", "newHeads")
         logs = it.call("eth_subscribe", "logs", {"address": keeper, "topics": ["0x" + LOG_TOPIC.to_bytes(32, "big").hex()]})

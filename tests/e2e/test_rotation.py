@@ -13,13 +13,12 @@ from statistics import median
 import pytest
 from eth_utils import keccak
 from websockets.exceptions import ConnectionClosed
-from websockets.sync.client import connect
 
 from consensus.beacon.seats import SEATS_MIN
 from shardnet.client.rpc import Client
 from tests.e2e.accounts import known_account, new_account, sign
 from tests.e2e.harness import SHARDS, Cluster, make_options, running, try_call, wait_for
-from tests.e2e.sockets import Socket
+from tests.e2e.sockets import Socket, open_websocket
 
 EPOCHS_MIN = int(os.environ.get("ROTATION_EPOCHS", "2"))
 EPOCHS_MAX = EPOCHS_MIN + 20
@@ -76,13 +75,13 @@ class Listener:
 
     def __init__(self, cluster: Cluster, node: int, shard: int) -> None:
         self.node, self.heights = node, list[int]()
-        self._url = cluster.options.url(node, shard).replace("http://", "ws://")
+        self._url = cluster.options.url(node, shard)
         self._stopping = threading.Event()
         self._thread = threading.Thread(target=self._run, daemon=True)
         self._thread.start()
 
     def _run(self) -> None:
-        with connect(self._url) as connection, suppress(ConnectionClosed):
+        with open_websocket(self._url) as connection, suppress(ConnectionClosed):
             socket = Socket(connection)
             id = socket.call("eth_subscribe", "newHeads")
             while not self._stopping.is_set():
@@ -131,6 +130,8 @@ def test_nodes_move_with_their_seats_and_no_transaction_is_lost(tmp_path: Path, 
         listeners = [Listener(cluster, node, shard) for node in range(options.nodes) for shard in range(SHARDS)]
         with senders[0].sending(), senders[1].sending():
             node = wait_for("node that has moved", mover, 60.0 * EPOCHS_MAX)
+            wait_for("epoch of blocks at every listener", lambda: all(len(one.heights) > EPOCH_LENGTH for one in listeners))
+            wait_for("transfers of both senders", lambda: all(len(sender.hashes) > EPOCH_LENGTH for sender in senders))
             cluster.kill(node)
             for sender in senders:
                 sender.repeat_newest(cluster.client(0, sender.shard))
@@ -138,14 +139,13 @@ def test_nodes_move_with_their_seats_and_no_transaction_is_lost(tmp_path: Path, 
             cluster.wait_ready(node)
         for listener in listeners:
             heights = listener.stop()
-            assert len(heights) > EPOCH_LENGTH
             assert heights == list(range(heights[0], heights[0] + len(heights))), f"node {listener.node} tells each block once, in order"
         for sender in senders:
             client = cluster.client(0, sender.shard)
             for name in sender.hashes:
                 receipt = wait_for("receipt", lambda: try_call(client, "eth_getTransactionReceipt", name))  # noqa: B023
                 assert receipt["status"] == "0x1"
-            assert int(client.call("eth_getBalance", sender.receiver, "latest"), 16) == len(sender.hashes) > EPOCH_LENGTH
+            assert int(client.call("eth_getBalance", sender.receiver, "latest"), 16) == len(sender.hashes)
             between = pauses(cluster, sender.shard)
             print(f"shard {sender.shard}: {len(sender.hashes)} transfers; {median(between):.2f} s between blocks, up to {max(between):.2f}")
         assert shards_of(cluster, 0) == set(range(SHARDS)), "the first node keeps every shard"

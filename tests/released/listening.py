@@ -52,5 +52,5 @@ class Listener:
 @contextlib.contextmanager
 def listening(network: Network) -> Iterator[Listener]:
     """A connection that is subscribed to everything."""
-    with connect(f"ws://127.0.0.1:{network.rpc_port}/shard/0") as connection:
+    with connect(f"ws://127.0.0.1:{network.rpc_port}/shard/0", max_queue=None, ping_interval=None) as connection:
         yield Listener(connection)

@@ -152,7 +152,8 @@ def browsing(folder: Path) -> Iterator[Page]:
     with (folder / "chromium.log").open("wb") as log:
         process = subprocess.Popen([chromium(), *_FLAGS, f"--user-data-dir={profile}", "about:blank"], stdout=log, stderr=log)
         try:
-            with connect(_address(profile, process), max_size=None, open_timeout=START_SECONDS_MAX) as connection:
+            # Events are read only during a command. Pings would time out behind the unread ones while a test does something else.
+            with connect(_address(profile, process), max_size=None, open_timeout=START_SECONDS_MAX, ping_interval=None) as connection:
                 yield Page(connection)
                 connection.send(json.dumps({"id": 0, "method": "Browser.close"}))
                 with_rest(connection)

@@ -15,7 +15,6 @@ from tests.e2e.joining.guest import Guest, Load, joining
 BLOCKS_BEFORE = 80
 """On each shard before the observer starts: more than one range."""
 PAGE = 50
-CATCH_UP_SECONDS_MAX = 200.0
 
 
 @pytest.fixture
@@ -35,18 +34,22 @@ def all_blocks(cluster: Cluster, url_client: object, last: int, shard: int) -> l
     return found
 
 
-def wait_past(guest: Guest, wanted: list[int], seconds: float = CATCH_UP_SECONDS_MAX) -> None:
-    """Until the observer's finalized block of each shard, and its beacon head, are at these heights."""
+def wait_past(guest: Guest, wanted: list[int]) -> None:
+    """Wait until the observer is ready and has finalized these heights. Only a standstill fails, as speed varies by machine."""
+    reached = [0] * len(wanted)
 
-    def past() -> bool:
+    def progress() -> tuple[list[int], bool] | None:
         with guest.client() as client:
             network = try_call(client, "shard_getNetwork")
         if network is None:
-            return False
+            return None
         now = [int(entry["finalized"]["number"], 16) for entry in network["shards"]] + [int(network["beacon"]["head"]["number"], 16)]
-        return network["ready"] is True and all(new >= old for new, old in zip(now, wanted, strict=True))
+        return (now, network["ready"]) if now != reached else None
 
-    wait_for(f"observer at {wanted}", past, seconds)
+    while True:
+        reached, is_ready = wait_for(f"progress of the observer from {reached} towards {wanted}", progress)
+        if is_ready and all(new >= old for new, old in zip(reached, wanted, strict=True)):
+            return
 
 
 def beacon_blocks(folder: Path, genesis_root: bytes, beacon: int, last: int) -> list[bytes | None]:
@@ -61,7 +64,7 @@ def beacon_blocks(folder: Path, genesis_root: bytes, beacon: int, last: int) -> 
 @pytest.mark.timeout(700)
 def test_an_observer_catches_up_under_load_and_goes_on_after_a_kill(cluster: Cluster, tmp_path: Path) -> None:
     with Load.on(cluster) as load:
-        wait_for("a chain to catch up with", lambda: min(heights(cluster)) >= BLOCKS_BEFORE, 150)
+        wait_for("a chain to catch up with", lambda: min(heights(cluster)) >= BLOCKS_BEFORE, 300)
         aim, began = heights(cluster), time.monotonic()
         with joining(cluster, tmp_path / "observer") as guest:
             wait_past(guest, aim)

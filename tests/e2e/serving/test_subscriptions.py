@@ -9,12 +9,11 @@ from contextlib import ExitStack, contextmanager
 import pytest
 from web3 import AsyncWeb3, WebSocketProvider
 from websockets.exceptions import ConnectionClosed
-from websockets.sync.client import connect
 
 from primitives.hashing import keccak256
 from tests.e2e.accounts import known_account, new_account
 from tests.e2e.harness import Cluster
-from tests.e2e.sockets import CHAIN_ID, SENDER, Socket, check_filters, check_notifications, submit
+from tests.e2e.sockets import CHAIN_ID, SENDER, Socket, check_filters, check_notifications, open_websocket, submit
 
 OUTBOX = "0x" + "00" * 18 + "5a01"
 RECEIVE_SECONDS_MAX = 60.0
@@ -22,7 +21,7 @@ RECEIVE_SECONDS_MAX = 60.0
 
 @contextmanager
 def opened(cluster: Cluster, node: int = 1, shard: int = 0) -> Iterator[Socket]:
-    with connect(cluster.options.url(node, shard).replace("http://", "ws://")) as connection:
+    with open_websocket(cluster.options.url(node, shard)) as connection:
         yield Socket(connection)
 
 
