@@ -63,7 +63,7 @@ from p2p.network import CONNECTIONS_MAX, NetworkSettings, PeerAddress, PeerId
 from primitives.errors import StartupRefused, UserError
 from primitives.genesis import Genesis
 from primitives.log_events import LogEvent
-from shard.pool import Pool
+from shard.pool import DropReason, Pool
 from shard.results import HeadInfo
 
 SHUTDOWN_TIMEOUT_SECONDS = 4.5
@@ -248,7 +248,7 @@ def _make_snapshot_service(
 
     def on_restore(heads: Mapping[int, HeadInfo]) -> None:
         clock.restore(store.read(CLOCK_KEY))
-        core.reset(heads, wiring.make_pools(heads, config.pool_limits()), clock())
+        core.reset(heads, {shard: pool.emptied(DropReason.REVERTED) for shard, pool in core.pools.items()}, clock())
         backend().on_revert()
         metrics.pending_receipts = PendingReceipts()
         metrics.observe("went_back", {}, 1)

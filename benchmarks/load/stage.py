@@ -21,7 +21,7 @@ from shard.contracts.artefacts import artefact
 from shard.transactions.rlp import creation_address
 from shardnet.cli.token_deploy import deploy_everywhere
 from shardnet.client.rpc import Client
-from shardnet.client.tracker import NotCompleted
+from shardnet.client.sender import NotCompleted
 
 EXAMPLES = Path(__file__).parents[2] / "docs" / "examples"
 HOME, AWAY = 0, 1

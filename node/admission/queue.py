@@ -33,7 +33,7 @@ Outcome = bytes | Exception
 class SubmittedBatch:
     """Transactions that arrived together from a client, a peer or the node itself, and their outcomes."""
 
-    __slots__ = ("done", "is_abandoned", "is_local", "left", "outcomes", "peer", "raws")
+    __slots__ = ("done", "is_abandoned", "is_local", "left", "outcomes", "peer", "raws", "was_accepted")
 
     def __init__(self, raws: Sequence[bytes], peer: str | None = None, *, is_gossiped: bool = False) -> None:
         self.raws, self.peer = raws, peer
@@ -45,6 +45,8 @@ class SubmittedBatch:
             self.done.set()
         self.is_local = not is_gossiped
         """True if the transactions originate at this node and must be gossiped."""
+        self.was_accepted = False
+        """True if the transactions return to the pool: they were saved at shutdown, or their blocks were undone."""
         self.is_abandoned = False
         """True once the client has stopped waiting. Its queued transactions are then dropped."""
 

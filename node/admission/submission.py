@@ -24,11 +24,18 @@ from node.executors.executor import Executor
 from primitives.errors import Busy, ExecutorLost, Fault, InvalidTransaction, Reason, TransactionReason, Unavailable
 from primitives.hashing import keccak256
 from primitives.types import Address
+from shard.pool import Dropped, DropReason
 from shard.transactions import Transaction, check_against_account
 from shard.views import AccountView, small
 
 RESTORE_BATCH_MAX = 512
 """Number of saved transactions queued at a time when the pools are restored after a restart."""
+_LOST_REASONS: Mapping[Reason, DropReason] = {
+    TransactionReason.NONCE_TOO_LOW: DropReason.NONCE_USED, TransactionReason.INSUFFICIENT_FUNDS: DropReason.UNAFFORDABLE,
+    TransactionReason.REPLACEMENT_UNDERPRICED: DropReason.REPLACED, TransactionReason.TOO_SLOW: DropReason.TOO_SLOW,
+    TransactionReason.UNDERPRICED: DropReason.EVICTED, TransactionReason.POOL_FULL: DropReason.EVICTED,
+}  # fmt: skip
+"""The reason to record for a transaction that cannot return to the pool, by the error that rejects it. Other errors count as invalid."""
 
 _Batch = tuple[Sequence[tuple[SubmittedBatch, int]], Mapping[bytes, ValidationJob]]
 """Transactions being validated together: the origin of each as (`SubmittedBatch`, index), and the validation job of each raw one."""
@@ -120,7 +127,7 @@ class Admission:
         for shard in saved.keys() & self._waiting.keys():
             for first in range(0, len(saved[shard]), RESTORE_BATCH_MAX):
                 submitted = SubmittedBatch(saved[shard][first : first + RESTORE_BATCH_MAX])
-                submitted.is_local = False
+                submitted.is_local, submitted.was_accepted = False, True
                 if shard not in self._waiting:
                     break
                 self._clients[shard].add(submitted)
@@ -136,7 +143,7 @@ class Admission:
     def enqueue(self, admit: Admit) -> None:
         """Queue transactions from peers or from reverted blocks for validation, dropping any that do not fit. Gossip the reverted ones."""
         waiting, submitted = self._waiting.get(admit.shard), SubmittedBatch(admit.transactions, admit.peer, is_gossiped=True)
-        submitted.is_local = admit.peer is None
+        submitted.is_local = submitted.was_accepted = admit.peer is None
         if waiting is not None and not waiting.put_gossiped(submitted):
             self._observe("limit_hits", {"limit": "gossiped_transactions_max"}, 1)
 
@@ -190,9 +197,19 @@ class Admission:
             for (submitted, index), outcome in zip(places, await self._admit(shard, places, outcomes), strict=True):
                 if submitted.done is None:
                     self._score_gossip(submitted.peer, outcome)
+                if isinstance(outcome, InvalidTransaction) and submitted.was_accepted:
+                    self._record_lost(shard, outcomes.get(submitted.raws[index]), outcome)
                 submitted.settle(index, outcome)
             for raw in outcomes:
                 validated.pop(raw, None)
+
+    def _record_lost(self, shard: int, validated: ValidationResult | None, error: InvalidTransaction) -> None:
+        """Record why a transaction that this node once accepted cannot return to the pool, after a restart or after blocks were undone."""
+        if validated is None or isinstance(validated, Exception) or error.reason is TransactionReason.ALREADY_KNOWN:
+            return
+        transaction, sender = validated
+        reason = _LOST_REASONS.get(error.reason, DropReason.INVALID)
+        self._chain(shard).pool.dropped.add(transaction.hash, Dropped(sender, transaction.nonce, reason, error.message))
 
     def _score_gossip(self, peer: str | None, outcome: Outcome) -> None:
         """Penalize the peer that gossiped an invalid transaction, if the peer could have detected the error itself."""

@@ -17,6 +17,7 @@ from node.executors.requests.base import ClientRequest, Result
 from primitives.blocks import Evidence
 from primitives.genesis import Genesis
 from primitives.instructions import Instruction
+from shard.pool import Dropped
 from shard.views import AccountView, BlockSelector, OutgoingReceipt, ReceiptView, TransactionView
 
 
@@ -71,6 +72,14 @@ class ShardBackend(Protocol):
 
     async def pooled_transaction(self, hash: bytes) -> PooledTransaction | None:
         """Return a pooled transaction by hash, or None."""
+        ...
+
+    def dropped_transaction(self, hash: bytes) -> Dropped | None:
+        """Return why a transaction left the pool unmined. Return None if that is unknown, or if a block that is not yet final has it."""
+        ...
+
+    def builds_blocks(self) -> bool:
+        """Return whether this node runs a validator of the shard's current committee."""
         ...
 
     def pool_counts(self) -> PoolCounts:

@@ -16,7 +16,7 @@ from node.executors.requests.base import ClientRequest, Request, Result
 from node.executors.requests.calls import Logs
 from node.executors.requests.reads import Account, Accounts, OutgoingById, OutgoingOf, Receipt, Transaction
 from primitives.types import Address
-from shard.pool import PoolTransaction
+from shard.pool import Dropped, PoolTransaction
 from shard.views import AccountView, BlockSelector, OutgoingReceipt, ReceiptView, TransactionView, small
 
 ACCOUNTS_PER_READ_MAX = 128
@@ -117,6 +117,15 @@ class ShardReads:
     async def pooled_transaction(self, hash: bytes) -> PooledTransaction | None:
         held = self._chain.pool.get(hash)
         return None if held is None else _pooled(held)
+
+    def dropped_transaction(self, hash: bytes) -> Dropped | None:
+        dropped = self._chain.pool.why_dropped(hash)
+        if dropped is None or any(entry.outcome and hash in entry.outcome.result.transaction_hashes for entry in self._chain.tree):
+            return None
+        return dropped
+
+    def builds_blocks(self) -> bool:
+        return any(member.index in self._chain.context.local for member in self._chain.committee.members)
 
     def pool_counts(self) -> PoolCounts:
         return PoolCounts(*self._chain.pool.counts())

@@ -58,6 +58,10 @@ class Draw:
         """Return whether `take` may return a transaction."""
         return bool(self._ready)
 
+    def has_passed(self, sender: Address, nonce: int) -> bool:
+        """Return whether a transaction with this sender and nonce was already selected for the block or is in a non-final ancestor."""
+        return nonce < self._next.get(sender, 0)
+
     def _compare(self, count: int) -> None:
         """Add `count` more senders to the heap of candidates, highest max fee first. Keep adding senders while the heap is empty."""
         heads = self._heads

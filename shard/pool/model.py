@@ -28,10 +28,12 @@ class PoolLimits:
     """Percentage by which a replacement must raise both the max fee and the tip."""
     too_slow_hashes_max: int = 4_096
     """Maximum number of hashes in the blocklist of transactions that were too slow to execute. The pool rejects them if resent."""
+    dropped_records_max: int = 16_384
+    """Maximum number of dropped transactions whose reason is recorded. A record takes about 300 bytes."""
 
 
 class DropReason(Enum):
-    """Reasons why a transaction left the pool. The values are metric labels."""
+    """Reasons why a transaction left the pool. The values appear in logs and in JSON-RPC. `shard.pool.dropped` has a sentence for each."""
 
     NONCE_USED = "nonce_used"
     """A block included the transaction, or another one with the same nonce."""
@@ -47,6 +49,8 @@ class DropReason(Enum):
     TOO_SLOW = "too_slow"
     DROPPED = "dropped"
     """A developer removed the transaction on a development network."""
+    REVERTED = "reverted"
+    """A developer reset the chain or reverted it to a snapshot, which empties the pool."""
 
 
 class PoolTransaction(msgspec.Struct, frozen=True, gc=False):

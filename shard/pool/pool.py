@@ -5,15 +5,19 @@ Before adding a transaction, the caller runs `check_stateless`, recovers the sen
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Collection, Container, Iterator, Mapping
 
 from primitives.errors import InvalidTransaction, Reason, TransactionReason
 from primitives.types import Address
 from shard.pool.accounts import Account, Entry, Ranks
 from shard.pool.draw import Draw
+from shard.pool.dropped import Dropped, DroppedTransactions
 from shard.pool.model import Added, DropReason, PoolContent, PoolLimits, PoolTransaction
 from shard.transactions import Transaction
 from shard.transactions.checks import insufficient_funds, nonce_too_low
+
+_DROPPED_WITHOUT_BUILDER = frozenset({DropReason.REPLACED, DropReason.EVICTED, DropReason.UNAFFORDABLE})
+"""Reasons for dropping a transaction that do not remove it from the block under construction."""
 
 
 class Pool:
@@ -25,6 +29,8 @@ class Pool:
         """Number of transactions that left the pool, by reason."""
         self.refusals: dict[Reason, int] = {}
         """Number of transactions that the pool refused to add, by reason."""
+        self.dropped = DroppedTransactions(limits.dropped_records_max)
+        """The reasons of the transactions that most recently left the pool without being mined."""
         self._accounts: dict[Address, Account] = {}
         self._entries: dict[bytes, Entry] = {}
         self._too_slow: dict[bytes, None] = {}
@@ -50,6 +56,13 @@ class Pool:
     def get(self, transaction_hash: bytes) -> PoolTransaction | None:
         entry = self._entries.get(transaction_hash)
         return entry.pooled if entry is not None else None
+
+    def why_dropped(self, transaction_hash: bytes) -> Dropped | None:
+        """Return why a transaction left the pool unmined. Return None if that is unknown, or if the block being built may contain it."""
+        dropped = self.dropped.get(transaction_hash)
+        if dropped is not None and dropped.reason in _DROPPED_WITHOUT_BUILDER and self._draw is not None:
+            return None if self._draw.has_passed(dropped.sender, dropped.nonce) else dropped
+        return dropped
 
     def by_arrival(self) -> Iterator[PoolTransaction]:
         """Yield all transactions in order of arrival. The pool must not change during the iteration."""
@@ -146,6 +159,7 @@ class Pool:
         has_room = len(self._entries) < self.limits.transactions_max and self._bytes + len(transaction.raw) <= self.limits.bytes_max
         evicted = () if has_room else self._make_room(entry, replaced, now_ms)
         self._arrivals += 1
+        self.dropped.remove(transaction.hash)
         if replaced is not None:
             self._swap(replaced, entry)
         else:
@@ -190,7 +204,8 @@ class Pool:
                 raise
             self._remove(victim, now_ms)
             victims.append(victim)
-        self.drops[DropReason.EVICTED] += len(victims)
+        for victim in victims:
+            self._record(victim, DropReason.EVICTED)
         return tuple(victim.pooled.hash for victim in victims)
 
     def _victim(self, entry: Entry, replaced: Entry | None) -> Entry:
@@ -214,10 +229,11 @@ class Pool:
 
     # leaving
 
-    def update(self, sender: Address, nonce: int, balance: int, now_ms: int) -> None:
+    def update(self, sender: Address, nonce: int, balance: int, now_ms: int, mined: Container[bytes] = ()) -> None:
         """Update a sender's nonce and balance, and drop its transactions that are now outdated or unaffordable.
 
         The nonce may decrease when a forced committee change undoes blocks (docs/reference/protocol/beacon.md#epochs-and-committees).
+        `mined` has the hashes of the transactions that a block included. They leave the pool too, but are not recorded as dropped.
         """
         account = self._accounts.get(sender)
         if account is None:
@@ -226,41 +242,59 @@ class Pool:
         # Drop these before the nonce changes, so that no transaction is promoted and then demoted again.
         if balance < account.cost_max:
             for entry in [entry for entry in account.entries.values() if entry.cost > balance and entry.nonce >= nonce]:
-                self._drop(entry, DropReason.UNAFFORDABLE, now_ms)
+                self._drop(entry, DropReason.UNAFFORDABLE, now_ms, f"it may cost {entry.cost} wei, and the balance is {balance}")
         if nonce != account.nonce:
-            self._set_nonce(account, nonce, now_ms)
+            self._set_nonce(account, nonce, now_ms, mined)
         if balance < account.cost_max:
             account.cost_max = max((entry.cost for entry in account.entries.values()), default=0)
 
-    def on_block(self, accounts: Mapping[Address, tuple[int, int]], now_ms: int) -> tuple[bytes, ...]:
-        """Apply the (nonce, balance) of each account that a block changed. Drop expired queued transactions, and return their hashes."""
+    def on_block(self, accounts: Mapping[Address, tuple[int, int]], now_ms: int, mined: Collection[bytes] = ()) -> tuple[bytes, ...]:
+        """Apply the (nonce, balance) of each account that a block changed. Drop expired queued transactions, and return their hashes.
+
+        `mined` has the hashes of the block's transactions. Another node may have mined one that this pool dropped: its record is deleted.
+        """
+        if self.dropped:
+            for transaction_hash in mined:
+                self.dropped.remove(transaction_hash)
+        included = frozenset(mined)
         for sender, (nonce, balance) in accounts.items():
-            self.update(sender, nonce, balance, now_ms)
+            self.update(sender, nonce, balance, now_ms, included)
         expired = []
         while (top := self._ranks.expiry.peek()) is not None and now_ms - top[0][0] > self.limits.queued_lifetime_ms:
             expired.append(top[1].pooled.hash)
-            self._drop(top[1], DropReason.EXPIRED, now_ms)
+            self._drop(top[1], DropReason.EXPIRED, now_ms, f"nonce {top[1].account.end} is missing")
         return tuple(expired)
 
-    def discard(self, transaction_hash: bytes, reason: DropReason, now_ms: int) -> bool:
-        """Drop a transaction and return whether it was in the pool. Its sender's later ones then wait behind the nonce gap."""
+    def discard(self, transaction_hash: bytes, reason: DropReason, now_ms: int, detail: str = "") -> bool:
+        """Drop a transaction and return whether it was in the pool. Its sender's later ones then wait behind the nonce gap.
+
+        `detail` is shown to the sender together with the reason.
+        """
         entry = self._entries.get(transaction_hash)
         if entry is None:
             return False
-        self._drop(entry, reason, now_ms)
+        self._drop(entry, reason, now_ms, detail)
         return True
 
-    def reject_too_slow(self, transaction_hash: bytes, now_ms: int) -> None:
+    def emptied(self, reason: DropReason) -> Pool:
+        """Return an empty pool to replace this one. It takes over the records of dropped transactions, and adds one for each pooled one."""
+        for entry in self._entries.values():
+            self._record(entry, reason)
+        empty = Pool(self.limits)
+        empty.dropped = self.dropped
+        return empty
+
+    def reject_too_slow(self, transaction_hash: bytes, now_ms: int, detail: str = "") -> None:
         """Drop a transaction that timed out during block building, and add it to the blocklist so that it is rejected if resent.
 
         See docs/reference/protocol/shards.md#no-transaction-can-stop-a-chain.
         """
-        self.discard(transaction_hash, DropReason.TOO_SLOW, now_ms)
+        self.discard(transaction_hash, DropReason.TOO_SLOW, now_ms, detail)
         self._too_slow[transaction_hash] = None
         if len(self._too_slow) > self.limits.too_slow_hashes_max:
             del self._too_slow[next(iter(self._too_slow))]
 
-    def _set_nonce(self, account: Account, nonce: int, now_ms: int) -> None:
+    def _set_nonce(self, account: Account, nonce: int, now_ms: int, mined: Container[bytes]) -> None:
         if nonce < account.nonce:
             self._ranks.cut_run(account, account.nonce, now_ms)
             account.nonce = account.end = nonce
@@ -270,16 +304,24 @@ class Pool:
         gone = [account.entries[n] for n in passed]
         for entry in gone:
             self._forget(entry)
-        self.drops[DropReason.NONCE_USED] += len(gone)
+            if entry.pooled.hash in mined:
+                self.drops[DropReason.NONCE_USED] += 1
+            else:
+                self._record(entry, DropReason.NONCE_USED)
         account.nonce, account.end = nonce, max(nonce, account.end)
         self._ranks.extend_run(account)
         self._ranks.reprice_run(account, nonce)
         if self._draw is not None:
             self._draw.offer(account)
 
-    def _drop(self, entry: Entry, reason: DropReason, now_ms: int) -> None:
-        self.drops[reason] += 1
+    def _drop(self, entry: Entry, reason: DropReason, now_ms: int, detail: str) -> None:
+        self._record(entry, reason, detail)
         self._remove(entry, now_ms)
+
+    def _record(self, entry: Entry, reason: DropReason, detail: str = "", replaced_by: bytes | None = None) -> None:
+        """Count a transaction that leaves the pool without being mined, and record the reason for its sender."""
+        self.drops[reason] += 1
+        self.dropped.add(entry.pooled.hash, Dropped(entry.pooled.sender, entry.nonce, reason, detail, replaced_by))
 
     def _remove(self, entry: Entry, now_ms: int) -> None:
         self._forget(entry)
@@ -306,7 +348,7 @@ class Pool:
             self._ranks.queue(entry)
 
     def _swap(self, old: Entry, new: Entry) -> None:
-        self.drops[DropReason.REPLACED] += 1
+        self._record(old, DropReason.REPLACED, replaced_by=new.pooled.hash)
         self._forget(old)
         self._accounts[new.account.address] = new.account
         self._hold(new)

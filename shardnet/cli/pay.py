@@ -15,7 +15,8 @@ import click
 from shardnet.cli.options import AMOUNT, COINS, SENDER, SHARD, on_network, open_client, print_json
 from shardnet.cli.steps import print_steps
 from shardnet.client.format import counted, show_coins
-from shardnet.client.tracker import NotCompleted, Step, wait_for_value
+from shardnet.client.sender import NotCompleted
+from shardnet.client.tracker import Step, wait_for_value
 
 if TYPE_CHECKING:
     from shardnet.apps.payments.party import Party

@@ -9,8 +9,8 @@ from typing import Any
 from primitives.errors import UserError
 from shardnet.client.outbox import SourceTransaction
 from shardnet.client.rpc import BUSY_CODES, CallRefused, Client, Unreachable
-from shardnet.client.sender import POLL_SECONDS
-from shardnet.client.tracker import NotCompleted, Step, TransactionRequest, TransactionTracker
+from shardnet.client.sender import POLL_SECONDS, NotCompleted
+from shardnet.client.tracker import Step, TransactionRequest, TransactionTracker
 
 RETRY_SECONDS = 1.0
 """Delay before resending a rejected transaction of a contract move. The target shard rejects it until the contract's storage arrives."""

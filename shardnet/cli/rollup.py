@@ -15,7 +15,8 @@ from shardnet.cli.options import ADDRESS, AMOUNT, COINS, CONTRACT, SENDER, SHARD
 from shardnet.cli.steps import print_steps
 from shardnet.client.format import counted, show_coins
 from shardnet.client.rpc import Client
-from shardnet.client.tracker import NotCompleted, Step, TransactionRequest, TransactionTracker
+from shardnet.client.sender import NotCompleted
+from shardnet.client.tracker import Step, TransactionRequest, TransactionTracker
 
 if TYPE_CHECKING:
     from shardnet.apps.rollup.contract import Settlement

@@ -14,8 +14,8 @@ from primitives.economy import COIN, STAKING
 from primitives.errors import InvalidConfig
 from shardnet.client.outbox import SourceTransaction
 from shardnet.client.rpc import Client
-from shardnet.client.sender import POLL_SECONDS
-from shardnet.client.tracker import ADVICE, NotCompleted, Step, TransactionRequest, TransactionTracker
+from shardnet.client.sender import POLL_SECONDS, NotCompleted
+from shardnet.client.tracker import ADVICE, Step, TransactionRequest, TransactionTracker
 
 Found = TypeVar("Found")
 REFUSALS = {

@@ -9,7 +9,8 @@ import click
 
 from shardnet.cli.options import print_json
 from shardnet.client.hints import CommandTarget
-from shardnet.client.tracker import ADVICE, NotCompleted, Step
+from shardnet.client.sender import NotCompleted
+from shardnet.client.tracker import ADVICE, Step
 
 
 def print_steps(steps: Iterable[Step], place: CommandTarget, as_json: bool) -> list[Step]:

@@ -13,8 +13,8 @@ from typing import Any
 
 from primitives.hashing import keccak256
 from shardnet.client.rpc import Client, ShardClient
-from shardnet.client.sender import Fees, TransactionSender, load_account, poll
-from shardnet.client.tracker import NotCompleted, Step, TransactionRequest, TransactionTracker, run_steps
+from shardnet.client.sender import Fees, NotCompleted, TransactionSender, load_account, poll
+from shardnet.client.tracker import Step, TransactionRequest, TransactionTracker, run_steps
 
 FUNDS_MULTIPLE = 2
 """Funds for the deploying account, as a multiple of the estimated deployment cost. The margin covers a rise of the base fee."""

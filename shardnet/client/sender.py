@@ -6,6 +6,7 @@ import time
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Any, NamedTuple, TypeVar
 
+from primitives.errors import UserError
 from shardnet.client.rpc import BUSY_CODES, BatchClient, CallRefused, Calls, ShardClient, Unreachable
 
 if TYPE_CHECKING:
@@ -20,8 +21,16 @@ BATCH_MAX = 100
 """Maximum number of calls that `RetryingClient` puts in one JSON-RPC batch."""
 ALREADY_SENT = ("already known", "nonce too low")
 """Error messages which, in response to a resent transaction, mean that the node had already accepted the first attempt."""
+UNSUPPORTED_CODES = (-32600, -32601, -32602)
+"""Error codes with which a node says that it does not know a method or its arguments."""
+DROP_CHECKS_MAX = 16
+"""Maximum number of transactions per poll for which a waiting sender checks whether the node has dropped them."""
 
 Value = TypeVar("Value")
+
+
+class NotCompleted(UserError):
+    """A transaction or a wait on the network did not complete: it was rejected, dropped or reverted, or it timed out."""
 
 
 class Fees(NamedTuple):
@@ -54,6 +63,8 @@ class TransactionSender:
     def __init__(self, rpc: ShardClient, chain_id: int | None = None, fee_multiple: int = BASE_FEE_MULTIPLE) -> None:
         """Create a sender. If `chain_id` is None, it is fetched from the node when the first transaction is signed."""
         self._rpc, self._chain_id, self._fee_multiple = rpc, chain_id, fee_multiple
+        self._reports_drops = True
+        """False once the node has refused `shard_getDroppedTransaction`, as older nodes and other Ethereum clients do."""
 
     def fees(self, block: dict[str, Any] | None = None, tip: int = TIP_WEI) -> Fees:
         """Return the fee cap and tip for a new transaction, based on the base fee of `block` (by default the latest block)."""
@@ -88,6 +99,7 @@ class TransactionSender:
         """Wait until all transactions are in blocks and return their receipts in order. Raise `on_timeout()` after `deadline`.
 
         Each poll calls `on_missing` with every hash that has no receipt. A result other than None is used as the receipt.
+        Raise NotCompleted with the node's explanation as soon as the node reports that it has dropped one of the transactions.
         """
         found: dict[str, dict[str, Any]] = {}
 
@@ -96,9 +108,25 @@ class TransactionSender:
             for hash, result in zip(missing, self._rpc.batch([("eth_getTransactionReceipt", (each,)) for each in missing]), strict=True):
                 if (receipt := on_missing(hash) if result is None else result) is not None:
                     found[hash] = receipt
-            return [found[hash] for hash in hashes] if found.keys() >= set(hashes) else None
+            if missing := [hash for hash in missing if hash not in found]:
+                self._raise_if_dropped(missing[:DROP_CHECKS_MAX])
+                return None
+            return [found[hash] for hash in hashes]
 
         return poll(fetch, deadline, on_timeout)
+
+    def _raise_if_dropped(self, hashes: Sequence[str]) -> None:
+        """Raise NotCompleted if the node reports that one of these transactions has left its pool without being mined."""
+        if not self._reports_drops:
+            return
+        try:
+            results = self._rpc.batch([("shard_getDroppedTransaction", (hash,)) for hash in hashes])
+        except CallRefused as error:
+            self._reports_drops = error.code not in UNSUPPORTED_CODES
+            return
+        for hash, dropped in zip(hashes, results, strict=True):
+            if isinstance(dropped, dict) and "message" in dropped:
+                raise NotCompleted(f"{hash} was dropped because {dropped['message']}")
 
     def send_with_rising_tip(
         self, account: LocalAccount, to: bytes, data: bytes, gas: int, *, cost_max: int, retry_seconds: float, poll_seconds: float,

@@ -14,7 +14,7 @@ from shardnet.client import outbox
 from shardnet.client.format import show_coins
 from shardnet.client.replacement import explain_wait, outbid
 from shardnet.client.rpc import CallRefused, Client, ShardClient
-from shardnet.client.sender import TransactionSender, load_account, poll
+from shardnet.client.sender import NotCompleted, TransactionSender, load_account, poll
 
 WITH_CALLBACK, RESULT = "0x3", "0x4"
 """Values of a cross-shard message's `kind` field in JSON-RPC: a call that requests a callback, and the result sent back for it."""
@@ -25,10 +25,6 @@ PRECOMPILED_MAX = 0x1FF
 
 
 Value = TypeVar("Value")
-
-
-class NotCompleted(UserError):
-    """A transaction or a wait on the network did not complete: it was rejected, it reverted, or it timed out."""
 
 
 def wait_for_value(fetch: Callable[[], Value | None], problem: str, timeout: float) -> Value:

@@ -17,7 +17,7 @@ from shard.contracts.artefacts import DEPLOYER, created_address
 from shardnet.apps.bridge.chain import SALT, Chain
 from shardnet.apps.bridge.side import GATEWAY, Settings, Side
 from shardnet.client.rpc import Client
-from shardnet.client.tracker import NotCompleted
+from shardnet.client.sender import NotCompleted
 from tests.e2e.harness import make_options, running, wait_for
 
 COIN = 10**18

@@ -9,9 +9,11 @@ import msgspec
 from node.core.building.budget import ExecutionBudget
 from node.core.building.pending_block import PendingBlock
 from node.core.context import Context
+from node.core.effects import Observe
 from primitives.types import Address
 from shard.pool import DropReason, Pool
 from shard.results import BlockResult, BuildContext, BuiltBlock, FillProgress
+from shard.views import small
 
 RETRYABLE_REJECTIONS = frozenset({"nonce_too_low", "nonce_too_high", "fee_below_base"})
 """Reasons for rejecting a transaction that may not apply to a later block, such as a nonce gap. The transaction stays in the pool."""
@@ -51,6 +53,13 @@ class Builder:
         self.pending_block = None
         self._pool.end_draw()
 
+    def drop_outdated(self, final: BlockResult) -> None:
+        """Remove from the pool the transactions that a final block includes, or has made invalid by using their nonce or their funds."""
+        accounts = {Address(address): (nonce, small(balance)) for address, (nonce, balance) in final.senders.items()}
+        self._pool.on_block(accounts, self._context.now.monotonic_ms, final.transaction_hashes)
+        if evicted := self._pool.dropped.take_evictions():
+            self._context.emit(Observe("limit_hits", {"limit": "dropped_records_max"}, evicted))
+
     def drop(self, transaction_hash: bytes) -> None:
         """Remove a transaction from the pool, and discard the pending block, which may contain it."""
         if self._pool.discard(transaction_hash, DropReason.DROPPED, self._context.now.monotonic_ms):
@@ -61,7 +70,7 @@ class Builder:
         now_ms = self._context.now.monotonic_ms
         for rejected in result.rejected:
             if rejected.code not in RETRYABLE_REJECTIONS:
-                self._pool.discard(rejected.hash, DropReason.INVALID, now_ms)
+                self._pool.discard(rejected.hash, DropReason.INVALID, now_ms, rejected.message)
         for transaction_hash in result.too_slow:
             pooled = self._pool.get(transaction_hash)
             self._pool.reject_too_slow(transaction_hash, now_ms)

@@ -339,8 +339,7 @@ class ShardChain(Chain[ShardOutcome]):
             context.effects += context.timings.on_shard_block(
                 self.number, result.number, result.timestamp, entry.since_ms, entry.outcome.summary, context.now
             )
-            accounts = {Address(address): (nonce, small(balance)) for address, (nonce, balance) in result.senders.items()}
-            self.pool.on_block(accounts, context.now.monotonic_ms)
+            self.builder.drop_outdated(result)
             self.context.observe(
                 "block_final",
                 chain=str(self.number),

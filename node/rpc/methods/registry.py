@@ -9,6 +9,7 @@ from node.rpc.methods import (
     controls,
     debug,
     dev,
+    dropped,
     economy,
     execution,
     filters,
@@ -77,6 +78,7 @@ SHARD: dict[str, Method] = (
     | transactions.METHODS
     | execution.METHODS
     | pool.METHODS
+    | dropped.METHODS
     | debug.METHODS
     | otterscan.METHODS
     | simulate.METHODS

@@ -13,8 +13,8 @@ from shardnet.client import outbox
 from shardnet.client.format import show_coins
 from shardnet.client.replacement import outbid
 from shardnet.client.rpc import BUSY_CODES, ERROR_HINTS, CallRefused, Client, ShardClient
-from shardnet.client.sender import TransactionSender, load_account
-from shardnet.client.tracker import NotCompleted, TransactionRequest, TransactionTracker
+from shardnet.client.sender import NotCompleted, TransactionSender, load_account
+from shardnet.client.tracker import TransactionRequest, TransactionTracker
 
 TRANSACTION_TIMEOUT_SECONDS = 120.0
 """Time to wait for a transaction to be included in a block."""

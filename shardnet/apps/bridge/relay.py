@@ -10,7 +10,7 @@ from shardnet.apps.bridge.side import BATCH_MAX, GATEWAY, Side
 from shardnet.apps.bridge.witness import Witness, load_witness
 from shardnet.client.format import counted
 from shardnet.client.hints import own_command
-from shardnet.client.tracker import NotCompleted
+from shardnet.client.sender import NotCompleted
 
 
 def counts(source: Side, destination: Side) -> tuple[int, int]:

@@ -17,7 +17,8 @@ from shardnet.apps.bridge.witness import load_witness
 from shardnet.apps.scenarios.contracts import COINS
 from shardnet.client.format import show_coins
 from shardnet.client.hints import own_command
-from shardnet.client.tracker import NotCompleted, Step, wait_for_value
+from shardnet.client.sender import NotCompleted
+from shardnet.client.tracker import Step, wait_for_value
 
 
 @dataclass(frozen=True, slots=True)

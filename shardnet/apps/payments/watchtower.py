@@ -14,7 +14,8 @@ from shardnet.apps.payments.terms import LOCKS_MAX, Terms, has_signed, voucher_d
 from shardnet.apps.payments.wire import Agreed, Handlers
 from shardnet.client.format import counted, show_coins
 from shardnet.client.rpc import Unreachable
-from shardnet.client.tracker import NotCompleted, Step, run_steps
+from shardnet.client.sender import NotCompleted
+from shardnet.client.tracker import Step, run_steps
 
 POLL_SECONDS = 1.0
 TOWER_SECONDS = 10

@@ -15,6 +15,7 @@ from primitives.errors import Busy, ControlReason, InvalidControl, InvalidQuery,
 from primitives.genesis import Genesis
 from primitives.instructions import Instruction
 from primitives.types import ZERO_ROOT, Address
+from shard.pool import Dropped
 from shard.rollup.rules import ROLLUP
 from shard.views import BlockSelector, OutgoingReceipt
 from shardnet.apps.rollup.chain import Chain
@@ -62,6 +63,12 @@ class RollupReads(ShardReads):
 
     def _is_public(self, number: int) -> bool:
         return number <= self.heads().latest.number
+
+    def dropped_transaction(self, hash: bytes) -> Dropped | None:
+        return self._rollup.pool.why_dropped(hash)
+
+    def builds_blocks(self) -> bool:
+        return True
 
     async def pending_nonce(self, address: bytes) -> int:
         while True:

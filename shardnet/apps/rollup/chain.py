@@ -34,6 +34,7 @@ CROWDED_BLOCK_BYTES_MAX = 6_000
 """Maximum size of a rollup block while deposits are backlogged. Small blocks let one batch hold more blocks, and so more deposits."""
 BUILD_MS = 1000.0
 HEAD_READS_MAX = 16
+_TOO_LARGE = "it is too large, or reads too much state, for a shard to replay its block"
 
 
 class Chain:
@@ -155,7 +156,7 @@ class Chain:
                 deposits = deposits[: len(deposits) // 2]
             else:
                 if len(candidates) == 1:
-                    self.pool.discard(drawn[0].hash, DropReason.INVALID, _now_ms())
+                    self.pool.discard(drawn[0].hash, DropReason.INVALID, _now_ms(), _TOO_LARGE)
                 candidates = candidates[: len(candidates) // 2]
 
     async def _build(
@@ -167,7 +168,7 @@ class Chain:
         context = BuildContext.of(reference, self._coinbase, 0, 0, 0, int(time.time()), {CONTRACT: deposits})
         built = await self._executor.request(Build(self._latest.hash, context, tuple(candidates), BUILD_MS))
         for rejected in built.rejected:
-            self.pool.discard(rejected.hash, DropReason.INVALID, _now_ms())
+            self.pool.discard(rejected.hash, DropReason.INVALID, _now_ms(), rejected.message)
         for slow in built.too_slow:
             self.pool.reject_too_slow(slow, _now_ms())
         block = ShardBlock.decode(built.block)
@@ -184,7 +185,7 @@ class Chain:
         self._latest = result
         for made in finalized:
             accounts = {Address(sender): (nonce, small(balance)) for sender, (nonce, balance) in made.senders.items()}
-            self.pool.on_block(accounts, _now_ms())
+            self.pool.on_block(accounts, _now_ms(), made.transaction_hashes)
         self._publish(HeadMoved(ROLLUP, result.number, result.hash, result.header))
 
 

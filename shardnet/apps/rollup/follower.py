@@ -9,7 +9,8 @@ from shardnet.apps.rollup.contract import Settlement, State
 from shardnet.apps.rollup.ledger import Ledger
 from shardnet.apps.rollup.posted import Batch
 from shardnet.client.format import counted, show_coins
-from shardnet.client.tracker import NotCompleted, run_steps
+from shardnet.client.sender import NotCompleted
+from shardnet.client.tracker import run_steps
 
 CHALLENGE_GAS = 9_000_000
 """Gas limit of a challenge transaction. It covers re-executing a rollup block, and the calldata for the largest state proof."""

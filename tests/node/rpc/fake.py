@@ -117,6 +117,7 @@ class FakeShard(Explored):
         self.pool = PoolCounts(3, 1)
         self.word = bytes(31) + b"\x38"
         self.outgoing: dict[bytes, OutgoingReceipt] = {}
+        self.dropped, self.is_proposer = {}, True
         self.pooled = {decode_transaction(POOLED).hash: PooledTransaction(POOLED, ALICE)}
         for number in range(11):
             view = header(number, 500_000 if number == 5 else 0)
@@ -256,6 +257,12 @@ class FakeShard(Explored):
 
     async def pooled_transaction(self, hash) -> PooledTransaction | None:
         return self.pooled.get(hash)
+
+    def dropped_transaction(self, hash):
+        return self.dropped.get(hash)
+
+    def builds_blocks(self) -> bool:
+        return self.is_proposer
 
     def pool_counts(self) -> PoolCounts:
         return self.pool

@@ -33,6 +33,7 @@ class PoolMachine(RuleBasedStateMachine):
         super().__init__()
         self.pool, self.model, self.now = Pool(LIMITS), Model(LIMITS), 0
         self.chain = dict.fromkeys(SENDERS, (0, RICH))
+        self.accepted = set()
 
     def held(self, data) -> bytes:
         return data.draw(st.sampled_from(sorted(item.tx.hash for item in self.model.items)))
@@ -47,6 +48,7 @@ class PoolMachine(RuleBasedStateMachine):
             added = self.pool.add(tx, sender, *self.chain[sender], self.now)
         except InvalidTransaction as error:
             return error.reason
+        self.accepted.add(tx.hash)
         return added.is_pending, added.replaced, added.evicted
 
     def add_to_model(self, tx, sender):
@@ -80,6 +82,10 @@ class PoolMachine(RuleBasedStateMachine):
         draw = self.pool.draw(base_fee)
         drawn = [c.hash for count in counts for c in draw.take(count)]
         assert drawn == self.model.candidates(base_fee, sum(counts))
+
+    @invariant()
+    def every_accepted_transaction_is_pooled_or_has_a_reason(self) -> None:
+        assert all((self.pool.get(accepted) is None) != (self.pool.dropped.get(accepted) is None) for accepted in self.accepted)
 
     @invariant()
     def same_content(self) -> None:

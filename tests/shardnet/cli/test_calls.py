@@ -12,7 +12,8 @@ from primitives.errors import UserError
 from shard.contracts import CLOSED, OUTBOX, OUTBOX_CONTRACT, RETURN_CLOSED
 from shardnet.client import tracker
 from shardnet.client.outbox import Call
-from shardnet.client.tracker import NotCompleted, TransactionTracker
+from shardnet.client.sender import NotCompleted
+from shardnet.client.tracker import TransactionTracker
 from tests.shardnet.cli.fake_rpc import FakeClient
 from tests.shardnet.cli.test_commands import Captured, run
 from tests.shardnet.client.test_tracker import DELIVERED, HASH, TO, client, names, sent, wanted

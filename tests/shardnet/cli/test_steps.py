@@ -6,7 +6,8 @@ import pytest
 
 from shardnet.cli.steps import print_steps
 from shardnet.client.hints import CommandTarget
-from shardnet.client.tracker import ADVICE, NotCompleted, Step
+from shardnet.client.sender import NotCompleted
+from shardnet.client.tracker import ADVICE, Step
 from tests.shardnet.cli.test_commands import Captured
 
 HASH = "0x" + "aa" * 32

@@ -14,7 +14,8 @@ from shard.contracts import OUTBOX, OUTBOX_CONTRACT
 from shardnet.client import tracker
 from shardnet.client.hints import CommandTarget
 from shardnet.client.rpc import CallRefused
-from shardnet.client.tracker import ADVICE, NotCompleted, TransactionRequest, TransactionTracker
+from shardnet.client.sender import NotCompleted
+from shardnet.client.tracker import ADVICE, TransactionRequest, TransactionTracker
 from tests.shardnet.cli.fake_rpc import FakeClient
 
 HASH, DELIVERED = "0x" + "aa" * 32, "0x" + "bb" * 32

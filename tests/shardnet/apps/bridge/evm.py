@@ -5,7 +5,7 @@ from node.rpc.methods.beacon import get_finality, get_parameters
 from shard.contracts.artefacts import DEPLOYER
 from shardnet.apps.bridge.chain import Chain
 from shardnet.client.rpc import CallRefused
-from shardnet.client.tracker import NotCompleted
+from shardnet.client.sender import NotCompleted
 from tests.shard.contracts.kit.test_beacon_light import LENGTH, state_header
 from tests.shard.contracts.kit.world import World
 from tests.shard.engine.support import address, key

@@ -8,7 +8,7 @@ from primitives.errors import UserError
 from shardnet.apps.bridge.chain import Chain
 from shardnet.apps.bridge.responses import catch_malformed_responses
 from shardnet.client.rpc import CallRefused
-from shardnet.client.tracker import NotCompleted
+from shardnet.client.sender import NotCompleted
 from tests.shardnet.apps.bridge.evm import KEYS
 
 TO = "0x" + "11" * 20

@@ -12,7 +12,7 @@ from shardnet.apps.bridge.relay import Route
 from shardnet.apps.bridge.side import GATEWAY, LOCKBOX, MODEL, Settings, Side, accumulator_slot
 from shardnet.apps.bridge.transfer import Transfer, send_transfer
 from shardnet.apps.bridge.witness import create_witness
-from shardnet.client.tracker import NotCompleted
+from shardnet.client.sender import NotCompleted
 from tests.shard.contracts.kit.test_beacon_light import Beacon
 from tests.shard.engine.support import address
 from tests.shardnet.apps.bridge.evm import KEYS, LOG_BLOCKS_MAX, LocalChain, finished

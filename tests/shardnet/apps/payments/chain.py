@@ -6,7 +6,8 @@ from shardnet.apps.payments.home import Home
 from shardnet.apps.payments.party import Party
 from shardnet.apps.payments.store import Store
 from shardnet.apps.payments.watchtower import Watchtower
-from shardnet.client.tracker import NotCompleted, Step, run_steps
+from shardnet.client.sender import NotCompleted
+from shardnet.client.tracker import Step, run_steps
 from tests.shard.contracts.kit.world import FIRST_CHAIN, World
 from tests.shardnet.apps.payments.world import ADDRESSES, members
 from tests.shardnet.cli.fake_rpc import FakeClient

@@ -8,7 +8,7 @@ from shard.transactions import decode_transaction, recover_sender
 from shard.views import CallRequest, TransactionView
 from shardnet.apps.rollup.contract import Settlement
 from shardnet.client.rpc import CallRefused
-from shardnet.client.tracker import NotCompleted
+from shardnet.client.sender import NotCompleted
 from tests.shard.engine.support import address, key
 
 

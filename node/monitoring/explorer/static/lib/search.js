@@ -41,8 +41,9 @@ function byNumber({ network }, number) {
 async function byHash({ network, rpc }, hash) {
   const ask = (promise, entry) => promise.then((answer) => (answer ? [entry] : []), () => []);
   const shards = [...Array(network.shardCount).keys()];
+  const transactionOn = async (shard) => await rpc.shard(shard, "eth_getTransactionByHash", hash) ?? rpc.shard(shard, "shard_getDroppedTransaction", hash);
   const found = await Promise.all([
-    ...shards.map((shard) => ask(rpc.shard(shard, "eth_getTransactionByHash", hash), { route: `/shard/${shard}/tx/${hash}`, name: `Transaction on shard ${shard}` })),
+    ...shards.map((shard) => ask(transactionOn(shard), { route: `/shard/${shard}/tx/${hash}`, name: `Transaction on shard ${shard}` })),
     ...shards.map((shard) => ask(rpc.shard(shard, "eth_getBlockByHash", hash, false), { route: `/shard/${shard}/block/${hash}`, name: `Block of shard ${shard}` })),
     rpc.beacon("shard_getCrossShardTransaction", hash).then((life) => (life ?.receipts ?? []).map((one) => ({ route: `/message/${one.id}`, name: `Message from shard ${int(one.source)} to shard ${int(one.destination)}` })), () => []),
     ask(rpc.beacon("beacon_getBlock", hash), { route: `/beacon/block/${hash}`, name: "Block of the beacon chain" })]);

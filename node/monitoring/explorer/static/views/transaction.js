@@ -6,7 +6,7 @@ import { kindName, sentOf } from "../lib/decode.js";
 import { failuresOf, hasFailed, livesOf, stateOf, statePill } from "../lib/lives.js";
 import { logs } from "../lib/logs.js";
 import { failureNotice } from "../lib/reason.js";
-import { addressLink, amount, blockLink, bytes, chainName, copyButton, facts, finalityPill, gasPrice, heading, messageLink, meter, notFound, panel, pill, timeAgo } from "../lib/parts.js";
+import { addressLink, amount, blockLink, bytes, chainName, copyButton, facts, finalityPill, gasPrice, heading, messageLink, meter, notFound, panel, pill, timeAgo, transactionLink } from "../lib/parts.js";
 
 const MESSAGES_SHOWN = 50, FAILURES_SHOWN = 5;
 const TYPES = { "0x0": "Legacy", "0x1": "With access list (EIP-2930)", "0x2": "Dynamic fee (EIP-1559)", "0x4": "Sets code (EIP-7702)" };
@@ -23,6 +23,12 @@ export async function transactionView(app, shardText, hash) {
   const update = async () => {
     if (done) return refresh();
     const [transaction, receipt] = await Promise.all([rpc.shard(shard, "eth_getTransactionByHash", hash), rpc.shard(shard, "eth_getTransactionReceipt", hash)]);
+    // A node that builds no blocks may still hold a transaction that the proposers have dropped.
+    const dropped = !receipt && await rpc.shard(shard, "shard_getDroppedTransaction", hash).catch(() => null);
+    if (dropped) {
+      state.set("dropped", () => pill("bad", "Dropped"));
+      return body.set(dropped.message, () => droppedNotice(shard, dropped));
+    }
     if (!transaction) {
       state.set("gone", () => pill("bad", "Unknown"));
       return body.set("none", () => h("p", { class: "notice" }, `Shard ${shard} has no such transaction. If it was sent just now, it will appear here.`));
@@ -57,6 +63,12 @@ export async function transactionView(app, shardText, hash) {
   };
   return { title: "Transaction", element, update };
 }
+
+const droppedNotice = (shard, dropped) => [
+  h("p", { class: "notice" }, `This transaction was dropped because ${dropped.message}.`),
+  panel(null, facts([
+    ["From", addressLink(dropped.from, true)], ["Nonce", count(int(dropped.nonce))],
+    ["Replaced by", dropped.replacedBy && transactionLink(shard, dropped.replacedBy)]]))];
 
 function asked(one, receipt) {
   const isDelivery = Boolean(one.receiptId);

@@ -1,0 +1,60 @@
+"""The method that tells a sender why a transaction left the pool (docs/reference/json-rpc.md#shard_getdroppedtransaction)."""
+
+from __future__ import annotations
+
+import msgspec
+
+from node.rpc.context import Context, Method
+from node.rpc.errors import RpcError
+from node.rpc.params.forms import data, parse_hash
+from node.rpc.remote_shards import UNDECODABLE
+from shard.pool import Dropped, DropReason
+
+NAME = "shard_getDroppedTransaction"
+_FOUND_BY_PROPOSERS = frozenset({DropReason.TOO_SLOW.value, DropReason.INVALID.value})
+"""Reasons that only a node that builds blocks can discover."""
+
+
+class _PeerResult(msgspec.Struct):
+    reason: str
+
+
+async def get_dropped_transaction(context: Context, arguments: list[object]) -> object:
+    """shard_getDroppedTransaction: Why a transaction left the pool without being mined, and what to do next."""
+    transaction_hash, shard = parse_hash(arguments[0], "argument 0"), context.shard()
+    if await shard.pooled_transaction(transaction_hash) is not None:
+        return None if context.remote is None or shard.builds_blocks() else await _dropped_by_peer(context, transaction_hash)
+    if shard.dropped_transaction(transaction_hash) is None or await shard.transaction(transaction_hash) is not None:
+        return None
+    # A block may have included the transaction during the lookup above, which deletes the record.
+    dropped = shard.dropped_transaction(transaction_hash)
+    return None if dropped is None else _render(transaction_hash, dropped)
+
+
+async def _dropped_by_peer(context: Context, transaction_hash: bytes) -> msgspec.Raw | None:
+    """Return a peer's result if that peer could not include the transaction in a block, and otherwise None.
+
+    A node that builds no blocks never executes its pooled transactions. It would hold one that all proposers have dropped.
+    """
+    assert context.remote is not None
+    try:
+        (response,) = await context.remote.call(context.chain, NAME, [[data(transaction_hash)]])
+        if isinstance(response, msgspec.Raw) and msgspec.json.decode(response, type=_PeerResult).reason in _FOUND_BY_PROPOSERS:
+            return response
+    except (RpcError, *UNDECODABLE):
+        pass  # no peer responds, or the result is null
+    return None
+
+
+def _render(transaction_hash: bytes, dropped: Dropped) -> dict[str, object]:
+    return {
+        "hash": data(transaction_hash),
+        "from": data(dropped.sender),
+        "nonce": hex(dropped.nonce),
+        "reason": dropped.reason.value,
+        "message": dropped.explain(),
+        "replacedBy": None if dropped.replaced_by is None else data(dropped.replaced_by),
+    }
+
+
+METHODS = {NAME: Method(get_dropped_transaction, 1)}
