@@ -251,6 +251,8 @@ class TransactionReason(Reason):
     INSUFFICIENT_FUNDS = ("insufficient_funds", Fault.UNKNOWN)
     INTRINSIC_GAS = ("intrinsic_gas", Fault.PEER)
     GAS_LIMIT = ("exceeds_block_gas_limit", Fault.PEER)
+    GAS_CAP = ("exceeds_transaction_gas_cap", Fault.UNKNOWN)
+    """The gas limit exceeds the cap of EIP-7825. The cap begins with Osaka, so a peer may have accepted the transaction before."""
     FEE_BELOW_BASE = ("fee_below_base", Fault.UNKNOWN)
     TIP_ABOVE_FEE = ("tip_above_fee", Fault.PEER)
     FEE_OVERFLOW = ("fee_overflow", Fault.PEER)

@@ -4,6 +4,11 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
+TRANSACTION_GAS_CAP = 2**24
+"""Highest gas limit of a transaction under EIP-7825."""
+_GAS_MAX = 2**64 - 1
+"""Highest gas limit that a transaction can encode."""
+
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Fork:
@@ -31,7 +36,13 @@ class ChainConfig:
     chain_id: int
     osaka_time: int | None
     """Unix time in seconds from which blocks follow Osaka. None means that the chain stays on Prague."""
+    has_gas_cap: bool = False
+    """True if Osaka brings the cap on a transaction's gas limit (EIP-7825)."""
 
     def fork_at(self, timestamp: int) -> Fork:
         """Return the fork of a block with the given Unix time in seconds."""
         return OSAKA if self.osaka_time is not None and timestamp >= self.osaka_time else PRAGUE
+
+    def transaction_gas_max(self, timestamp: int) -> int:
+        """Return the highest gas limit of a transaction in a block with the given Unix time. The block's own gas limit applies too."""
+        return TRANSACTION_GAS_CAP if self.has_gas_cap and self.fork_at(timestamp) is not PRAGUE else _GAS_MAX

@@ -115,6 +115,8 @@ class Parameters(BaseModel):
 
     Versions 1 and 2 of the rules lack this field and stay on Prague, so read it through `chain_config`.
     """
+    transaction_gas_cap: bool = False
+    """True if, from `osaka_time` on, a transaction's gas limit may be at most 16,777,216 (EIP-7825). Not in versions 1 and 2."""
 
     @property
     def beacon(self) -> int:
@@ -142,7 +144,7 @@ class Parameters(BaseModel):
 
     def chain_config(self, chain: int) -> ChainConfig:
         """Return the chain id and the fork schedule of a chain number."""
-        return ChainConfig(self.chain_id(chain), self.osaka_time if self.rules.has_osaka else None)
+        return ChainConfig(self.chain_id(chain), self.osaka_time if self.rules.has_osaka else None, self.transaction_gas_cap)
 
     @model_serializer(mode="wrap")
     def _as_released(self, write: SerializerFunctionWrapHandler) -> dict[str, Any]:
@@ -151,7 +153,7 @@ class Parameters(BaseModel):
         if self.rules_version == 1:
             del values["rules_version"], values["rules_draft"], values["economy"], values["replay_gas"]
         if not self.rules.has_osaka:
-            del values["osaka_time"]
+            del values["osaka_time"], values["transaction_gas_cap"]
         return values
 
     @model_validator(mode="after")
@@ -168,6 +170,10 @@ class Parameters(BaseModel):
             raise ValueError("economy: version 1 of the rules has none; set rules_version, or leave it out")
         if self.rules_version > 1 and self.beacon_receipt_bytes_max < ORDER_BYTES_MAX:
             raise ValueError(f"beacon_receipt_bytes_max must be at least {ORDER_BYTES_MAX}: one order has to fit")
+        if not self.rules.has_osaka and (named := sorted(self.model_fields_set & {"osaka_time", "transaction_gas_cap"})):
+            raise ValueError(f"{named[0]}: version {self.rules_version} of the rules has no Osaka; raise rules_version, or leave it out")
+        if self.transaction_gas_cap and self.osaka_time is None:
+            raise ValueError("transaction_gas_cap begins with Osaka: set osaka_time, or leave the cap out")
         if self.idle_block_time_ms < self.block_time_ms:
             raise ValueError("idle_block_time_ms must not be below block_time_ms")
         return self

@@ -16,6 +16,7 @@ from eth_abi import encode as abi_encode
 from eth_abi.exceptions import DecodingError, InsufficientDataBytes
 
 from primitives.economy import BANK_WEI, STAKING
+from primitives.forks import PRAGUE
 from primitives.genesis import GenesisAccount
 from primitives.hashing import keccak256
 from primitives.parameters import Parameters
@@ -30,8 +31,6 @@ BASE_FEE_MAX = 2**64 - 1
 """Highest base fee that a developer can set, in wei per gas."""
 NONCE_MAX = 2**64 - 2
 """Highest nonce that a developer can set: the last one that a transaction may use (EIP-2681)."""
-BUILT_IN_MAX = 0x11
-"""Highest address of a precompiled contract in Prague (EIP-2537)."""
 PROTECTED = frozenset({OUTBOX, INBOX, BEACON_ROOTS, BLOCK_HASHES, SYSTEM_ADDRESS, DEVELOPER})
 """System accounts that developer controls such as setBalance must not touch, because that could break the protocol or the coin supply."""
 
@@ -117,9 +116,11 @@ def is_operation(sender: bytes, to: bytes | None) -> bool:
 
 
 def is_protected(address: bytes, rules: Rules) -> bool:
-    """Return whether an address is a system account or a precompile, which developers can neither change nor impersonate."""
-    is_built_in = 0 < int.from_bytes(address, "big") <= BUILT_IN_MAX
-    return address in PROTECTED or is_built_in or (rules.has_staking and address in PROTECTED_SINCE_2)
+    """Return whether an address is a system account or one of Prague's precompiles, which developers can neither change nor impersonate.
+
+    Osaka's precompile is not protected, because programs written for Prague install a P-256 verifier at its address.
+    """
+    return address in PROTECTED or address in PRAGUE.precompiles or (rules.has_staking and address in PROTECTED_SINCE_2)
 
 
 def operation_error(operation: Operation, *, nonce: int, balance: int, is_empty: bool, bank: int, rules: Rules) -> str:

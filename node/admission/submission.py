@@ -26,6 +26,7 @@ from primitives.hashing import keccak256
 from primitives.types import Address
 from shard.pool import Dropped, DropReason
 from shard.transactions import Transaction, check_against_account
+from shard.transactions.checks import check_gas_cap
 from shard.views import AccountView, small
 
 RESTORE_BATCH_MAX = 512
@@ -242,6 +243,7 @@ class Admission:
         head = self._chain(shard).tree.head
         assert head.outcome is not None
         base_fee = small(head.outcome.result.next_base_fee)
+        gas_max = self._core.context.parameters.chain_config(shard).transaction_gas_max(head.outcome.result.timestamp)
 
         def check(raw: bytes, is_local: bool) -> Submission | Exception:
             found = validated.get(raw) or InvalidTransaction(TransactionReason.ALREADY_KNOWN, "already known")
@@ -249,19 +251,20 @@ class Admission:
                 return found
             account = accounts.get(found[1]) or failure
             assert account is not None, "an account is known, or there is a reason why not"
-            return account if isinstance(account, Exception) else self._checked(*found, account, base_fee, is_local=is_local)
+            return account if isinstance(account, Exception) else self._checked(*found, account, base_fee, gas_max, is_local=is_local)
 
         checked = [check(submitted.raws[index], submitted.is_local) for submitted, index in places]
         results = iter(self._add_to_pool(shard, head.info.root, [each for each in checked if isinstance(each, Submission)]))
         return [next(results) if isinstance(each, Submission) else each for each in checked]
 
     def _checked(
-        self, transaction: Transaction, sender: Address, account: AccountView, base_fee: int, *, is_local: bool
+        self, transaction: Transaction, sender: Address, account: AccountView, base_fee: int, gas_max: int, *, is_local: bool
     ) -> Submission | InvalidTransaction:
         is_impersonated, balance = transaction.is_impersonated, small(account.balance)
         if is_impersonated and not (is_local and self._impersonated.may_send(sender, transaction.hash)):
             return InvalidTransaction(TransactionReason.BAD_SIGNATURE, f"invalid sender: nobody impersonates 0x{sender.hex()} here")
         try:
+            check_gas_cap(transaction, gas_max)
             check_against_account(
                 transaction,
                 nonce=account.nonce,

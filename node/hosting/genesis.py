@@ -9,8 +9,6 @@ from primitives.errors import InvalidGenesis
 from primitives.genesis import Genesis, parse_genesis
 from shard.contracts import ACCOUNTS, BEACON_ROOTS, BLOCK_HASHES, DEVELOPER, INBOX, MOVER, OUTBOX, REPLAY, SYSTEM_ADDRESS
 
-PRECOMPILES_MAX = 0x11
-"""Highest address of a precompiled contract in Prague (EIP-2537)."""
 _RESERVED: dict[bytes, str] = {
     OUTBOX: "Outbox", INBOX: "Inbox", DEVELOPER: "the developer account", BEACON_ROOTS: "the beacon roots contract of EIP-4788",
     BLOCK_HASHES: "the block hash contract of EIP-2935", SYSTEM_ADDRESS: "the system caller of EIP-4788",
@@ -40,9 +38,10 @@ def load_genesis(path: Path) -> Genesis:
 def check_accounts(genesis: Genesis) -> None:
     """Raise InvalidGenesis if a genesis account has the address of a system contract, a system account or a precompile."""
     reserved = _RESERVED | _RESERVED_SINCE_2 if genesis.parameters.rules.has_staking else _RESERVED
+    precompiles = genesis.parameters.chain_config(0).fork_at(genesis.timestamp).precompiles
     for i, account in enumerate(genesis.accounts):
         taken = reserved.get(account.address)
-        if taken is None and 0 < int.from_bytes(account.address, "big") <= PRECOMPILES_MAX:
+        if taken is None and account.address in precompiles:
             taken = "a precompiled contract"
         if taken is not None:
             raise InvalidGenesis(f"accounts.{i}.address", f"0x{account.address.hex()} is the address of {taken}: use another")

@@ -17,6 +17,7 @@ from node.rpc.rate_limits import ClientUsage
 from node.rpc.remote_shards import RemoteShards
 from node.rpc.subscriptions.hub import SubscriptionHub
 from node.rpc.subscriptions.session import Notifier
+from primitives.forks import ChainConfig
 
 CLIENT_USAGE: ContextVar[ClientUsage | None] = ContextVar("asker", default=None)
 """Resource usage of the client whose request is being handled. None for local clients and for peers."""
@@ -79,6 +80,11 @@ class Context:
     @property
     def chain_id(self) -> int:
         return self.backend.genesis.parameters.chain_id(self.chain)
+
+    @property
+    def chain_config(self) -> ChainConfig:
+        """The chain id and the fork schedule of this endpoint's chain."""
+        return self.backend.genesis.parameters.chain_config(self.chain)
 
     def shard(self) -> ShardBackend:
         """Return the backend of this endpoint's shard. Raise `RpcError` if this node does not host it."""

@@ -120,6 +120,7 @@ _WORDS: dict[TransactionReason, tuple[str, ...]] = {
     _REASON.INSUFFICIENT_FUNDS: ("insufficient funds for gas * price + value",),
     _REASON.INTRINSIC_GAS: ("intrinsic gas too low",),
     _REASON.GAS_LIMIT: ("exceeds block gas limit",),
+    _REASON.GAS_CAP: ("transaction gas limit too high",),
     _REASON.FEE_BELOW_BASE: ("max fee per gas less than block base fee",),
     _REASON.TIP_ABOVE_FEE: ("max priority fee per gas higher than max fee per gas",),
     _REASON.FEE_OVERFLOW: ("max fee per gas higher than 2^256-1", "gas * price + value exceeds 256 bits"),

@@ -48,7 +48,8 @@ class CallSimulator:
         if not request.gas:
             request = _with_gas(request, None)
         header, context, request = self.prepare(selector, request)
-        allowed = request.gas or 0
+        chain = self._executor.parameters.chain_config(self._executor.shard)
+        allowed = min(request.gas or 0, chain.transaction_gas_max(context.timestamp))
         if small(request.gas_price):
             allowed = min(allowed, self._affordable(header, request))
         if allowed < TRANSACTION_GAS:

@@ -100,6 +100,21 @@ def check_intrinsic_gas(transaction: Transaction) -> None:
         )
 
 
+def check_gas_cap(transaction: Transaction, gas_max: int) -> None:
+    """Check a transaction's gas limit against the cap of EIP-7825. `gas_max` comes from `ChainConfig.transaction_gas_max`.
+
+    Raises:
+        InvalidTransaction: GAS_CAP.
+    """
+    if transaction.gas_limit > gas_max:
+        raise InvalidTransaction(
+            TransactionReason.GAS_CAP,
+            f"transaction gas limit too high (cap: {gas_max}, tx: {transaction.gas_limit}): lower it, or split the transaction",
+            gas=transaction.gas_limit,
+            limit=gas_max,
+        )
+
+
 def check_fee(fee: int, base_fee: int) -> None:
     """Check that a max fee covers a block's base fee, both in wei per gas.
 

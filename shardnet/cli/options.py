@@ -13,6 +13,7 @@ from click.core import ParameterSource
 
 from primitives.dev_accounts import COIN, FAUCET_ACCOUNT, TEST_ACCOUNTS
 from primitives.hashing import keccak256
+from primitives.rules import NEWEST
 from shardnet.client.hints import CommandTarget
 from shardnet.client.rpc import Client
 from shardnet.cluster.layout import SHARDS_MAX, Layout, Options, require_options
@@ -45,6 +46,13 @@ _NETWORK = (
     click.option(
         "--committees", type=click.Choice(["auto", "everyone", "sampled"]), show_default="auto",
         help="Validators of a shard: everyone, or sampled for each epoch. auto samples if there are 4 nodes for each of 2 or more shards.",
+    ),
+    click.option("--rules", type=int, metavar="VERSION", show_default=str(NEWEST), help="Version of the protocol rules. 2 has no Osaka."),
+    click.option("--hardfork", type=click.Choice(["prague", "osaka"]), show_default="osaka", help="Ethereum fork that the shards follow."),
+    click.option("--osaka-after", type=int, metavar="SECONDS", help="Start on Prague, and change to Osaka this long after genesis."),
+    click.option(
+        "--transaction-gas-cap/--no-transaction-gas-cap", default=None, show_default="off",
+        help="With Osaka, allow a transaction at most 16,777,216 gas, as Ethereum does (EIP-7825).",
     ),
     click.option("--rpc-port", type=int, show_default="8545", help="JSON-RPC port; node i serves shard s on this + 100 i + s."),
     click.option("--p2p-port", type=int, show_default="9000", help="Port for other nodes; node i uses this + i."),

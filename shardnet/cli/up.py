@@ -18,6 +18,7 @@ from shardnet.cli.warnings import warn_if_exposed, warn_of_ignored_variables
 from shardnet.client.format import counted
 from shardnet.client.hints import own_command
 from shardnet.cluster.configs import update_configs
+from shardnet.cluster.fork_options import require_same_forks
 from shardnet.cluster.layout import Layout, Options, fresh_options, how_to_start, merge_options, new_options, read_hosts, read_options
 from shardnet.cluster.processes import require_free_ports
 from shardnet.cluster.rebuild import rebuild_nodes
@@ -58,6 +59,8 @@ def up(
         raise StartupRefused(f"the nodes in {data_dir} belong on several machines: {how_to_start(layout)}")
     with lock_folder(layout):
         stored = None if fresh else read_options(layout)
+        if stored is not None:
+            require_same_forks(layout.genesis, given)
         options = fresh_options(layout, given) if stored is None else merge_options(stored, given)
         options.check()
         misbehaving = parse_personas(personas, options.nodes)

@@ -20,8 +20,8 @@ from primitives.errors import InvalidConfig
 from primitives.genesis import Genesis, GenesisAccount, GenesisValidator
 from primitives.hashing import sha256
 from primitives.parameters import Committees, Parameters
-from primitives.rules import DRAFT, NEWEST
 from primitives.texts import decode_text
+from shardnet.cluster.fork_options import fork_parameters
 from shardnet.cluster.layout import Layout, Options, replace_file, write_options
 
 STAKE_COINS = 1_000
@@ -145,9 +145,9 @@ def _make_validator(secret_key: bytes) -> GenesisValidator:
 def _make_genesis(options: Options, secret_keys: Sequence[bytes], delta_ms: int) -> Genesis:
     # A single node has no peers that must keep up, so a short block time need not limit the work per block.
     budget_ms = max(options.block_time_ms, SOLO_BUDGET_MS) if options.nodes == 1 else options.block_time_ms
+    timestamp = int(time.time())
     parameters = Parameters(
-        rules_version=NEWEST,
-        rules_draft=DRAFT,
+        **fork_parameters(options.rules, options.hardfork, options.osaka_after, options.transaction_gas_cap, timestamp),
         developer_controls=options.nodes == 1,
         shard_count=options.shards,
         chain_id_base=options.chain_id_base,
@@ -166,7 +166,7 @@ def _make_genesis(options: Options, secret_keys: Sequence[bytes], delta_ms: int)
     accounts = [GenesisAccount(address=bytes.fromhex(a.address[2:]), balance=coins * COIN) for a, coins in balances]
     return Genesis(
         parameters=parameters,
-        timestamp=int(time.time()),
+        timestamp=timestamp,
         seed=secrets.token_bytes(32),
         validators=tuple(_make_validator(secret_key) for secret_key in secret_keys),
         accounts=(*accounts, *PREDEPLOYED),

@@ -15,6 +15,7 @@ from typing import Any
 from primitives.errors import InvalidConfig, StartupRefused
 from primitives.texts import decode_text
 from shardnet.client.hints import own_command
+from shardnet.cluster.fork_options import FORK_OPTIONS, check_fork_options
 
 NODES_MAX = 100
 """Maximum number of nodes in a local network. Larger networks should use several machines."""
@@ -26,7 +27,7 @@ GENESIS_OPTIONS = (
     "nodes", "validators_per_node", "shards", "block_time_ms", "idle_block_time_ms", "epoch_length", "gas_limit", "chain_id_base",
     "committees",
 )  # fmt: skip
-"""Fields of `Options` that cannot change once the genesis file exists."""
+"""Fields of `Options` that cannot change once the genesis file exists. The `FORK_OPTIONS` cannot change either."""
 _DERIVED_FIELDS = ("only", "hosts")
 """Fields of `Options` that are derived from the folder's contents instead of being stored."""
 _FLAGS = {"block_time_ms": "--block-time", "idle_block_time_ms": "--idle-block-time", "listen_host": "--host"}
@@ -46,6 +47,14 @@ class Options:
     chain_id_base: int = 735_700
     committees: str = "auto"
     """How shard committees are chosen: `everyone`, `sampled` or `auto`. With `auto`, the network's size decides (see `is_sampled`)."""
+    rules: int | None = None
+    """Version of the protocol rules that the user chose. None means the newest version at the time when the network is created."""
+    hardfork: str | None = None
+    """The EVM's only fork, `prague` or `osaka`, if the user chose one. The default is the newest fork of the rules version."""
+    osaka_after: int | None = None
+    """Seconds after genesis at which the EVM changes from Prague to Osaka, if the user chose a time."""
+    transaction_gas_cap: bool = False
+    """True if Osaka brings the cap on a transaction's gas limit (EIP-7825)."""
     listen_host: str = "127.0.0.1"
     rpc_port: int = 8545
     """JSON-RPC port of shard 0 on node 0. The other JSON-RPC ports are derived from it."""
@@ -97,7 +106,7 @@ class Options:
         return f"http://{self.host_of(node)}:{self.metrics_port + node}/metrics"
 
     def check(self) -> None:
-        """Raise `InvalidConfig` if an option is out of range or two ports collide."""
+        """Raise `InvalidConfig` if an option is out of range, two options contradict each other, or two ports collide."""
         for name, least, most in (
             ("nodes", 1, NODES_MAX), ("validators_per_node", 1, 64), ("shards", 1, SHARDS_MAX), ("block_time_ms", 100, 600_000),
             ("idle_block_time_ms", self.block_time_ms, 3_600_000), ("epoch_length", 4, 100_000), ("gas_limit", 1_000_000, 2**40),
@@ -107,6 +116,7 @@ class Options:
             if not least <= value <= most:
                 scale, unit = (1000, " seconds") if name.endswith("_ms") else (1, "")
                 raise InvalidConfig(flag(name), f"must be {least / scale:,.15g} to {most / scale:,.15g}{unit}, not {value / scale:,.15g}")
+        check_fork_options(self.rules, self.hardfork, self.osaka_after, self.transaction_gas_cap)
         self._check_ports()
 
     def _check_ports(self) -> None:
@@ -209,7 +219,8 @@ def read_options(layout: Layout) -> Options | None:
 
         return read_copied(layout)
     try:
-        stored: Any = json.loads(layout.network.read_text())
+        # Older releases did not store the fork options.
+        stored: Any = {name: getattr(_DEFAULTS, name) for name in FORK_OPTIONS} | json.loads(layout.network.read_text())
         options = Options(**{field.name: stored[field.name] for field in fields(Options) if field.name not in _DERIVED_FIELDS})
         return replace(options, hosts=read_hosts(layout))
     except FileNotFoundError:
@@ -272,8 +283,11 @@ def replace_file(path: Path, text: str, mode: int = 0o644) -> None:
 def new_options(given: dict[str, Any], base: Options = _DEFAULTS) -> Options:
     """Return a copy of the options `base`, overridden by the values in `given`.
 
-    Unless `given` sets the idle block time, it is raised if necessary so that it is not shorter than the block time.
+    Unless `given` sets the idle block time, it is raised if necessary so that it is not shorter than the block time. If `given` selects the
+    fork, the fork of `base` is ignored.
     """
+    if given.keys() & {"hardfork", "osaka_after"}:
+        base = replace(base, hardfork=None, osaka_after=None)
     options = replace(base, **given)
     if "idle_block_time_ms" not in given and options.block_time_ms > options.idle_block_time_ms:
         options = replace(options, idle_block_time_ms=options.block_time_ms)
@@ -303,8 +317,10 @@ def fresh_options(layout: Layout, given: dict[str, Any]) -> Options:
 def merge_options(stored: Options, given: dict[str, Any]) -> Options:
     """Return the options for a restart: the stored ones, overridden by those given.
 
-    Raises `StartupRefused` if a genesis option changes, or if any option changes in a network that spans several machines.
+    Raises `StartupRefused` if a genesis option changes, or if any option changes in a network that spans several machines. The
+    `FORK_OPTIONS` are ignored, because `require_same_forks` compares them with the genesis file.
     """
+    given = {name: value for name, value in given.items() if name not in FORK_OPTIONS}
     if stored.only is not None and replace(stored, **given) != stored:
         raise StartupRefused("other machines run nodes of this network too: leave out options of the network, change ports in node.toml")
     for name in GENESIS_OPTIONS:

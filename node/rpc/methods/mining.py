@@ -145,7 +145,7 @@ async def node_info(context: Context, arguments: list[object]) -> object:
     header = ShardHeader.decode(encoded)
     return {
         "currentBlockNumber": hex(header.number), "currentBlockTimestamp": header.timestamp, "currentBlockHash": data(heads.latest.hash),
-        "hardFork": "prague", "transactionOrder": "fees",
+        "hardFork": context.chain_config.fork_at(header.timestamp).name, "transactionOrder": "fees",
         "environment": {
             "baseFee": hex(heads.next_base_fee), "chainId": context.chain_id, "gasLimit": header.gas_limit,
             "gasPrice": hex(heads.next_base_fee + TIP_DEFAULT_WEI),

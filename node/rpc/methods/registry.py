@@ -13,6 +13,7 @@ from node.rpc.methods import (
     economy,
     execution,
     filters,
+    forks,
     general,
     messages,
     moving,
@@ -77,6 +78,7 @@ SHARD: dict[str, Method] = (
     | blocks.METHODS
     | transactions.METHODS
     | execution.METHODS
+    | forks.METHODS
     | pool.METHODS
     | dropped.METHODS
     | debug.METHODS

@@ -115,6 +115,7 @@ SIGNATURES: dict[str, str] = {
     "shard_subscribe": "topic options? -> string",
     "shard_unsubscribe": "id -> boolean",
     "eth_chainId": "-> string",
+    "eth_config": "-> object",
     "eth_blockNumber": "-> string",
     "eth_syncing": "-> boolean|object",
     "eth_accounts": "-> array",

@@ -74,7 +74,7 @@ async def simulate(context: Context, arguments: list[object]) -> object:
     if base is None:
         raise header_not_found()
     header = ShardHeader.decode(base)
-    blocks = place(request, header, context.chain_id, "argument 0")
+    blocks = place(request, header, context.chain_config, "argument 0")
     try:
         with context.execution():
             made = await shard.request(Simulate(header.hash(), blocks, request.validation, request.transfers))

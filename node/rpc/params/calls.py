@@ -5,6 +5,7 @@ from __future__ import annotations
 from node.rpc.errors import SERVER, RpcError, invalid_params
 from node.rpc.limits import ACCESS_LIST_ENTRIES_MAX, AUTHORIZATIONS_MAX, OVERRIDE_BYTES_MAX, OVERRIDE_ENTRIES_MAX
 from node.rpc.params.forms import kind_of, parse_address, parse_data, parse_hash, parse_quantity
+from primitives.forks import PRAGUE
 from shard.views import AccessList, AccountOverride, BlockOverride, CallRequest, SignedAuthorization, big, small
 
 
@@ -116,13 +117,6 @@ def _authorization(value: object, where: str) -> SignedAuthorization:
 
 
 _OVERRIDE_FIELDS = frozenset({"balance", "nonce", "code", "state", "stateDiff"})
-PRECOMPILE_LAST = 0x11
-"""The highest precompile address in Prague. Precompiles start at 0x1."""
-
-
-def is_built_in(address: bytes) -> bool:
-    """Return True if the address is a precompile."""
-    return 0 < int.from_bytes(address, "big") <= PRECOMPILE_LAST
 
 
 def parse_overrides(value: object, where: str, budget: OverrideBudget | None = None) -> tuple[AccountOverride, ...]:
@@ -168,7 +162,8 @@ def _override(key: str, value: object, where: str, budget: OverrideBudget, is_si
     if "state" in given and "stateDiff" in given:
         raise invalid_params(f"invalid {where}: both state and stateDiff are given")
     balance, nonce, code = given.get("balance"), given.get("nonce"), given.get("code")
-    if code is not None and not is_simulation and is_built_in(address):
+    # Code at the address of a later precompile is allowed, because programs written for Prague put a P-256 verifier at 0x100.
+    if code is not None and not is_simulation and address in PRAGUE.precompiles:
         raise invalid_params(f"invalid {where}: the code of a built-in contract cannot be replaced")
     code_bytes = None if code is None else parse_data(code, f"{where}, field code")
     budget.take(1, len(code_bytes or b""))

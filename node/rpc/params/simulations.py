@@ -10,7 +10,6 @@ from node.rpc.params.block_overrides import parse_block_override
 from node.rpc.params.calls import (
     NOT_SIMULATED,
     OverrideBudget,
-    is_built_in,
     parse_access_list,
     parse_authorizations,
     parse_input,
@@ -18,6 +17,7 @@ from node.rpc.params.calls import (
     parse_overrides,
 )
 from node.rpc.params.forms import data, kind_of, parse_address, parse_bool
+from primitives.forks import ChainConfig, Fork
 from primitives.headers import ShardHeader
 from primitives.types import ZERO_ROOT
 from shard.simulations import BlockToSimulate, CallToSimulate
@@ -54,7 +54,7 @@ def parse_simulation(value: object, where: str) -> SimulationRequest:
     return SimulationRequest(tuple(blocks), *(parse_bool(value.get(name), f"{where}, field {name}") for name in names))
 
 
-def place(request: SimulationRequest, base: ShardHeader, chain_id: int, where: str) -> tuple[BlockToSimulate, ...]:
+def place(request: SimulationRequest, base: ShardHeader, chain: ChainConfig, where: str) -> tuple[BlockToSimulate, ...]:
     """Parse the blocks of an eth_simulateV1 request, to follow the block `base`. Skipped block numbers are filled with empty blocks."""
     number, timestamp, calls = base.number, base.timestamp, 0
     placed: list[BlockToSimulate] = []
@@ -76,7 +76,7 @@ def place(request: SimulationRequest, base: ShardHeader, chain_id: int, where: s
         if time <= timestamp:
             raise RpcError(BLOCK_TIME_ORDER, f"block timestamps must be in order: {time} <= {timestamp}")
         number, timestamp = wanted, time
-        block = _block(number, timestamp, given, override, chain_id, at, budget)
+        block = _block(number, timestamp, given, override, chain, at, budget)
         calls += len(block.calls)
         if calls > SIMULATED_CALLS_MAX:
             raise RpcError(OVER_LIMIT, f"too many calls: at most {SIMULATED_CALLS_MAX}")
@@ -93,7 +93,7 @@ def _object(value: object, where: str) -> dict[str, object]:
 
 
 def _block(
-    number: int, timestamp: int, given: dict[str, object], override: BlockOverride, chain_id: int, where: str, budget: OverrideBudget
+    number: int, timestamp: int, given: dict[str, object], override: BlockOverride, chain: ChainConfig, where: str, budget: OverrideBudget
 ) -> BlockToSimulate:
     calls = given.get("calls")
     if not isinstance(calls, list | None):
@@ -104,19 +104,19 @@ def _block(
         coinbase=override.coinbase, gas_limit=override.gas_limit, base_fee=override.base_fee,
         prev_randao=override.prev_randao or ZERO_ROOT, beacon_root=override.beacon_root or ZERO_ROOT,
         overrides=() if accounts is None else parse_overrides(accounts, f"{where}, field stateOverrides", budget),
-        moves=_moves(accounts, where),
-        calls=tuple(_call(call, f"{where}, call {k}", chain_id) for k, call in enumerate(calls or [])),
+        moves=_moves(accounts, chain.fork_at(timestamp), where),
+        calls=tuple(_call(call, f"{where}, call {k}", chain.chain_id) for k, call in enumerate(calls or [])),
     )  # fmt: skip
 
 
-def _moves(accounts: object, where: str) -> tuple[tuple[bytes, bytes], ...]:
+def _moves(accounts: object, fork: Fork, where: str) -> tuple[tuple[bytes, bytes], ...]:
     moves: dict[bytes, bytes] = {}
     for key, account in accounts.items() if isinstance(accounts, dict) else ():
         wanted = account.get("movePrecompileToAddress") if isinstance(account, dict) else None
         if wanted is None:
             continue
         address, to = parse_address(key, where), parse_address(wanted, f"{where}, account {key}, field movePrecompileToAddress")
-        if not is_built_in(address):
+        if address not in fork.precompiles:
             raise RpcError(SERVER, f"account {data(address)} is not a precompile")
         if address == to:
             raise RpcError(MOVED_TO_ITSELF, f"MovePrecompileToAddress referenced itself in replacement: {data(address)}")

@@ -44,6 +44,7 @@ class FastBlock(ReferenceBlock):
             or transaction.max_fee_per_gas < self._base_fee
             or not transaction.intrinsic_gas <= transaction.gas_limit >= transaction.floor_gas
             or transaction.gas_limit > self._gas_limit - self._gas_used
+            or transaction.gas_limit > self._transaction_gas_max
             or transaction.access_list
             or transaction.authorization_list
             or to is None

@@ -19,6 +19,7 @@ from shard.engine.reference.state import ShardState
 from shard.engine.reference.supply_guard import SupplyGuard
 from shard.operations import PROTECTED_SINCE_2, is_operation
 from shard.transactions import Transaction, check_against_account
+from shard.transactions.checks import check_gas_cap
 
 
 class ReferenceBlock:
@@ -30,6 +31,7 @@ class ReferenceBlock:
         self._parameters = parameters
         self._shard = shard
         self._context = state.context
+        self._transaction_gas_max = parameters.chain_config(shard).transaction_gas_max(state.context.timestamp)
         self._outcomes: list[TransactionOutcome] = []
         self._gas_used = 0
         self._incoming: dict[int, ChannelTotals] = {}
@@ -85,6 +87,7 @@ class ReferenceBlock:
 
     def apply(self, transaction: Transaction, sender: bytes, meter: Meter | None = None) -> TransactionOutcome:
         assert not self._finished
+        check_gas_cap(transaction, self._transaction_gas_max)
         left = self._context.gas_limit - self._gas_used
         if transaction.gas_limit > left:
             raise InvalidTransaction(

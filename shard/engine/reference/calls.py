@@ -60,6 +60,9 @@ def override(state: ShardState, overrides: tuple[AccountOverride, ...], meter: M
             accounts.set_nonce(address, given.nonce)
         if given.code is not None:
             accounts.set_code(address, given.code)
+            if address in state.precompiles:
+                # As in geth, the given code replaces the precompile.
+                state.precompiles = {other: run for other, run in state.precompiles.items() if other != address}
         if given.is_whole_storage:
             accounts.delete_storage(address)
         for slot, word in given.words:

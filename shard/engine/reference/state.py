@@ -22,7 +22,7 @@ class ShardState(PragueState):
         self.context = context
         self.fork = config.fork_at(context.timestamp)
         self.precompiles = PRECOMPILES[self.fork]
-        """The precompiles by address. eth_simulateV1 can replace this table."""
+        """The precompiles by address. State overrides can replace this table."""
         self.accounts = accounts
         self.replay = replay
         # py-evm's constructor is skipped: it would build its own account database and rewrite the system contracts' code.

@@ -5,6 +5,7 @@ import pytest
 from node.executors.requests.calls import Simulate
 from node.rpc.params.simulations import parse_simulation, place
 from primitives.errors import Interrupted, InvalidQuery, InvalidTransaction, QueryReason, TransactionReason
+from primitives.forks import ChainConfig
 from shard.simulations import BlockToSimulate, CallToSimulate, SimulatedBlock, SimulatedCall, SimulatedTransaction
 from shard.views import AccountOverride, CallOutcome, LogView, big
 from tests.node.rpc.fake import ALICE, CHAIN_ID, CONTRACT, Client, header
@@ -15,7 +16,7 @@ BASE = header(10)
 
 
 def placed(*blocks: dict) -> tuple[BlockToSimulate, ...]:
-    return place(parse_simulation({"blockStateCalls": list(blocks)}, "argument 0"), BASE, CHAIN_ID, "argument 0")
+    return place(parse_simulation({"blockStateCalls": list(blocks)}, "argument 0"), BASE, ChainConfig(CHAIN_ID, None), "argument 0")
 
 
 def test_blocks_follow_one_another_and_gaps_are_filled() -> None:

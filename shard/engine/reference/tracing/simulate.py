@@ -20,6 +20,7 @@ from shard.engine.encoding import bloom_of, encode_receipt
 from shard.engine.interface import Log, Meter, SimulatedResult
 from shard.engine.list_root import list_root
 from shard.engine.reference import calls, messages
+from shard.engine.reference.precompiles import PRECOMPILES
 from shard.engine.reference.tracing.computation import FramesComputation, InboundFramesComputation
 from shard.engine.reference.tracing.state import TracedState
 from shard.engine.reference.tracing.tracer import TraceBudget, TracedTransaction
@@ -102,8 +103,8 @@ def simulate_block(
         InvalidQuery: OVER_LIMIT, if the response exceeds `budget`, which all blocks of the request share.
         Interrupted: raised by `meter`.
     """
-    _move_precompiles(state, block)
     calls.override(state, block.overrides, meter)
+    _move_precompiles(state, block)
     _system_call(state, BEACON_ROOTS, state.context.reference.root)
     _system_call(state, BLOCK_HASHES, state.context.parent_hash)
     work = _Block(state, options, budget, meter)
@@ -118,7 +119,7 @@ def simulate_block(
 
 
 def _move_precompiles(state: TracedState, block: BlockToSimulate) -> None:
-    built_in = dict(state.precompiles)
+    built_in = dict(PRECOMPILES[state.fork])
     moved = {to: built_in[address] for address, to in block.moves}
     for override in block.overrides:
         built_in.pop(override.address, None)
