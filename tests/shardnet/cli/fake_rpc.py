@@ -11,7 +11,7 @@ class FakeClient(Client):
     """Answers each method from a function of its arguments, and remembers what was asked."""
 
     def __init__(self, answers: dict[str, Callable[..., Any]]) -> None:
-        self.answers = answers
+        self.answers = {"shard_getDroppedTransaction": lambda hash: None} | answers
         self.place = CommandTarget()
         self.asked: list[tuple[str, Sequence[object], str | None]] = []
 

@@ -118,6 +118,24 @@ def test_a_failed_transaction_is_a_failure() -> None:
         names(fake, wanted())
 
 
+def test_a_dropped_transaction_ends_the_wait_with_the_reason() -> None:
+    drops = iter([None, None, {"reason": "evicted", "message": "the pool was full: send it again"}])
+    fake = client(eth_getTransactionReceipt=lambda hash: None, shard_getDroppedTransaction=lambda hash: next(drops))
+    with pytest.raises(NotCompleted, match=f"^{HASH} was dropped because the pool was full: send it again$"):
+        names(fake, wanted())
+
+
+@pytest.mark.parametrize(("code", "requests"), [(-32601, 1), (-32005, 3)], ids=["unknown method", "busy"])
+def test_waiting_continues_if_the_node_refuses_to_report_drops(code: int, requests: int) -> None:
+    def refuse(hash: str) -> None:
+        raise CallRefused("shard_getDroppedTransaction", code, "no")
+
+    receipts = iter([None, None, None, client().answers["eth_getTransactionReceipt"](HASH)])
+    fake = client(eth_getTransactionReceipt=lambda hash: next(receipts), shard_getDroppedTransaction=refuse)
+    assert names(fake, wanted(wait="included")) == ["sent", "included"]
+    assert [method for method, _, _ in fake.asked].count("shard_getDroppedTransaction") == requests
+
+
 def test_time_runs_out() -> None:
     with pytest.raises(NotCompleted, match=r"in no block of shard 0 after 0 s"):
         list(TransactionTracker(client(eth_getTransactionReceipt=lambda hash: None), wanted(), 0.0).steps())

@@ -37,6 +37,7 @@ def ready(**answers):
     return Node(**{
         "eth_getBalance": "0xffffffffffffffff", "eth_estimateGas": "0x5208", "eth_getBlockByNumber": {"baseFeePerGas": "0x7"},
         "eth_getTransactionCount": "0x0", "eth_sendRawTransaction": "0xaa", "eth_getTransactionReceipt": None,
+        "shard_getDroppedTransaction": CallRefused("", -32601, "no such method"),
     } | answers)  # fmt: skip
 
 
