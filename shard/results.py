@@ -137,6 +137,8 @@ class FinalizedBlock(msgspec.Struct, frozen=True):
     load_dropped: tuple[int, int] = (0, 0)
     """Gas and call statistics lost to size limits in this block: (contracts, pairs and users evicted, transactions not itemized)."""
     moves: tuple[EndedMove, ...] = ()
+    pending_cuts: int = 0
+    """Number of times that a time limit kept pooled transactions out of the `pending` state, since the previous `FinalizedBlock`."""
 
 
 class HeadInfo(msgspec.Struct, frozen=True):

@@ -13,6 +13,8 @@ Big = bytes
 """A 256-bit quantity: big-endian bytes without leading zeros (empty for 0)."""
 AccessList = tuple[tuple[bytes, tuple[bytes, ...]], ...]
 """An EIP-2930 access list: pairs of an address and its 32-byte storage keys."""
+Candidates = tuple[tuple[bytes, bytes], ...]
+"""Transactions to try in a block, in order, as (signed bytes, sender) pairs."""
 if TYPE_CHECKING:
     BlockSelector = int | bytes | str
     """Selects a block by height, by hash, or by tag: `earliest`, `latest`, `safe` or `finalized`. `pending` means `latest`."""
@@ -177,6 +179,27 @@ class CallRequest(msgspec.Struct, frozen=True):
     """State overrides applied before the call, at most one per address."""
     block: BlockOverride = BlockOverride()
     """Overrides of the block environment that the call sees."""
+
+
+class NextBlock(msgspec.Struct, frozen=True):
+    """The block that a node expects next. Calls and state reads at `pending` run in it, after its transactions."""
+
+    parent: bytes
+    """Hash of the `latest` block."""
+    timestamp: int
+    """Unix time in seconds. It is later than the parent's."""
+    coinbase: bytes
+    """The expected proposer's registered address."""
+    reference: bytes
+    """The SSZ-encoded ShardReference of the newest final beacon block."""
+    earliest_timestamp: int
+    """The timestamp of a block that is built now. It is below `timestamp` if that block would share its parent's second."""
+    transactions: Candidates = ()
+    """The pool's first executable transactions."""
+    own: Candidates = ()
+    """The executable pooled transactions of the call's sender that precede the call."""
+    is_partial: bool = False
+    """True if a limit keeps some executable transactions out of `transactions`."""
 
 
 class CallOutcome(msgspec.Struct, frozen=True):

@@ -52,7 +52,7 @@ class NodeBackend:
 
     def host(self, shard: int) -> None:
         """Start serving JSON-RPC for a shard that the node has begun to host."""
-        self._shards[shard] = ShardReads(self._core.shards[shard], self._links[shard], self._submit)
+        self._shards[shard] = ShardReads(self._core.shards[shard], self._links[shard], self._submit, lambda: self._now().wall_ms)
 
     async def release(self, shard: int) -> None:
         """Stop serving JSON-RPC for a shard that the node is about to stop hosting."""

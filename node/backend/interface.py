@@ -18,7 +18,7 @@ from primitives.blocks import Evidence
 from primitives.genesis import Genesis
 from primitives.instructions import Instruction
 from shard.pool import Dropped
-from shard.views import AccountView, BlockSelector, OutgoingReceipt, ReceiptView, TransactionView
+from shard.views import AccountView, BlockSelector, NextBlock, OutgoingReceipt, ReceiptView, TransactionView
 
 
 class Feed(Protocol):
@@ -32,6 +32,13 @@ class ShardBackend(Protocol):
 
     def heads(self) -> Heads:
         """Return the shard's current `latest`, `safe` and `finalized` blocks. Never blocks."""
+        ...
+
+    def next_block(self, sender: bytes | None = None, nonce: int | None = None) -> NextBlock:
+        """Return the block that is expected after `latest`, with the pool's first executable transactions. Never blocks.
+
+        `sender` and `nonce` are those of a simulated call. The block omits the sender's pooled transactions from that nonce on.
+        """
         ...
 
     async def request(self, request: ClientRequest[Result]) -> Result:

@@ -9,15 +9,18 @@ from msgspec.structs import replace
 
 from consensus.beacon.state import BeaconState
 from node.admission.head_reads import read_at_head
+from node.backend.pool_preview import PoolPreview, candidates_before, own_transactions
 from node.backend.values import BlockRef, Heads, PoolCounts, PooledTransaction, PoolView
 from node.core.chains.shard_chain import ShardChain
 from node.executors.executor import Executor
 from node.executors.requests.base import ClientRequest, Request, Result
 from node.executors.requests.calls import Logs
 from node.executors.requests.reads import Account, Accounts, OutgoingById, OutgoingOf, Receipt, Transaction
+from primitives.blocks import ShardReference
 from primitives.types import Address
 from shard.pool import Dropped, PoolTransaction
-from shard.views import AccountView, BlockSelector, OutgoingReceipt, ReceiptView, TransactionView, small
+from shard.results import BlockResult
+from shard.views import AccountView, BlockSelector, NextBlock, OutgoingReceipt, ReceiptView, TransactionView, small
 
 ACCOUNTS_PER_READ_MAX = 128
 """Maximum number of accounts read in one executor request. Larger reads are split, so that other clients are served in between."""
@@ -33,12 +36,14 @@ class ShardReads:
     hash of a transaction or message returns a result only once its block is at or below `latest`.
     """
 
-    def __init__(self, chain: ShardChain, link: Executor, submit: Submit) -> None:
-        self._chain, self._link, self._submit = chain, link, submit
+    def __init__(self, chain: ShardChain, link: Executor, submit: Submit, wall_ms: Callable[[], int]) -> None:
+        """Create the reads of one shard. `wall_ms` returns the node's Unix time in milliseconds, which a developer may have shifted."""
+        self._chain, self._link, self._submit, self._wall_ms = chain, link, submit, wall_ms
+        self._preview = PoolPreview()
 
     def follow(self, chain: ShardChain) -> None:
         """Switch to a new chain object, after a snapshot revert has replaced the old one."""
-        self._chain = chain
+        self._chain, self._preview = chain, PoolPreview()
 
     def heads(self) -> Heads:
         head = self._chain.tree.head
@@ -48,6 +53,27 @@ class ShardReads:
         # If the shard lags behind the beacon chain, do not name a block that is missing here.
         finalized = BlockRef(record.height, record.hash) if record.height <= latest.number else latest
         return Heads(latest, latest, finalized, small(head.outcome.result.base_fee), small(head.outcome.result.next_base_fee))
+
+    def next_block(self, sender: bytes | None = None, nonce: int | None = None) -> NextBlock:
+        parent, earliest, coinbase, reference = self._next_header(self._wall_ms() // 1000)
+        pool, base_fee = self._chain.pool, small(parent.next_base_fee)
+        best = self._preview.best(pool, parent.hash, base_fee)
+        own = [] if sender is None else own_transactions(pool, base_fee, sender)
+        return NextBlock(
+            parent.hash, max(earliest, parent.timestamp + 1), coinbase, reference.encode(), earliest,
+            candidates_before(best, sender, nonce), candidates_before(own, sender, nonce), self._preview.is_partial,
+        )  # fmt: skip
+
+    def _next_header(self, clock: int) -> tuple[BlockResult, int, bytes, ShardReference]:
+        """Return the parent, timestamp, coinbase and beacon reference of a block that is built at the Unix second `clock`."""
+        chain = self._chain
+        outcome = chain.tree.head.outcome
+        assert outcome is not None
+        leader = chain.committee.leader(chain.instances.seed, chain.number, chain.engine.view)
+        coinbase = self._beacon_state().validators[leader.index].fee_address
+        reference = chain.beacon.reference(chain.number, chain.beacon.tree.head.info.root)
+        assert reference is not None, "the final head can always be referenced"
+        return outcome.result, chain.times.earliest_timestamp(outcome.result.timestamp, clock), coinbase, reference
 
     def _beacon_state(self) -> BeaconState:
         return self._chain.beacon.final_state

@@ -19,15 +19,16 @@ from shard.executor.call_simulation import CallSimulator
 from shard.executor.dump import Dumper
 from shard.executor.executor import ShardExecutor
 from shard.executor.history import AccountHistory
-from shard.executor.reads import ShardReader
+from shard.executor.reads import ShardReader, account_view
 from shard.executor.schema import StateReader
 from shard.executor.tracing import BlockTracer
 from shard.results import BlockResult
+from shard.simulations import BlockToSimulate, SimulatedBlock
 from shard.sync.joining import ShardJoin
 from shard.sync.moving import StorageCopies, leaving
 from shard.sync.nodes import join
 from shard.sync.serving import read_parts
-from shard.views import AccountView, BalancePage, BlockSelector, small
+from shard.views import AccountView, BalancePage, BlockSelector, CallRequest, Estimate, NextBlock, small
 
 Fields = ParamSpec("Fields")
 ACCOUNTS_PER_PART = 16
@@ -106,7 +107,8 @@ def add_block_work(handlers: Handlers, executor: ShardExecutor, gate: Gate) -> N
 def add_reads(handlers: Handlers, executor: ShardExecutor, gate: Gate) -> None:
     """Register the handlers for client reads. Slow handlers periodically call into `gate`, which can pause or abort them."""
     reader = ShardReader(executor)
-    simulator, simulations = CallSimulator(executor, reader), BlockSimulator(executor, reader)
+    simulator = CallSimulator(executor, reader)
+    _add_simulations(handlers, simulator, BlockSimulator(executor, reader), gate)
     tracing = BlockTracer(executor, reader, simulator)
     history, auditor, dumper = AccountHistory(executor, reader, tracing), Auditor(executor, reader), Dumper(executor, reader)
 
@@ -147,13 +149,7 @@ def add_reads(handlers: Handlers, executor: ShardExecutor, gate: Gate) -> None:
     on(calls.Proof)(lambda selector, address, slots: reader.proof(selector, address, [small(slot) for slot in slots], meter()))
     on(calls.Logs)(lambda wanted: reader.logs(wanted, meter()))
     on(calls.ReceiptPath)(lambda receipt_id, count: reader.outgoing_path(receipt_id, count, meter()))
-    on(calls.Call)(lambda selector, request: simulator.call(selector, request, meter()))
-    on(calls.CreateAccessList)(lambda selector, request: simulator.create_access_list(selector, request, meter()))
-    on(calls.EstimateGas)(lambda selector, request: simulator.estimate_gas(selector, request, meter()))
-    on(calls.Simulate)(
-        lambda selector, blocks, validation, transfers: simulations.simulate(selector, blocks, validation, transfers, meter())
-    )
-    on(calls.TraceCall)(lambda selector, request, config: tracing.call(selector, request, config, meter()))
+    on(calls.TraceCall)(lambda selector, request, config, next_block=None: tracing.call(next_block or selector, request, config, meter()))
     on(calls.TraceTransaction)(lambda transaction_hash, config: tracing.transaction(transaction_hash, config, meter()))
     on(calls.TraceBlock)(lambda selector, config: tracing.block(selector, config, meter()))
     on(calls.DumpState)(lambda selector: dumper.dump(selector, meter()))
@@ -161,6 +157,47 @@ def add_reads(handlers: Handlers, executor: ShardExecutor, gate: Gate) -> None:
     on(calls.Search)(lambda address, height, count, before: history.search(address, height, count, meter(), before=before))
     on(calls.SentBy)(lambda address, nonce: history.sent_by(address, nonce, meter()))
     on(calls.Creator)(lambda address: history.creator(address, meter()))
+
+
+def _add_simulations(handlers: Handlers, simulator: CallSimulator, simulations: BlockSimulator, gate: Gate) -> None:
+    """Register the handlers for simulated calls and for reads of the `pending` state."""
+    on, meter, pending = handlers.on, gate.meter, simulator.pending
+
+    def estimate(
+        selector: BlockSelector, request: CallRequest, next_block: NextBlock | None = None, may_overtake: bool = False
+    ) -> Estimate:
+        if next_block is None:
+            return simulator.estimate_gas(selector, request, meter())
+        return simulator.estimate_gas_in(next_block, request, meter(), may_overtake=may_overtake)
+
+    def simulate(
+        selector: BlockSelector, blocks: tuple[BlockToSimulate, ...], validation: bool, transfers: bool, next_block: NextBlock | None = None
+    ) -> tuple[SimulatedBlock, ...]:
+        check = meter()
+        start = None if next_block is None else pending.after_pool(next_block, check)
+        return simulations.simulate(selector, blocks, validation, transfers, check, start)
+
+    def accounts(next_block: NextBlock, addresses: tuple[bytes, ...]) -> tuple[AccountView, ...]:
+        state = pending.after_pool(next_block, meter())
+        return tuple(account_view(state.engine.account(state.state_root, address)) for address in addresses)
+
+    def code(next_block: NextBlock, address: bytes) -> bytes:
+        state = pending.after_pool(next_block, meter())
+        return state.engine.code(state.state_root, address)
+
+    def storage(next_block: NextBlock, slots: tuple[tuple[bytes, bytes], ...]) -> tuple[bytes, ...]:
+        state = pending.after_pool(next_block, meter())
+        return tuple(state.engine.storage(state.state_root, address, small(slot)).to_bytes(32, "big") for address, slot in slots)
+
+    on(calls.Call)(lambda selector, request, next_block=None: simulator.call(next_block or selector, request, meter()))
+    on(calls.CreateAccessList)(
+        lambda selector, request, next_block=None: simulator.create_access_list(next_block or selector, request, meter())
+    )
+    on(calls.EstimateGas)(estimate)
+    on(calls.Simulate)(simulate)
+    on(calls.PendingAccounts)(accounts)
+    on(calls.PendingCode)(code)
+    on(calls.PendingStorage)(storage)
 
 
 def _decoded(available: work.Receipts) -> dict[int, tuple[CrossShardReceipt, ...]]:

@@ -229,6 +229,12 @@ class Engine(Protocol):
     def begin(self, parent_state_root: bytes, context: BlockContext) -> BlockExecution:
         """Start executing a block. Run the EIP-4788 and EIP-2935 system calls, and update the Outbox contract's data on other chains."""
 
+    def with_overlay(self, writes: Mapping[bytes, bytes]) -> Engine:
+        """Return an engine that can also read the unstored trie nodes and code in `writes`.
+
+        The returned engine is for the thread that serves client calls. Even its blocks leave the caches of real blocks untouched.
+        """
+
     def call(self, state_root: bytes, context: BlockContext, request: CallRequest, meter: Meter | None = None) -> CallOutcome:
         """Simulate a message call or contract creation without storing anything.
 

@@ -11,6 +11,7 @@ from primitives.receipts import EMPTY_CHANNEL
 from shard.engine.interface import BlockContext, Log, Meter, SimulatedResult
 from shard.executor.ancestors import ancestor_hashes
 from shard.executor.executor import ShardExecutor
+from shard.executor.pending import CallEnvironment
 from shard.executor.reads import ShardReader
 from shard.executor.rules import EMPTY_NONCE
 from shard.executor.terms import next_base_fee
@@ -30,11 +31,13 @@ class BlockSimulator:
         self._reader = reader
 
     def simulate(
-        self, selector: BlockSelector, blocks: Sequence[BlockToSimulate], validation: bool, transfers: bool, meter: Meter
-    ) -> tuple[SimulatedBlock, ...]:
+        self, selector: BlockSelector, blocks: Sequence[BlockToSimulate], validation: bool, transfers: bool, meter: Meter,
+        pending: CallEnvironment | None = None,
+    ) -> tuple[SimulatedBlock, ...]:  # fmt: skip
         """Simulate `blocks` in sequence on top of the canonical block `selector`. Their numbers and timestamps must increase.
 
-        `validation` checks nonces and base fees. `transfers` adds a log for each transfer of value.
+        `validation` checks nonces and base fees. `transfers` adds a log for each transfer of value. If `pending` is given, its
+        state replaces the state after the canonical block.
 
         Raises:
             InvalidQuery: UNKNOWN_BLOCK, or OVER_LIMIT if the result is too large.
@@ -45,7 +48,8 @@ class BlockSimulator:
         if base is None:
             raise InvalidQuery(QueryReason.UNKNOWN_BLOCK, "header not found")
         first = ShardHeader.decode(base.result.header)
-        run = self._executor.engine.simulation(validation, transfers, meter)
+        engine, state_root = (self._executor.engine, first.state_root) if pending is None else (pending.engine, pending.state_root)
+        run = engine.simulation(validation, transfers, meter)
         stored, made = ancestor_hashes(self._executor.store, first, base.result.hash), dict[int, bytes]()
         hashes = _either(made, stored)
         parent, parent_hash = first, base.result.hash
@@ -53,9 +57,9 @@ class BlockSimulator:
         for block in blocks:
             meter()
             context = _context(block, parent, parent_hash, validation, hashes)
-            result = run(parent.state_root, context, block)
+            result = run(state_root, context, block)
             header = _header(block, context, result)
-            parent, parent_hash = header, header.hash()
+            parent, parent_hash, state_root = header, header.hash(), header.state_root
             made[header.number] = parent_hash
             found.append(_simulated_block(header, parent_hash, result))
         return tuple(found)

@@ -14,10 +14,22 @@ from primitives.receipts import EMPTY_CHANNEL
 from shard.engine.interface import BlockContext, Meter
 from shard.executor.ancestors import ancestor_hashes
 from shard.executor.executor import ShardExecutor
+from shard.executor.pending import CallEnvironment, PendingStates
 from shard.executor.reads import ShardReader
 from shard.executor.schema import StoredBlock
 from shard.transactions.model import TRANSACTION_GAS
-from shard.views import AccessOutcome, BlockOverride, BlockSelector, CallOutcome, CallRequest, Estimate, FeeHistoryBlock, big, small
+from shard.views import (
+    AccessOutcome,
+    BlockOverride,
+    BlockSelector,
+    CallOutcome,
+    CallRequest,
+    Estimate,
+    FeeHistoryBlock,
+    NextBlock,
+    big,
+    small,
+)
 
 FEE_HISTORY_BLOCKS_MAX = 1024
 FEE_HISTORY_PERCENTILES_MAX = 100
@@ -27,16 +39,20 @@ CALL_STIPEND = 2300
 
 
 class CallSimulator:
-    """Simulates calls on the state after a canonical block. As in geth, a call sees that block's number, timestamp and base fee."""
+    """Simulates calls in the next block, or on the state after a canonical block.
+
+    As in geth, a call on a canonical block sees that block's number, timestamp and base fee.
+    """
 
     def __init__(self, executor: ShardExecutor, reader: ShardReader) -> None:
         self._executor = executor
         self._reader = reader
+        self.pending = PendingStates(executor)
 
-    def call(self, selector: BlockSelector, request: CallRequest, meter: Meter) -> CallOutcome:
+    def call(self, selector: BlockSelector | NextBlock, request: CallRequest, meter: Meter) -> CallOutcome:
         """Simulate a message call or contract creation. Raises `InvalidQuery` (UNKNOWN_BLOCK) and the errors of `Engine.call`."""
-        header, context, request = self.prepare(selector, request)
-        return self._executor.engine.call(header.state_root, context, request, meter)
+        environment, request = self.prepare(selector, request, meter)
+        return environment.call(request, meter)
 
     def estimate_gas(self, selector: BlockSelector, request: CallRequest, meter: Meter) -> Estimate:
         """Search for the lowest gas limit at which a call succeeds, to within `ESTIMATE_ERROR`.
@@ -45,19 +61,51 @@ class CallSimulator:
             InvalidQuery: UNKNOWN_BLOCK.
             InvalidTransaction: the call is invalid even with the most gas allowed.
         """
-        if not request.gas:
-            request = _with_gas(request, None)
-        header, context, request = self.prepare(selector, request)
+        return self._estimate(self._after_block(selector), request, meter)
+
+    def estimate_gas_in(self, block: NextBlock, request: CallRequest, meter: Meter, *, may_overtake: bool) -> Estimate:
+        """Estimate a call's gas after the pool's transactions in the next block. Raises the errors of `estimate_gas`.
+
+        The transaction may be mined in another place: ahead of other senders' transactions, or in a block with another time. The estimate
+        covers each such place in which the call succeeds. If `may_overtake` is set, the estimate fails only if the call fails both after
+        and ahead of other senders' transactions.
+        """
+        places = self.pending.places(block, meter)
+        found, refusal = self._try_estimate(places[0][0], request, meter)
+        if found.gas is None and may_overtake and len(places) > 1:
+            ahead, _ = self._try_estimate(places[1][0], request, meter)
+            if ahead.gas is not None:
+                found, places = ahead, places[1:]
+        if found.gas is None:
+            if refusal is not None:
+                raise refusal
+            return found
+        gas = found.gas
+        for environment in [environment for place in places for environment in place][1:]:
+            if not _succeeds(environment, _with_gas(request, gas), meter):
+                gas = max(gas, self._try_estimate(environment, request, meter)[0].gas or 0)
+        return Estimate(gas, None)
+
+    def _try_estimate(self, environment: CallEnvironment, request: CallRequest, meter: Meter) -> tuple[Estimate, InvalidTransaction | None]:
+        """Return a gas estimate and None. If the call is no valid transaction, return an estimate without gas and the error."""
+        try:
+            return self._estimate(environment, request, meter), None
+        except InvalidTransaction as error:
+            return Estimate(None, None), error
+
+    def _estimate(self, environment: CallEnvironment, request: CallRequest, meter: Meter) -> Estimate:
+        gas_limit = environment.context.gas_limit
+        environment, request = _applied(environment, _with_gas(request, request.gas or None))
         chain = self._executor.parameters.chain_config(self._executor.shard)
-        allowed = min(request.gas or 0, chain.transaction_gas_max(context.timestamp))
+        allowed = min(request.gas or 0, chain.transaction_gas_max(environment.context.timestamp))
         if small(request.gas_price):
-            allowed = min(allowed, self._affordable(header, request))
+            allowed = min(allowed, _affordable(environment, request))
         if allowed < TRANSACTION_GAS:
             return Estimate(None, _over_allowance(allowed))
 
         def attempt(gas: int) -> CallOutcome | None:
             try:
-                return self._executor.engine.call(header.state_root, context, _with_gas(request, gas), meter)
+                return environment.call(_with_gas(request, gas), meter)
             except InvalidTransaction as error:
                 if error.reason is not TransactionReason.INTRINSIC_GAS:
                     raise
@@ -68,17 +116,17 @@ class CallSimulator:
             return Estimate(None, _over_allowance(allowed))
         if not best.success:
             reverted = best.error.startswith("execution reverted")
-            return Estimate(None, best if reverted or allowed == header.gas_limit else _over_allowance(allowed))
+            return Estimate(None, best if reverted or allowed == gas_limit else _over_allowance(allowed))
         return Estimate(_search_gas_limit(attempt, best.gas_used, allowed), None)
 
-    def create_access_list(self, selector: BlockSelector, request: CallRequest, meter: Meter) -> AccessOutcome:
+    def create_access_list(self, selector: BlockSelector | NextBlock, request: CallRequest, meter: Meter) -> AccessOutcome:
         """Compute a call's access list as geth does, by re-running the call with the last list until it stops changing.
 
         Only `meter` bounds the number of runs. Raises `InvalidQuery` (UNKNOWN_BLOCK) and the errors of `Engine.call`.
         """
-        header, context, request = self.prepare(selector, request)
+        environment, request = self.prepare(selector, request, meter)
         while True:
-            found = self._executor.engine.access_list(header.state_root, context, request, meter)
+            found = environment.engine.access_list(environment.state_root, environment.context, request, meter)
             if found.access_list == request.access_list:
                 return found
             request = msgspec.structs.replace(request, access_list=found.access_list)
@@ -105,12 +153,16 @@ class CallSimulator:
                 found.append(self._fees(block, percentiles))
         return tuple(found)
 
-    def prepare(self, selector: BlockSelector, request: CallRequest) -> tuple[ShardHeader, BlockContext, CallRequest]:
-        """Return a canonical block's header, the context for a call on top of it, and the request with its gas limit filled in.
+    def prepare(self, selector: BlockSelector | NextBlock, request: CallRequest, meter: Meter) -> tuple[CallEnvironment, CallRequest]:
+        """Return a call's environment with the caller's block overrides, and the request with its gas limit filled in.
 
-        As in geth, the call sees the selected block's header fields, plus the caller's overrides. The call's gas is capped at the block's
-        real gas limit, even if the request overrides that limit. Raises `InvalidQuery` (UNKNOWN_BLOCK).
+        Raises `InvalidQuery` (UNKNOWN_BLOCK).
         """
+        environment = self.pending.after_pool(selector, meter) if isinstance(selector, NextBlock) else self._after_block(selector)
+        return _applied(environment, request)
+
+    def _after_block(self, selector: BlockSelector) -> CallEnvironment:
+        """Return the state after a canonical block, with that block's header fields. Raises `InvalidQuery` (UNKNOWN_BLOCK)."""
         block = self._reader.resolve(selector)
         if block is None:
             raise InvalidQuery(QueryReason.UNKNOWN_BLOCK, "header not found")
@@ -122,17 +174,7 @@ class CallSimulator:
             header.number, header.timestamp, header.coinbase, header.gas_limit, header.base_fee_per_gas, header.parent_hash, reference,
             ancestor_hashes(self._executor.store, header, block.result.hash), is_whole=self._executor.is_whole,
         )  # fmt: skip
-        gas = header.gas_limit if request.gas is None else min(request.gas, header.gas_limit)
-        return header, _overridden(context, request.block), _with_gas(request, gas)
-
-    def _affordable(self, header: ShardHeader, request: CallRequest) -> int:
-        overridden = next((o.balance for o in request.overrides if o.address == request.sender), None)
-        stored = self._executor.engine.account(header.state_root, request.sender).balance
-        balance = stored if overridden is None else small(overridden)
-        value = small(request.value)
-        if value > balance:
-            raise InvalidTransaction(TransactionReason.INSUFFICIENT_FUNDS, "insufficient funds for transfer", balance=balance, cost=value)
-        return (balance - value) // small(request.gas_price)
+        return CallEnvironment(self._executor.engine, header.state_root, context)
 
     def _fees(self, block: StoredBlock, percentiles: tuple[float, ...]) -> FeeHistoryBlock:
         result = block.result
@@ -146,6 +188,31 @@ class CallSimulator:
             ]
             rewards = tuple(big(reward) for reward in _weighted(sorted(paid), percentiles))
         return FeeHistoryBlock(header.number, result.base_fee, result.next_base_fee, header.gas_used, header.gas_limit, rewards)
+
+
+def _applied(environment: CallEnvironment, request: CallRequest) -> tuple[CallEnvironment, CallRequest]:
+    """Apply a request's block overrides, and cap its gas at the block's real gas limit even if the request overrides that limit."""
+    limit = environment.context.gas_limit
+    gas = limit if request.gas is None else min(request.gas, limit)
+    return replace(environment, context=_overridden(environment.context, request.block)), _with_gas(request, gas)
+
+
+def _succeeds(environment: CallEnvironment, request: CallRequest, meter: Meter) -> bool:
+    environment, request = _applied(environment, request)
+    try:
+        return environment.call(request, meter).success
+    except InvalidTransaction:
+        return False
+
+
+def _affordable(environment: CallEnvironment, request: CallRequest) -> int:
+    overridden = next((o.balance for o in request.overrides if o.address == request.sender), None)
+    stored = environment.engine.account(environment.state_root, request.sender).balance
+    balance = stored if overridden is None else small(overridden)
+    value = small(request.value)
+    if value > balance:
+        raise InvalidTransaction(TransactionReason.INSUFFICIENT_FUNDS, "insufficient funds for transfer", balance=balance, cost=value)
+    return (balance - value) // small(request.gas_price)
 
 
 def _weighted(paid: list[tuple[int, int]], percentiles: tuple[float, ...]) -> list[int]:

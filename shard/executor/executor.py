@@ -100,6 +100,10 @@ class ShardExecutor:
         """Predicate on (storage root, code hash): whether this node has fully downloaded a contract arriving from another shard."""
         self._openings = OpeningThrottle(self.is_whole)
         self._monotonic, self._cpu_time = monotonic, worked or monotonic
+        self.clocks = self._monotonic, self._cpu_time
+        """The wall clock and the calling thread's processor clock, both in seconds."""
+        self.pending_cuts = 0
+        """Number of times that a time limit kept pooled transactions out of the `pending` state, since the last final block."""
         parameters = self.parameters
         self._check_stateless = partial(
             check_stateless, chain_id=parameters.chain_id(shard), chain_id_base=parameters.chain_id_base,
@@ -336,9 +340,11 @@ class ShardExecutor:
             self._openings.accept(made.result.hash)
         blocks = [with_moves(self.load.finalized(made), self.store, self.engine, self.shard) for made in path]
         if blocks:
+            cuts, self.pending_cuts = self.pending_cuts, 0
             blocks[-1] = msgspec.structs.replace(
-                blocks[-1], programs_forgotten=self.engine.take_evictions(), senders_recovered=self.senders.take_recovered()
-            )
+                blocks[-1], programs_forgotten=self.engine.take_evictions(), senders_recovered=self.senders.take_recovered(),
+                pending_cuts=cuts,
+            )  # fmt: skip
         return tuple(blocks)
 
     def truncate(self, block_hash: bytes) -> tuple[FinalizedBlock, ...]:

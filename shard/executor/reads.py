@@ -8,7 +8,7 @@ from primitives.errors import InvalidQuery, QueryReason
 from primitives.hashing import keccak256
 from primitives.headers import ShardHeader
 from shard.engine.encoding import EMPTY_BLOOM
-from shard.engine.interface import Meter
+from shard.engine.interface import AccountState, Meter
 from shard.executor.executor import ShardExecutor
 from shard.executor.index import places
 from shard.executor.logs import LogMatcher
@@ -172,9 +172,7 @@ class ShardReader:
         return tuple(found)
 
     def _account(self, state_root: bytes, address: bytes) -> AccountView:
-        account = self._engine.account(state_root, address)
-        is_delegated = account.code_hash != NO_CODE_HASH and not account.has_contract_code
-        return AccountView(account.nonce, big(account.balance), account.code_hash, account.has_contract_code, is_delegated)
+        return account_view(self._engine.account(state_root, address))
 
     def code(self, selector: BlockSelector, address: bytes) -> bytes | None:
         """Return an account's code at a block, or None if the block is unknown."""
@@ -285,6 +283,12 @@ class ShardReader:
         if block is None:
             raise InvalidQuery(QueryReason.UNKNOWN_BLOCK, "unknown block")
         return block.result.number
+
+
+def account_view(account: AccountState) -> AccountView:
+    """Convert an engine's account to the structure that is sent to the node."""
+    is_delegated = account.code_hash != NO_CODE_HASH and not account.has_contract_code
+    return AccountView(account.nonce, big(account.balance), account.code_hash, account.has_contract_code, is_delegated)
 
 
 def _transaction_view(block: StoredBlock, index: int, transaction: StoredTransaction) -> TransactionView:

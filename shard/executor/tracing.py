@@ -18,7 +18,7 @@ from shard.executor.reads import ShardReader
 from shard.executor.schema import StoredBlock
 from shard.results import BlockResult
 from shard.transactions import Transaction, read_transaction
-from shard.views import BlockSelector, CallRequest, TraceConfig
+from shard.views import BlockSelector, CallRequest, NextBlock, TraceConfig
 
 CREATIONS = (2, 3)
 """Otterscan's type codes for the internal operations CREATE and CREATE2."""
@@ -41,10 +41,10 @@ class BlockTracer:
         self._reader = reader
         self._simulator = simulator
 
-    def call(self, selector: BlockSelector, request: CallRequest, config: TraceConfig, meter: Meter) -> bytes:
+    def call(self, selector: BlockSelector | NextBlock, request: CallRequest, config: TraceConfig, meter: Meter) -> bytes:
         """Return the JSON trace of a simulated call. Raises `InvalidQuery` (UNKNOWN_BLOCK, OVER_LIMIT) and the errors of `Engine.call`."""
-        header, context, request = self._simulator.prepare(selector, request)
-        return self._executor.engine.trace_call(header.state_root, context, request, config, meter)
+        environment, request = self._simulator.prepare(selector, request, meter)
+        return environment.engine.trace_call(environment.state_root, environment.context, request, config, meter)
 
     def transaction(self, transaction_hash: bytes, config: TraceConfig, meter: Meter) -> bytes | None:
         """Return the JSON trace of a canonical transaction or delivered receipt, or None. Raises `InvalidQuery` if it is too large."""

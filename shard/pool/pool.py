@@ -48,6 +48,11 @@ class Pool:
     def size_bytes(self) -> int:
         return self._bytes
 
+    @property
+    def revision(self) -> tuple[int, int]:
+        """A value that changes whenever a transaction enters or leaves the pool."""
+        return self._arrivals, len(self._entries)
+
     def counts(self) -> tuple[int, int]:
         """Return the numbers of executable transactions and of those behind a nonce gap."""
         queued = len(self._ranks.queued)
@@ -99,6 +104,11 @@ class Pool:
         """Start selecting transactions for a block. The returned `Draw` also gets new transactions, until `end_draw` or the next `draw`."""
         self._draw = Draw(self._accounts, self._ranks.head_fees.copy(), base_fee, nonces or {}, only)
         return self._draw
+
+    def preview(self, base_fee: int, count_max: int, only: Address | None = None) -> list[PoolTransaction]:
+        """Return the first `count_max` transactions that `draw` would select, without disturbing the selection for a real block."""
+        heads = self._ranks.head_fees.copy() if only is None else []
+        return Draw(self._accounts, heads, base_fee, {}, only).take(count_max)
 
     def end_draw(self) -> None:
         """Stop notifying the current `Draw` of new transactions."""

@@ -262,6 +262,8 @@ class TransactionTracker:
             "value": hex(transaction.value),
             "data": "0x" + transaction.data.hex(),
         }
+        if request.nonce is not None:
+            call["nonce"] = hex(request.nonce)  # The estimate must not run after the transaction that this one replaces.
         chain_id, count, gas, block = self._estimate(account.address, call)
         nonce = int(count, 16) if request.nonce is None else request.nonce
         sender = TransactionSender(self._rpc, int(chain_id, 16))

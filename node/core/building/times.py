@@ -24,6 +24,10 @@ class BlockTimes:
         """Set the seconds between the timestamps of the blocks that a developer has asked to mine above `started_height`."""
         self._mined_from, self._interval_s = started_height, interval_s
 
+    def earliest_timestamp(self, timestamp: int, clock: int) -> int:
+        """Return the timestamp of a block with transactions that is built now on a block with `timestamp`. Times are Unix seconds."""
+        return self.next if self.next is not None and timestamp < self.next else max(clock, timestamp)
+
     def child_timestamp(self, height: int, timestamp: int, clock: int, *, is_mined: bool, has_work: bool) -> int:
         """Return the timestamp for a child of the block with this `height` and `timestamp`. All times, including `clock`, are Unix seconds.
 

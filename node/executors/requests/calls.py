@@ -13,6 +13,7 @@ from shard.simulations import BlockToSimulate, SimulatedBlock
 from shard.views import (
     AccessOutcome,
     AccountProof,
+    AccountView,
     Big,
     BlockSelector,
     CallOutcome,
@@ -21,6 +22,7 @@ from shard.views import (
     FeeHistoryBlock,
     LogFilter,
     LogView,
+    NextBlock,
     OutgoingPath,
     SearchPage,
     TraceConfig,
@@ -54,6 +56,8 @@ class Call(ClientCall[CallOutcome], frozen=True):
 
     selector: BlockSelector
     request: CallRequest
+    next_block: NextBlock | None = None
+    """The block in which the call runs if the client named `pending`. It then replaces `selector`."""
 
 
 class CreateAccessList(ClientCall[AccessOutcome], frozen=True):
@@ -61,6 +65,8 @@ class CreateAccessList(ClientCall[AccessOutcome], frozen=True):
 
     selector: BlockSelector
     request: CallRequest
+    next_block: NextBlock | None = None
+    """The block in which the call runs if the client named `pending`. It then replaces `selector`."""
 
 
 class EstimateGas(ClientCall[Estimate], frozen=True):
@@ -68,6 +74,31 @@ class EstimateGas(ClientCall[Estimate], frozen=True):
 
     selector: BlockSelector
     request: CallRequest
+    next_block: NextBlock | None = None
+    """The block in which the call runs if the client named `pending`. It then replaces `selector`."""
+    may_overtake: bool = False
+    """True if the estimate succeeds even though other senders' pooled transactions would make the call fail."""
+
+
+class PendingAccounts(ClientCall[tuple[AccountView, ...]], frozen=True):
+    """Request for accounts in the `pending` state. Results are in request order."""
+
+    next_block: NextBlock
+    addresses: tuple[bytes, ...]
+
+
+class PendingCode(ClientCall[bytes], frozen=True):
+    """Request for an account's code in the `pending` state."""
+
+    next_block: NextBlock
+    address: bytes
+
+
+class PendingStorage(ClientCall[tuple[bytes, ...]], frozen=True):
+    """Request for the 32-byte values of (address, slot) pairs in the `pending` state. Results are in request order."""
+
+    next_block: NextBlock
+    slots: tuple[tuple[bytes, Big], ...]
 
 
 class Simulate(ClientCall[tuple[SimulatedBlock, ...]], frozen=True):
@@ -79,6 +110,8 @@ class Simulate(ClientCall[tuple[SimulatedBlock, ...]], frozen=True):
     """True to check the nonces and base fees of simulated calls, as for real transactions."""
     transfers: bool
     """True to emit a log for each value transfer."""
+    next_block: NextBlock | None = None
+    """The block whose pooled transactions run before the simulated blocks, if the client named `pending`."""
 
 
 class TraceCall(ClientCall[bytes], frozen=True):
@@ -87,6 +120,8 @@ class TraceCall(ClientCall[bytes], frozen=True):
     selector: BlockSelector
     request: CallRequest
     config: TraceConfig
+    next_block: NextBlock | None = None
+    """The block in which the call runs if the client named `pending`. It then replaces `selector`."""
 
 
 class TraceTransaction(ClientCall[bytes | None], frozen=True):

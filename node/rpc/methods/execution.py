@@ -7,9 +7,9 @@ from node.rpc.context import Context, Method
 from node.rpc.errors import SERVER, RpcError, header_not_found, invalid_params, outcome_error
 from node.rpc.limits import FEE_HISTORY_BLOCKS_MAX, FEE_HISTORY_PERCENTILES_MAX
 from node.rpc.params.block_overrides import parse_block_override
-from node.rpc.params.calls import parse_call
-from node.rpc.params.forms import data, parse_block, parse_data, parse_number_or_tag, parse_quantity, quantity
-from shard.views import BlockSelector, CallRequest, small
+from node.rpc.params.forms import data, parse_data, parse_number_or_tag, parse_quantity, quantity
+from node.rpc.pending import parse_call_at
+from shard.views import BlockSelector, CallRequest, NextBlock, small
 
 TIP_DEFAULT_WEI = 1_000_000_000
 """Suggested tip in wei per gas when recent blocks are empty. The pool itself requires no tip."""
@@ -21,27 +21,26 @@ BLOB_BASE_FEE_WEI = 1
 """The minimum blob base fee of EIP-4844. It always applies, because there are no blobs."""
 
 
-def _prepare(context: Context, arguments: list[object]) -> tuple[CallRequest, BlockSelector]:
+def _prepare(context: Context, arguments: list[object], default: str = "latest") -> tuple[BlockSelector, CallRequest, NextBlock | None]:
     block = parse_block_override(arguments[3], "argument 3") if len(arguments) > 3 else None
-    request = parse_call(arguments[0], "argument 0", context.chain_id, context.shard().heads().base_fee, arguments[2], block)
-    return request, parse_block(arguments[1], "argument 1")
+    return parse_call_at(context, arguments[0], default if arguments[1] is None else arguments[1], arguments[2], block)
 
 
 async def call(context: Context, arguments: list[object]) -> object:
     """eth_call: Output of a simulated call."""
-    request, selector = _prepare(context, arguments)
+    selector, request, next_block = _prepare(context, arguments)
     with context.execution():
-        outcome = await context.shard().request(Call(selector, request))
+        outcome = await context.shard().request(Call(selector, request, next_block))
     if not outcome.success:
         raise outcome_error(outcome)
     return data(outcome.output)
 
 
 async def estimate_gas(context: Context, arguments: list[object]) -> object:
-    """eth_estimateGas: Smallest gas limit with which a call succeeds, or up to 1.5 % more."""
-    request, selector = _prepare(context, arguments)
+    """eth_estimateGas: Smallest gas limit with which a call succeeds, by default in the next block, or up to 1.5 % more."""
+    selector, request, next_block = _prepare(context, arguments, "pending")
     with context.execution():
-        estimate = await context.shard().request(EstimateGas(selector, request))
+        estimate = await context.shard().request(EstimateGas(selector, request, next_block, may_overtake=arguments[1] is None))
     if estimate.gas is None:
         assert estimate.failure is not None
         raise outcome_error(estimate.failure)
@@ -50,9 +49,9 @@ async def estimate_gas(context: Context, arguments: list[object]) -> object:
 
 async def create_access_list(context: Context, arguments: list[object]) -> object:
     """eth_createAccessList: Access list of the accounts and slots that a call touches, and the gas that the call uses with that list."""
-    request, selector = _prepare(context, arguments)
+    selector, request, next_block = _prepare(context, arguments)
     with context.execution():
-        found = await context.shard().request(CreateAccessList(selector, request))
+        found = await context.shard().request(CreateAccessList(selector, request, next_block))
     entries = [{"address": data(address), "storageKeys": [data(key) for key in keys]} for address, keys in found.access_list]
     answer: dict[str, object] = {"accessList": entries, "gasUsed": hex(found.outcome.gas_used)}
     if not found.outcome.success:

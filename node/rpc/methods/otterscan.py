@@ -7,11 +7,12 @@ from collections.abc import Sequence
 import msgspec
 
 from node.executors.requests.calls import Creator, Search, SentBy, TraceTransaction
-from node.executors.requests.reads import Block, BlockReceipts, Code, Header
+from node.executors.requests.reads import Block, BlockReceipts, Header
 from node.rpc.context import Context, Method
-from node.rpc.errors import header_not_found, invalid_params
+from node.rpc.errors import invalid_params
 from node.rpc.limits import OTS_PAGE_MAX
 from node.rpc.params.forms import data, parse_address, parse_block, parse_hash, parse_number_or_tag, parse_quantity
+from node.rpc.pending import read_code
 from node.rpc.render import Json, render_block, render_header, render_receipt, render_transaction
 from primitives.hashing import keccak256
 from primitives.headers import ShardHeader
@@ -53,10 +54,7 @@ async def has_code(context: Context, arguments: list[object]) -> object:
     address = parse_address(arguments[0], "argument 0")
     at = arguments[1]
     selector = _number(at, "argument 1") if isinstance(at, int) else parse_block(at, "argument 1")
-    code = await context.shard().request(Code(selector, address))
-    if code is None:
-        raise header_not_found()
-    return bool(code)
+    return bool(await read_code(context, address, selector, at))
 
 
 async def _traced(context: Context, value: object, tracer: str) -> object:

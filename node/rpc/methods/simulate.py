@@ -8,6 +8,7 @@ from node.rpc.context import Context, Method
 from node.rpc.errors import OVER_LIMIT, RpcError, header_not_found, outcome_error, simulation_error
 from node.rpc.params.forms import data, parse_block, quantity
 from node.rpc.params.simulations import parse_simulation, place
+from node.rpc.pending import next_block_to_read
 from node.rpc.render import Json, render_header, render_logs
 from primitives.errors import InvalidQuery, InvalidTransaction, QueryReason
 from primitives.headers import ShardHeader
@@ -69,15 +70,15 @@ async def _block(block: SimulatedBlock, full: bool, chain_id: int) -> Json:
 async def simulate(context: Context, arguments: list[object]) -> object:
     """eth_simulateV1: Results of simulated blocks of calls."""
     request, selector = parse_simulation(arguments[0], "argument 0"), parse_block(arguments[1], "argument 1")
-    shard = context.shard()
-    base = await shard.request(Header(selector))
+    shard, pending = context.shard(), next_block_to_read(context, arguments[1])
+    base = await shard.request(Header(selector if pending is None else pending.parent))
     if base is None:
         raise header_not_found()
     header = ShardHeader.decode(base)
     blocks = place(request, header, context.chain_config, "argument 0")
     try:
         with context.execution():
-            made = await shard.request(Simulate(header.hash(), blocks, request.validation, request.transfers))
+            made = await shard.request(Simulate(header.hash(), blocks, request.validation, request.transfers, pending))
     except InvalidTransaction as error:
         raise simulation_error(error) from error
     except InvalidQuery as error:

@@ -2,15 +2,17 @@
 
 from __future__ import annotations
 
-from node.executors.requests.reads import Account, Code, Header, Storage
+from node.executors.requests.calls import PendingAccounts, PendingStorage
+from node.executors.requests.reads import Account, Header, Storage
 from node.rpc.context import Context, Method
 from node.rpc.errors import RpcError, header_not_found, invalid_params
 from node.rpc.history import first_block
 from node.rpc.limits import STORAGE_VALUES_MAX
 from node.rpc.params.forms import data, kind_of, parse_address, parse_block, parse_slot, quantity
+from node.rpc.pending import is_pending, next_block_to_read, read_code
 from primitives.errors import InvalidControl
 from primitives.headers import ShardHeader
-from shard.views import BlockSelector, big
+from shard.views import BlockSelector, NextBlock, big
 
 
 async def chain_id(context: Context, arguments: list[object]) -> object:
@@ -55,10 +57,17 @@ async def accounts(context: Context, arguments: list[object]) -> object:
 async def get_balance(context: Context, arguments: list[object]) -> object:
     """eth_getBalance: Balance in wei."""
     address, selector = parse_address(arguments[0], "argument 0"), parse_block(arguments[1], "argument 1")
+    if (pending := next_block_to_read(context, arguments[1])) is not None:
+        return (await _pending_balances(context, pending, [address]))[0]
     account = await context.shard().request(Account(selector, address))
     if account is None:
         raise header_not_found()
     return quantity(account.balance)
+
+
+async def _pending_balances(context: Context, block: NextBlock, addresses: list[bytes]) -> list[str]:
+    with context.execution():
+        return [quantity(account.balance) for account in await context.shard().request(PendingAccounts(block, tuple(addresses)))]
 
 
 async def get_many_balances(context: Context, calls: list[list[object]]) -> list[object]:
@@ -72,6 +81,10 @@ async def get_many_balances(context: Context, calls: list[list[object]]) -> list
             wanted[i] = parse_block(arguments[1], "argument 1"), address
         except RpcError as error:
             results[i] = error
+    places = [i for i in wanted if is_pending(calls[i][1])]
+    if places and (pending := next_block_to_read(context, "pending")) is not None:
+        for i, balance in zip(places, await _pending_balances(context, pending, [wanted.pop(i)[1] for i in places]), strict=True):
+            results[i] = balance
     for i, account in zip(wanted, await context.shard().accounts(list(wanted.values())), strict=True):
         results[i] = header_not_found() if account is None else quantity(account.balance)
     return results
@@ -80,7 +93,7 @@ async def get_many_balances(context: Context, calls: list[list[object]]) -> list
 async def get_transaction_count(context: Context, arguments: list[object]) -> object:
     """eth_getTransactionCount: Nonce; with `pending` it includes the pool's executable transactions."""
     address, selector = parse_address(arguments[0], "argument 0"), parse_block(arguments[1], "argument 1")
-    if _is_pending(arguments[1]):
+    if is_pending(arguments[1]):
         return hex(await context.shard().pending_nonce(address))
     account = await context.shard().request(Account(selector, address))
     if account is None:
@@ -88,26 +101,29 @@ async def get_transaction_count(context: Context, arguments: list[object]) -> ob
     return hex(account.nonce)
 
 
-def _is_pending(argument: object) -> bool:
-    return argument == "pending" or (isinstance(argument, dict) and argument.get("blockNumber") == "pending")
-
-
 async def get_code(context: Context, arguments: list[object]) -> object:
     """eth_getCode: Code of an account, `0x` if it has none."""
     address, selector = parse_address(arguments[0], "argument 0"), parse_block(arguments[1], "argument 1")
-    code = await context.shard().request(Code(selector, address))
-    if code is None:
-        raise header_not_found()
-    return data(code)
+    return data(await read_code(context, address, selector, arguments[1]))
 
 
 async def get_storage_at(context: Context, arguments: list[object]) -> object:
     """eth_getStorageAt: Storage word of 32 bytes."""
     address, slot = parse_address(arguments[0], "argument 0"), parse_slot(arguments[1], "argument 1")
-    value = await context.shard().request(Storage(parse_block(arguments[2], "argument 2"), address, big(slot)))
+    selector = parse_block(arguments[2], "argument 2")
+    if (pending := next_block_to_read(context, arguments[2])) is not None:
+        return (await _pending_words(context, pending, {address: [slot]}))[data(address)][0]
+    value = await context.shard().request(Storage(selector, address, big(slot)))
     if value is None:
         raise header_not_found()
     return data(value)
+
+
+async def _pending_words(context: Context, block: NextBlock, wanted: dict[bytes, list[int]]) -> dict[str, list[str]]:
+    pairs = tuple((address, big(slot)) for address, slots in wanted.items() for slot in slots)
+    with context.execution():
+        words = iter(await context.shard().request(PendingStorage(block, pairs)))
+    return {data(address): [data(next(words)) for _ in slots] for address, slots in wanted.items()}
 
 
 def _slots_by_address(value: object) -> dict[bytes, list[int]]:
@@ -132,7 +148,10 @@ def _slots_by_address(value: object) -> dict[bytes, list[int]]:
 async def get_storage_values(context: Context, arguments: list[object]) -> object:
     """eth_getStorageValues: Storage words of several accounts at one block."""
     wanted, shard = _slots_by_address(arguments[0]), context.shard()
-    header = await shard.request(Header(parse_block(arguments[1], "argument 1")))
+    selector = parse_block(arguments[1], "argument 1")
+    if (pending := next_block_to_read(context, arguments[1])) is not None:
+        return await _pending_words(context, pending, wanted)
+    header = await shard.request(Header(selector))
     if header is None:
         raise header_not_found()
     number, found = ShardHeader.decode(header).number, dict[str, list[str]]()

@@ -8,8 +8,8 @@ from node.executors.requests.calls import TraceBlock, TraceCall, TraceTransactio
 from node.rpc.context import Context, Method
 from node.rpc.errors import NotFound, header_not_found, invalid_params
 from node.rpc.params.block_overrides import parse_block_override
-from node.rpc.params.calls import parse_call
-from node.rpc.params.forms import kind_of, parse_block, parse_bool, parse_hash, parse_number_or_tag, parse_quantity
+from node.rpc.params.forms import kind_of, parse_bool, parse_hash, parse_number_or_tag, parse_quantity
+from node.rpc.pending import parse_call_at
 from shard.views import BlockSelector, TraceConfig
 
 TRACERS = ("callTracer", "prestateTracer", "erc7562Tracer")
@@ -75,13 +75,11 @@ async def trace_transaction(context: Context, arguments: list[object]) -> object
 
 async def trace_call(context: Context, arguments: list[object]) -> object:
     """debug_traceCall: Trace of a simulated call."""
-    config, selector = parse_config(arguments[2], "argument 2"), parse_block(arguments[1], "argument 1")
-    options = _options(arguments[2], "argument 2")
+    config, options = parse_config(arguments[2], "argument 2"), _options(arguments[2], "argument 2")
     block = parse_block_override(options.get("blockOverrides"), "argument 2, field blockOverrides")
-    base_fee = context.shard().heads().base_fee
-    request = parse_call(arguments[0], "argument 0", context.chain_id, base_fee, options.get("stateOverrides"), block)
+    selector, request, next_block = parse_call_at(context, arguments[0], arguments[1], options.get("stateOverrides"), block)
     with context.execution():
-        return msgspec.Raw(await context.shard().request(TraceCall(selector, request, config)))
+        return msgspec.Raw(await context.shard().request(TraceCall(selector, request, config, next_block)))
 
 
 async def _block(context: Context, selector: BlockSelector, config: object) -> object:

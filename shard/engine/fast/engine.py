@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
+from typing import Self
+
 from primitives.parameters import Parameters
 from shard.engine.fast.accounts import FastAccounts
 from shard.engine.fast.block import FastBlock
@@ -28,6 +31,11 @@ class FastEngine(ReferenceEngine):
         accounts = FastAccounts(self._reader, parent_state_root)
         state = FastState(accounts, context, self._config, self._replay, self.programs)
         return FastBlock(state, accounts, self._parameters, self._shard)
+
+    def with_overlay(self, writes: Mapping[bytes, bytes]) -> Self:
+        engine = super().with_overlay(writes)
+        engine.programs = self.call_programs
+        return engine
 
     def call(self, state_root: bytes, context: BlockContext, request: CallRequest, meter: Meter | None = None) -> CallOutcome:
         accounts = SimulatedAccounts(self._reader, state_root)

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Container, Iterator, Sequence
+import copy
+from collections.abc import Container, Iterator, Mapping, Sequence
+from typing import Self
 
 from primitives.blocks import ChannelTerms
 from primitives.genesis import GenesisAccount
@@ -70,6 +72,11 @@ class ReferenceEngine:
     def begin(self, parent_state_root: bytes, context: BlockContext) -> ReferenceBlock:
         return ReferenceBlock(self._state(parent_state_root, context), self._parameters, self._shard)
 
+    def with_overlay(self, writes: Mapping[bytes, bytes]) -> Self:
+        engine = copy.copy(self)
+        engine._reader = _Overlay(self._reader, writes)
+        return engine
+
     def call(self, state_root: bytes, context: BlockContext, request: CallRequest, meter: Meter | None = None) -> CallOutcome:
         state = ShardState(SimulatedAccounts(self._reader, state_root), context, self._config, self._replay)
         return simulate(state, request, meter)
@@ -80,15 +87,16 @@ class ReferenceEngine:
         return simulate_accesses(state, accesses, request, meter)
 
     def simulation(self, validation: bool, transfers: bool, meter: Meter) -> SimulateBlock:
+        writes: dict[bytes, bytes] = {}
         reader, options, budget = (
-            _Overlay(self._reader),
+            _Overlay(self._reader, writes),
             SimulationOptions(validation, transfers, self._parameters.gas_limit),
             TraceBudget(),
         )
 
         def run(state_root: bytes, context: BlockContext, block: BlockToSimulate) -> SimulatedResult:
             state = TracedState(reader, context, self._config, self._replay, state_root, meter)
-            return simulate_block(state, block, options, budget, reader.writes, meter)
+            return simulate_block(state, block, options, budget, writes, meter)
 
         return run
 
@@ -156,10 +164,9 @@ class ReferenceEngine:
 class _Overlay:
     """A `NodeReader` that overlays the writes of simulated blocks on the stored state."""
 
-    def __init__(self, reader: NodeReader) -> None:
-        self._reader = reader
-        self.writes: dict[bytes, bytes] = {}
+    def __init__(self, reader: NodeReader, writes: Mapping[bytes, bytes]) -> None:
+        self._reader, self._writes = reader, writes
 
     def get(self, key: bytes) -> bytes | None:
-        found = self.writes.get(key)
+        found = self._writes.get(key)
         return self._reader.get(key) if found is None else found

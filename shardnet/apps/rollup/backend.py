@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import time
 from collections.abc import Sequence
 from typing import Any, NoReturn, cast
 
@@ -10,13 +11,14 @@ from node.backend.shard_reads import ShardReads
 from node.backend.values import BeaconHead, BlockRef, CrosslinkView, FeedEvent, FeedListener, Heads, ReceiptProgress, SupplyTerms
 from node.executors.executor import Executor
 from node.executors.requests.reads import Account
-from primitives.blocks import Evidence
+from primitives.blocks import Evidence, ShardReference
 from primitives.errors import Busy, ControlReason, InvalidControl, InvalidQuery, QueryReason
 from primitives.genesis import Genesis
 from primitives.instructions import Instruction
 from primitives.types import ZERO_ROOT, Address
 from shard.pool import Dropped
-from shard.rollup.rules import ROLLUP
+from shard.results import BlockResult
+from shard.rollup.rules import ROLLUP, reference_of
 from shard.views import BlockSelector, OutgoingReceipt
 from shardnet.apps.rollup.chain import Chain
 
@@ -53,10 +55,14 @@ class RollupReads(ShardReads):
             return outcomes
 
         # ShardReads uses only the chain's pool.
-        super().__init__(cast(Any, _Pooled(chain)), executor, submit)
+        super().__init__(cast(Any, _Pooled(chain)), executor, submit, lambda: int(time.time() * 1000))
 
     def heads(self) -> Heads:
         return self._rollup.heads
+
+    def _next_header(self, clock: int) -> tuple[BlockResult, int, bytes, ShardReference]:
+        parent = self._rollup.latest
+        return parent, max(clock, parent.timestamp), self._rollup.coinbase, reference_of(parent.hash)
 
     def _resolve(self, selector: BlockSelector) -> BlockSelector:
         return self.heads().safe.number if selector == "safe" else super()._resolve(selector)

@@ -42,7 +42,7 @@ class Chain:
 
     def __init__(self, ledger: Ledger, executor: Executor, coinbase: bytes, publish: Callable[[FeedEvent], None]) -> None:
         """Create a chain whose priority fees go to `coinbase`, and whose events go to `publish`."""
-        self._ledger, self._executor, self._coinbase, self._publish = ledger, executor, coinbase, publish
+        self._ledger, self._executor, self.coinbase, self._publish = ledger, executor, coinbase, publish
         self.pool = Pool(PoolLimits())
         parameters = ledger.genesis.parameters
         self._check_stateless = partial(
@@ -70,6 +70,11 @@ class Chain:
         self.safe = self.finalized = await self._ref(0)
         for number in range(latest.number + 1, self._ledger.head + 1):
             await self._adopt(self._ledger.entry(number))
+
+    @property
+    def latest(self) -> BlockResult:
+        """The execution result of the newest block."""
+        return self._latest
 
     @property
     def taken(self) -> int:
@@ -165,7 +170,7 @@ class Chain:
         """Build a rollup block and return it encoded for posting to the shard, or None if there is nothing to include."""
         queue = taken.add(deposits, self._ledger.genesis.parameters.receipt_form)
         reference = reference_of(self._latest.hash, queue)
-        context = BuildContext.of(reference, self._coinbase, 0, 0, 0, int(time.time()), {CONTRACT: deposits})
+        context = BuildContext.of(reference, self.coinbase, 0, 0, 0, int(time.time()), {CONTRACT: deposits})
         built = await self._executor.request(Build(self._latest.hash, context, tuple(candidates), BUILD_MS))
         for rejected in built.rejected:
             self.pool.discard(rejected.hash, DropReason.INVALID, _now_ms(), rejected.message)
@@ -174,7 +179,7 @@ class Chain:
         block = ShardBlock.decode(built.block)
         if not block.inbound and not block.transactions and not self.is_due:
             return None
-        return PostedBlock(built.result.timestamp, self._coinbase, block.inbound, block.transactions).encode()
+        return PostedBlock(built.result.timestamp, self.coinbase, block.inbound, block.transactions).encode()
 
     async def _adopt(self, entry: Entry) -> None:
         """Run a stored rollup block in the executor that serves JSON-RPC reads, and make that block the chain's head."""

@@ -14,8 +14,10 @@ from node.backend.shard_reads import ShardReads
 from node.core.chains.shard_chain import ShardChain
 from node.core.core import Core
 from node.executors.inline import InlineExecutor
+from primitives.blocks import ChannelTerms, ShardReference
 from primitives.errors import InvalidTransaction
 from primitives.genesis import Genesis
+from primitives.receipts import EMPTY_CHANNEL
 from shard.database import MemoryDatabase
 from shard.pool import Pool, PoolLimits
 from shard.results import HeadInfo
@@ -29,6 +31,15 @@ def _chain(head: HeadInfo) -> Any:
     held = SimpleNamespace(info=SimpleNamespace(height=result.number, root=result.hash), outcome=SimpleNamespace(result=result))
     beacon = SimpleNamespace(final_state=SimpleNamespace(shards=[record]))
     return SimpleNamespace(number=0, tree=SimpleNamespace(head=held), beacon=beacon, pool=Pool(PoolLimits()))
+
+
+class _Reads(ShardReads):
+    """Reads of a chain without consensus, whose next block follows one second after its head."""
+
+    def _next_header(self, clock: int) -> Any:
+        parent = self._chain.tree.head.outcome.result
+        terms = (ChannelTerms(0, 0),) * 2
+        return parent, parent.timestamp, bytes(20), ShardReference(bytes(32), 0, 0, bytes(32), terms, (EMPTY_CHANNEL,) * len(terms))
 
 
 class _Core:
@@ -60,7 +71,7 @@ async def serve(genesis: Genesis, database: MemoryDatabase) -> AsyncIterator[Cli
         admission = Admission(core, {0: executor}, cast(Any, lambda: now), ignore, ignore, ignore, ignore)
         nursery.start_soon(admission.run)
         node: Any = FakeNode()
-        node.genesis, node.shards = genesis, [ShardReads(cast(ShardChain, chain), executor, admission.submit)]
+        node.genesis, node.shards = genesis, [_Reads(cast(ShardChain, chain), executor, admission.submit, lambda: 0)]
         try:
             yield Client(node=node)
         finally:

@@ -49,6 +49,7 @@ from shard.views import (
     Estimate,
     FeeHistoryBlock,
     LogView,
+    NextBlock,
     OutgoingReceipt,
     ReceiptView,
     TransactionView,
@@ -143,6 +144,9 @@ class FakeShard(Explored):
     def heads(self) -> Heads:
         refs = [BlockRef(n, self.blocks[n].hash) for n in (10, 10, 8)]
         return Heads(*refs, BASE_FEE, BASE_FEE + 5)
+
+    def next_block(self, sender=None, nonce=None) -> NextBlock:
+        return NextBlock(self.blocks[10].hash, GENESIS_TIME + 100, bytes(20), b"", GENESIS_TIME + 100)
 
     async def request(self, request):
         await self._take(request)

@@ -1,0 +1,63 @@
+"""Selects the pooled transactions that the `pending` state includes (docs/reference/json-rpc.md#the-next-block)."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+from primitives.types import Address
+from shard.pool import Pool, PoolTransaction
+from shard.views import Candidates
+
+PENDING_TRANSACTIONS_MAX = 256
+"""Maximum number of pooled transactions in the `pending` state."""
+PENDING_BYTES_MAX = 256 * 1024
+"""Maximum total size of the pooled transactions in the `pending` state. They are sent to the executor with each request."""
+
+
+class PoolPreview:
+    """A cache of the transactions that one shard's next block would take first. It spares polling clients a ranking of the pool."""
+
+    def __init__(self) -> None:
+        self._selected: list[PoolTransaction] = []
+        self._parent = b""
+        self._revision: tuple[int, int] | None = None
+        self.is_partial = False
+        """True if the last call of `best` left out executable transactions because of a limit."""
+
+    def best(self, pool: Pool, parent: bytes, base_fee: int) -> list[PoolTransaction]:
+        """Return the first transactions of a child of the block `parent`, in block order. `base_fee` is the child's, in wei per gas.
+
+        A selection that has reached a limit ignores new transactions until the next block. Otherwise a busy pool would change the
+        selection at every request, and the executor could not cache the pending state.
+        """
+        if parent == self._parent and pool.revision == self._revision:
+            return self._selected
+        if not (parent == self._parent and self.is_partial and all(pool.get(pooled.hash) is pooled for pooled in self._selected)):
+            drawn = pool.preview(base_fee, PENDING_TRANSACTIONS_MAX + 1)
+            self._selected = _within_limits(drawn)
+            self.is_partial = len(self._selected) < len(drawn)
+        self._parent, self._revision = parent, pool.revision
+        return self._selected
+
+
+def own_transactions(pool: Pool, base_fee: int, sender: bytes) -> list[PoolTransaction]:
+    """Return one sender's executable transactions in nonce order, within the limits of the `pending` state."""
+    return _within_limits(pool.preview(base_fee, PENDING_TRANSACTIONS_MAX, Address(sender)))
+
+
+def candidates_before(selected: Iterable[PoolTransaction], sender: bytes | None, nonce: int | None) -> Candidates:
+    """Return the selected transactions that can precede the transaction of `sender` with `nonce`. If `nonce` is None, all of them can."""
+    return tuple(
+        (pooled.transaction.raw, pooled.sender)
+        for pooled in selected
+        if nonce is None or pooled.sender != sender or pooled.transaction.nonce < nonce
+    )
+
+
+def _within_limits(drawn: list[PoolTransaction]) -> list[PoolTransaction]:
+    size = 0
+    for count, pooled in enumerate(drawn):
+        size += len(pooled.transaction.raw)
+        if count == PENDING_TRANSACTIONS_MAX or size > PENDING_BYTES_MAX:
+            return drawn[:count]
+    return drawn

@@ -1,0 +1,57 @@
+"""Calls and state reads at the block tag `pending` (docs/reference/json-rpc.md#the-next-block)."""
+
+from __future__ import annotations
+
+from node.executors.requests.calls import PendingCode
+from node.executors.requests.reads import Code
+from node.rpc.context import Context
+from node.rpc.errors import header_not_found
+from node.rpc.params.calls import parse_call, parse_numbers
+from node.rpc.params.forms import parse_block
+from shard.views import BlockOverride, BlockSelector, CallRequest, NextBlock
+
+
+def is_pending(argument: object) -> bool:
+    """Return whether a block parameter is the tag `pending`, alone or in an EIP-1898 object."""
+    return argument == "pending" or (isinstance(argument, dict) and argument.get("blockNumber") == "pending")
+
+
+def next_block(context: Context, sender: bytes | None = None, nonce: int | None = None) -> NextBlock:
+    """Return the shard's next block as `ShardBackend.next_block` does, and count a limit hit if the block lacks pooled transactions."""
+    block = context.shard().next_block(sender, nonce)
+    if block.is_partial:
+        context.observe.limit_hit("pending_transactions_max")
+    return block
+
+
+def next_block_to_read(context: Context, argument: object) -> NextBlock | None:
+    """Return the next block if the block parameter is `pending` and the pool has executable transactions.
+
+    Otherwise return None. The caller then reads a stored block, which is faster and does not wait behind simulated calls.
+    """
+    block = next_block(context) if is_pending(argument) else None
+    return block if block is not None and block.transactions else None
+
+
+def parse_call_at(
+    context: Context, call: object, at: object, overrides: object, block: BlockOverride | None
+) -> tuple[BlockSelector, CallRequest, NextBlock | None]:
+    """Parse a call object and its block parameter `at`. Return the block, the call, and the next block if `at` is `pending`."""
+    heads = context.shard().heads()
+    request = parse_call(call, "argument 0", context.chain_id, heads.next_base_fee if is_pending(at) else heads.base_fee, overrides, block)
+    selector = parse_block(at, "argument 1")
+    if not is_pending(at):
+        return selector, request, None
+    assert isinstance(call, dict), "a parsed call is an object"
+    return selector, request, next_block(context, request.sender, parse_numbers(call, "argument 0").get("nonce"))
+
+
+async def read_code(context: Context, address: bytes, selector: BlockSelector, argument: object) -> bytes:
+    """Return an account's code at the block parameter `argument`, whose parsed form is `selector`."""
+    if (block := next_block_to_read(context, argument)) is not None:
+        with context.execution():
+            return await context.shard().request(PendingCode(block, address))
+    code = await context.shard().request(Code(selector, address))
+    if code is None:
+        raise header_not_found()
+    return code
