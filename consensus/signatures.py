@@ -88,7 +88,7 @@ class BlsScheme:
 
 
 def _key(certificate: Certificate, committee: Committee, message: bytes) -> bytes:
-    """Return a certificate's cache key, which also covers the committee and message that it was verified against."""
+    """Return the cache key of a verified certificate: a hash of its signature, signers, committee and signed message."""
     return sha256(committee.digest + message + bytes(certificate.participation) + certificate.signature)
 
 

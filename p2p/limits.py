@@ -44,20 +44,20 @@ from primitives.receipts import BUNDLE_RECEIPTS_MAX
 
 KIB, MIB = 1024, 1024 * 1024
 AUTHORS_MAX = 1024
-"""Maximum number of recently seen gossip authors to remember. Messages by authors that we do not know have a stricter rate limit."""
+"""Size of the cache of recently seen gossip authors. Messages by authors that are not in the cache face a stricter rate limit."""
 BUCKETS_MAX = 8192
 """Maximum number of token buckets kept for rate limiting. The least recently used is evicted, which resets that peer's limit."""
 ADDRESS_FACTOR = 4
-"""Rate limit shared by all unconfigured peers at one IP address, as a multiple of one peer's. It stops an attacker with many peer ids."""
+"""Unconfigured peers at one IP address may together send this many times one peer's rate limit. So extra peer ids gain little."""
 
 RELAY_FACTOR = 0.5
-"""Fraction of a topic's rate limit that we may spend on relaying gossip from configured peers. It covers the expected peak load."""
+"""Fraction of a topic's rate limit that we may use to relay gossip from configured peers. That is enough for the expected peak load."""
 STRANGERS_RELAY_FACTOR = 0.125
 """Fraction of a topic's rate limit that we may spend on relaying gossip from peers that are not in our configuration."""
 OWN_FACTOR = 0.375
 """Fraction of a topic's rate limit that we may spend on publishing our own messages. The rest is reserved for relaying."""
 REQUEST_FACTOR = 0.5
-"""Fraction of a peer's rate limit that our requests may use. The margin is for requests that network delays make arrive together."""
+"""We send requests at no more than this fraction of the rate that a peer allows, because network delays can bunch them up."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -73,22 +73,22 @@ class MessageLimit:
     """The size and rate limits for one kind of message."""
 
     name: str
-    """Name of the message kind. A message over the rate is counted in the `p2p_limit_hits` metric with the label `<name>_rate`."""
+    """Name of the message kind. The `p2p_limit_hits` metric counts violations of the rate limit under the label `<name>_rate`."""
     bytes_max: int
     """Size limit of one encoded message."""
     count_max: int
-    """Maximum number of list elements in one message, all lists together. For a request, it describes the response."""
+    """Maximum total number of list elements in one message. For a request type, the limit applies to the response."""
     depth_max: int
     """Deepest nesting of containers and lists in a message."""
     messages: Rate
     bytes: Rate
-    """Rate limit in bytes. For a request, the response's bytes count too. A message passes as long as any budget is left."""
+    """Rate limit in bytes, counting requests and their responses. One large message may overdraw whatever budget is left."""
     reason: str
     """Text that explains how this limit's rates were derived from the expected traffic."""
     is_blamed: bool = True
-    """True if a peer is penalised for exceeding the rate. False if others cause the traffic, such as the peer's JSON-RPC users."""
+    """Whether exceeding the rate costs the peer penalty points. False for traffic that it only forwards, such as JSON-RPC calls."""
     is_paced: bool = False
-    """True if we limit our own publishing to `OWN_FACTOR` of the rate. It is set for messages that users can trigger in bursts."""
+    """Whether we throttle our own messages of this kind, to `OWN_FACTOR` of the rate limit. Needed where users can cause bursts."""
 
 
 GOSSIP_LIMITS: Mapping[TopicKind, MessageLimit] = {

@@ -46,7 +46,7 @@ CERTIFICATES_PER_RESPONSE_MAX = 256
 PEERS_PER_RESPONSE_MAX = 32
 HOST_BYTES_MAX = 64
 ANCESTORS_PER_RESPONSE_MAX = 258
-"""Maximum number of headers in an `Ancestry` response: a finalized block, its parent, and 256 earlier blocks for the BLOCKHASH opcode."""
+"""Maximum number of headers in an `Ancestry` response. It covers a block, its parent, and the 256 ancestors that BLOCKHASH can read."""
 STATE_PARTS_PER_REQUEST_MAX = 256
 STATE_BYTES_MAX = 256 * 1024
 """Size limit of the trie nodes in one state sync response. The first trie node is always included, even if it exceeds the limit."""
@@ -125,7 +125,7 @@ class BlocksByRoot(Container):
 
 @dataclass(frozen=True, slots=True)
 class Blocks(Container):
-    """Response with encoded blocks. For `BlocksByRange`, they ascend by height and come with the last one's finalization."""
+    """Response with encoded blocks. A reply to `BlocksByRange` is sorted by height, and includes proof that its last block is final."""
 
     encoded_bytes_max: ClassVar[int] = BLOCKS_RESPONSE_BYTES_MAX + BLOCK_BYTES_MAX + 4096
 
@@ -216,7 +216,7 @@ class RpcAnswer(Container):
 
 @dataclass(frozen=True, slots=True)
 class Finality(Container):
-    """Request that sends a lagging peer a chain's newest finalization certificate (docs/reference/protocol/consensus.md#simplex)."""
+    """Pushes a chain's newest finalization certificate to a lagging peer, as a request (docs/reference/protocol/consensus.md#simplex)."""
 
     encoded_bytes_max: ClassVar[int] = 1024
 
@@ -225,7 +225,7 @@ class Finality(Container):
 
 @dataclass(frozen=True, slots=True)
 class ShardHead(Container):
-    """Gossip message with a shard's newest finalized block. It lets beacon proposers crosslink a shard that they do not run."""
+    """Gossip message with a shard's newest finalized header. Beacon proposers need it to crosslink shards that they do not host."""
 
     encoded_bytes_max: ClassVar[int] = SHARD_HEAD_BYTES_MAX
 
@@ -255,14 +255,14 @@ class AncestryOf(Container):
 
 @dataclass(frozen=True, slots=True)
 class Ancestry(Container):
-    """Response to `AncestryOf`: the headers and cross-shard accounting that a node needs to execute the requested shard block."""
+    """Response to `AncestryOf`: the recent headers and cross-shard totals that a node needs to execute a shard block after state sync."""
 
     encoded_bytes_max: ClassVar[int] = ANCESTORS_PER_RESPONSE_MAX * (HEADER_BYTES_MAX + 4) + SHARD_HEAD_BYTES_MAX
 
     headers: Annotated[tuple[Annotated[bytes, ByteList(HEADER_BYTES_MAX)], ...], Repeated(ANCESTORS_PER_RESPONSE_MAX)]
     """The requested block's header and its ancestors' headers, newest first."""
     summary: Summary
-    """Total wei that the shard had sent, received and burned just before the requested block."""
+    """The shard's running totals of wei sent, received and burned, as of the parent of the requested block."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -286,7 +286,7 @@ class StateOf(Container):
 
 @dataclass(frozen=True, slots=True)
 class StateNodes(Container):
-    """Response to `StateOf`. The trie nodes are packed into one byte string, which is passed unparsed to the shard's executor process."""
+    """Response to `StateOf`, with the requested trie nodes. They form one byte string, which only the shard's EVM process parses."""
 
     encoded_bytes_max: ClassVar[int] = 2 * STATE_BYTES_MAX
 
@@ -322,7 +322,7 @@ _GOSSIP: dict[TopicKind, type[GossipPayload]] = {
 REQUEST_TYPES: tuple[type[Request], ...] = (
     Status, BlocksByRange, BlocksByRoot, CertificatesByView, BundleByNonce, Peers, RpcCall, Finality, AncestryOf, StateOf, Pooled
 )  # fmt: skip
-"""Request classes, indexed by the first byte of an encoded request. Nodes of protocol version 1 may lack the classes after `Finality`."""
+"""Request classes, indexed by a request's first byte. Older nodes (protocol version 1) may know only the classes up to `Finality`."""
 _RESPONSES: dict[type[Request], type[Response]] = {
     Status: Status,
     BlocksByRange: Blocks,

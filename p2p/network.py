@@ -23,7 +23,7 @@ EVENTS_MAX: Final = 4096
 PEER_EVENTS_RESERVED: Final = 512
 """Number of slots in the node's event queue that are reserved for connect and disconnect events. Gossip cannot fill them."""
 STRANGERS_EVENTS_MAX: Final = 1024
-"""Length of the node's event queue at which we start to drop gossip from peers that are not in our configuration."""
+"""Once the node's event queue holds this many events, we drop gossip from peers that are not in our configuration."""
 EVENT_BYTES_MAX: Final = 64 * 1024 * 1024
 """Maximum total size of the gossip payloads in the node's event queue. Further messages are dropped, which a metric records."""
 OUTBOUND_FRAMES_MAX: Final = 1024
@@ -31,7 +31,7 @@ OUTBOUND_FRAMES_MAX: Final = 1024
 OUTBOUND_BYTES_MAX: Final = 16 * 1024 * 1024
 """Maximum total size of the gossip messages queued for one peer. Further messages are dropped, which a metric records."""
 WAITING_MESSAGES_MAX: Final = 256
-"""Maximum number of our own messages per topic that wait for a peer or for the rate limit. Beyond it, the oldest is dropped."""
+"""Capacity of the queue, one per topic, of our own gossip messages that cannot be published yet. When full, it drops the oldest."""
 PUBLISH_TIMEOUT_SECONDS: Final = 10.0
 """Longest time that one of our own gossip messages may wait to be published. After that it is dropped."""
 TOPICS_MAX: Final = 256
@@ -41,7 +41,7 @@ TOPIC_CHARACTERS_MAX: Final = 128
 CONNECTIONS_MAX: Final = 128
 """Limit of open connections, inbound and outbound together."""
 STRANGERS_CONNECTIONS_MIN: Final = 16
-"""Minimum number of connections that unconfigured peers may use in total, however many slots are reserved for configured peers."""
+"""Number of connection slots that always stay available to unknown peers, even if our configured peers would reserve them all."""
 STRANGERS_PER_ADDRESS_MAX: Final = 16
 """Maximum number of peers connected from one IP address, not counting the peers in our configuration."""
 INBOUND_STREAMS_PER_PEER_MAX: Final = 64

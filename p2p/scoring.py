@@ -21,7 +21,7 @@ POINTS_OF_REASON: Mapping[Reason, float] = {
     PeerReason.MALFORMED_FRAME: 50.0,
     PeerReason.FORGED_MESSAGE: 50.0,
 }
-"""Penalties for the violations that weigh less or more than an ordinary rejected message."""
+"""Penalty points by kind of violation. Kinds that are not listed cost the default, `POINTS`."""
 
 
 def points_of(reason: Reason) -> float:
@@ -51,7 +51,7 @@ class ScoringParameters:
     peers_max: int = 4096
     """Maximum number of peers whose penalty points are stored. When the table is full, the peer with the fewest points is evicted."""
     forgiven_points: float = 0.5
-    """Penalty below which a peer's score is forgotten, once the table of scores is full."""
+    """When the table of scores is full, peers with fewer penalty points than this are removed from it."""
 
 
 @dataclass(frozen=True)
@@ -80,9 +80,9 @@ class PeerScores:
         return decayed
 
     def on_fault(self, peer: PeerId, fault: Fault, weight: float, now_seconds: float) -> Verdict:
-        """Record one rejected message, and return the action to take against the peer that delivered it.
+        """Record a rejected message, and return the action to take against the peer that delivered it.
 
-        Only `Fault.PEER` adds points. `now_seconds` is monotonic. If it is earlier than the last violation, the penalty does not decay.
+        The peer gets `weight` penalty points only if `fault` is `Fault.PEER`. `now_seconds` is monotonic, but a step backwards is harmless.
         """
         assert weight >= 0, "a penalty takes points, it never gives them"
         if fault is not Fault.PEER or weight == 0:
@@ -105,7 +105,7 @@ class PeerScores:
         self._penalties.pop(peer, None)
 
     def _make_room(self, now_seconds: float) -> None:
-        """Shrink the penalty table: evict all peers below `forgiven_points`, or else the one with the fewest points (oldest on a tie)."""
+        """Make room in the penalty table: evict all peers with negligible penalties. If there are none, evict the least penalised."""
         points = {peer: self.points(peer, now_seconds) for peer in self._penalties}
         forgiven = [peer for peer, value in points.items() if value < self.parameters.forgiven_points]
         for peer in forgiven or [min(points, key=points.__getitem__)]:

@@ -19,9 +19,9 @@ class TopicKind(StrEnum):
     RECEIPTS = "receipts"
     """Topic for the cross-shard receipts that are addressed to one shard. Its payload is a batch of receipts (`Bundle`)."""
     HEADS = "heads"
-    """Topic for finalized shard blocks that the beacon chain should crosslink. Its payload is a `ShardHead`. Not in rules version 1."""
+    """Topic for finalized shard headers (`ShardHead`), which the beacon chain crosslinks. Used from version 2 of the rules on."""
     OPERATIONS = "operations"
-    """Topic for operations that beacon blocks should include, such as validators' staking requests. Not in rules version 1."""
+    """Topic for operations to include in beacon blocks, such as validators' staking requests. Used from version 2 of the rules on."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -47,9 +47,10 @@ def build_crosslink(state: BeaconState, header: bytes, summary: Summary, finaliz
 
 
 def crosslink_is_work(state: BeaconState, crosslink: Crosslink) -> bool:
-    """Return whether a crosslink is worth an early beacon block: it has new receipts, fees or burns, or is a committee's last block.
+    """Return whether a crosslink is urgent, so that the beacon chain should build a block now instead of at its slow idle pace.
 
-    An empty shard block does not count. If it did, an idle network would never slow down (docs/reference/protocol/consensus.md#pacing).
+    It is urgent if it reports new receipts, fees or burned wei, or if it ends the term of the shard's committee. Empty shard blocks are not
+    urgent, or else an idle network would never slow down (docs/reference/protocol/consensus.md#pacing).
     """
     record = state.shards[crosslink.shard]
     if crosslink.outgoing or crosslink.incoming:

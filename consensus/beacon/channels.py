@@ -8,7 +8,7 @@ from consensus.beacon.state import BeaconState
 
 
 def update_channels(state: BeaconState, backlog_max: int) -> BeaconState:
-    """Close each cross-shard channel with over `backlog_max` undelivered receipts. Reopen it once it has fewer than half that many."""
+    """Close each shard-to-shard channel with more than `backlog_max` undelivered receipts. Reopen it below `backlog_max / 2`."""
     shards = []
     for source, record in enumerate(state.shards):
         closed = list(record.closed)

@@ -1,4 +1,4 @@
-"""Queries for each chain's committee, consensus instance and leader seed (docs/reference/protocol/beacon.md#epochs-and-committees)."""
+"""Looks up each chain's committee and leader seed in the beacon state (docs/reference/protocol/beacon.md#epochs-and-committees)."""
 
 from __future__ import annotations
 
@@ -18,9 +18,9 @@ def epoch_set(state: BeaconState, epoch: int) -> EpochSet:
 
 
 def members_in(state: BeaconState, chain: int, epoch: int) -> EpochSet:
-    """Return the validator set of `epoch`, reduced to the committee of `chain`, with each member's voting weight on that chain.
+    """Return the members of a chain's committee in `epoch`, with their voting weights.
 
-    Under version 1 of the rules, every validator votes on every chain, weighted by stake. From version 2, shards have sampled committees.
+    Under version 1 of the rules, that is every validator, weighted by stake. From version 2, a shard's committee is a random sample.
     """
     if chain == state.beacon or not isinstance(state, SeatedState):
         return epoch_set(state, epoch)
@@ -38,9 +38,9 @@ def committee(state: BeaconState, chain: int, epoch: int) -> Committee:
 
 
 def instance_of(state: BeaconState, chain: int) -> Instance:
-    """Return the chain and first epoch of the committee that builds the chain's next block.
+    """Return the id of the committee that builds the chain's next block. The id is the pair (chain, the committee's first epoch).
 
-    On a shard, this remains the old committee until its successor has actually taken over.
+    While a shard is changing committees, this is still the id of the outgoing committee.
     """
     if chain == state.beacon:
         return Instance(chain, current_set(state).runs[chain])
@@ -53,7 +53,7 @@ def committee_of(state: BeaconState, chain: int) -> Committee:
 
 
 def seated_shards(state: BeaconState, validators: Container[int]) -> frozenset[int]:
-    """Return the shards whose committee includes any of `validators`. The serving committee counts, as do this and the next epoch's."""
+    """Return the shards on which any of `validators` is serving, or is assigned to serve in this epoch or the next."""
     near = {held.epoch for held in state.epoch_sets[-2:]}
 
     def serves(shard: int, epoch: int) -> bool:
@@ -65,7 +65,7 @@ def seated_shards(state: BeaconState, validators: Container[int]) -> frozenset[i
 
 
 def has_successors(state: BeaconState, shard: int) -> bool:
-    """Return whether the shard's newest committee has had a block crosslinked, so it no longer needs the old one's copy of the state."""
+    """Return whether the shard's current committee has had a block crosslinked. Former members may then delete the shard's data."""
     return state.shards[shard].height > state.shards[shard].base_height
 
 
@@ -75,9 +75,9 @@ def leader_seed(state: BeaconState, chain: int) -> Root:
 
 
 def is_boundary(state: BeaconState, instance: Instance) -> bool:
-    """Return whether the beacon `state` makes a block the last one of its committee. `instance` identifies that committee.
+    """Return whether a block ends the term of the committee that built it. `instance` is that committee's id.
 
-    For a beacon block, pass its post-state. For a shard block, pass the post-state of the beacon block that it references.
+    For a beacon block, `state` is its post-state. For a shard block, `state` is the post-state of the beacon block that it references.
     """
     chain = instance.chain
     if chain == state.beacon:

@@ -17,7 +17,7 @@ from primitives.receipts import EMPTY_CHANNEL, ChannelTotals, Summary
 from primitives.votes import VoteKind
 
 BASE_FEE_LIMIT = 1 << 128
-"""Exclusive upper bound on a shard's base fee, in wei per gas. It keeps fee times gas limit from overflowing in the Outbox contract."""
+"""A shard's base fee must be below this many wei per gas, so that `base fee * gas limit` cannot overflow in the Outbox contract."""
 GAS_AND_TIME_LIMIT = 1 << 63
 
 
@@ -61,7 +61,7 @@ def verify_finalization(state: BeaconState, crosslink: Crosslink, verifier: Veri
 
 
 def check_crosslink(state: BeaconState, crosslink: Crosslink, parameters: Parameters, verifier: Verifier) -> None:
-    """Check that a block on `state` may include the crosslink. Proposers call this so that one bad shard cannot spoil their block.
+    """Check that the next beacon block may include the crosslink. Proposers call this to leave invalid crosslinks out of their block.
 
     Raises:
         InvalidBlock: BAD_CROSSLINK, WRONG_INSTANCE or CONTAINMENT.
@@ -71,10 +71,10 @@ def check_crosslink(state: BeaconState, crosslink: Crosslink, parameters: Parame
 
 
 def is_from_future(shard_timestamp: int, block_timestamp: int, parameters: Parameters) -> bool:
-    """Return whether a crosslinked shard block's timestamp is too far ahead of the timestamp of the beacon block that includes it.
+    """Return whether a shard block is dated too far in the future to be crosslinked by a beacon block with `block_timestamp`.
 
-    A shard's timestamps never decrease, so after one such block, all later ones would be dated in the future too. The limit does not apply
-    under version 1 of the rules, or with developer controls, which set shard time freely.
+    Timestamps never decrease, so one future-dated block would push the shard's clock ahead for all later blocks. Always return False under
+    version 1 of the rules, and on networks that let a developer set the time.
     """
     if not parameters.rules.bounds_crosslink_time or parameters.developer_controls:
         return False
@@ -118,7 +118,7 @@ def _changed_summary(stored: Summary, crosslink: Crosslink) -> Summary:
 
 
 def _check_totals(state: BeaconState, shard: int, new: Summary) -> None:
-    """Check a shard's new totals of sent and received receipts: none decreases, and it receives no more than was sent to it."""
+    """Check a shard's new receipt totals: no total may decrease, and the shard may not receive more than other chains sent to it."""
 
     def need(condition: bool, why: str) -> None:
         if not condition:

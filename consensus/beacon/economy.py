@@ -21,13 +21,13 @@ from primitives.receipts import CrossShardReceipt, ReceiptKind, Summary
 from primitives.types import ZERO_ADDRESS
 
 SETTLEMENT_GAS, RESULT_GAS = 21_000, 15_000
-"""Gas for reporting an epoch's delegation results to a shard's Staking contract: a fixed amount, and an extra amount per result."""
+"""Gas limit of the end-of-epoch call to a shard's Staking contract: a base amount, plus an amount for each result that it reports."""
 _SELECTOR = keccak256(b"settleOrder(uint64,uint256[])")[:4]
 _REGISTRY = ("validators", "votes_due", "votes_seen")
 _LISTS = ("points", "ordered", "requests", "lots", "proposals")
 _NUMBERS = ("proposed", "exit_epoch", "exit_left")
 _TERMS = ("delegated", "queued", "unbonding", "unclaimed", "fee_pool", "treasury")
-"""Names of the beacon state's fields that hold a part of the coin supply in wei. They are copied to and from the ledger by name."""
+"""Names of the wei balances, such as the treasury, that are copied between the beacon state and its mutable working copy (`Ledger`)."""
 
 
 def open_ledger(state: StakedState, parameters: Parameters) -> Ledger:
@@ -46,7 +46,7 @@ def open_ledger(state: StakedState, parameters: Parameters) -> Ledger:
 
 
 def close_ledger(state: StakedState, ledger: Ledger, parameters: Parameters) -> StakedState:
-    """Write the ledger back into the beacon state, turn its outgoing transfers into cross-shard receipts, and return the state."""
+    """Return the beacon state with the changes made in `ledger`, its mutable working copy. Payments to shards become receipts."""
     changed: dict[str, Any] = {name: tuple(getattr(ledger, name)) for name in _LISTS} | {name: getattr(ledger, name) for name in _NUMBERS}
     economy = replace(
         state.economy, **changed, results=tuple(map(tuple, ledger.results)),
@@ -101,7 +101,7 @@ def slash_validator(state: StakedState, validator: int, proposer: int, parameter
 
 
 def record_crosslink_flows(before: BeaconState, state: BeaconState) -> BeaconState:
-    """Add the fees, burns and cross-shard transfers reported by a block's crosslinks to the epoch's bookkeeping."""
+    """Update the epoch's coin statistics with the wei that shards paid in fees, burned, sent and received between the two states."""
     if not isinstance(state, StakedState):
         return state
     flows = list(state.economy.accounts.flows)
@@ -147,9 +147,9 @@ def settle_epoch(state: StakedState, parameters: Parameters) -> tuple[StakedStat
 
 
 def term_mismatches(state: BeaconState) -> dict[str, int]:
-    """Check each part of the coin supply, such as the treasury, against its value at the epoch's start plus the transfers since.
+    """Audit the coin supply. Each balance, such as the treasury, must equal its value at the epoch's start plus its net inflow.
 
-    Return the nonzero differences in wei, keyed by the part's name.
+    Return the error in wei of each balance that does not, keyed by the balance's name.
     """
     if not isinstance(state, StakedState):
         return {}

@@ -15,8 +15,8 @@ from consensus.beacon.state import BeaconState, EpochSet, FrozenMember, SeatedSt
 from primitives.parameters import Committees, Parameters
 from primitives.types import Root
 
-TROUBLE_EPOCHS_MAX = 16
-"""Maximum number of epochs that a stalled shard (one without new crosslinks) keeps causing all shard committees to be redrawn."""
+REDRAW_EPOCHS_MAX = 16
+"""If a shard stops producing crosslinks, all shard committees are redrawn every epoch to revive it, for at most this many epochs."""
 
 
 def freeze_members(state: BeaconState) -> tuple[FrozenMember, ...]:
@@ -60,12 +60,12 @@ def first_seats(validators: Sequence[int], seed: bytes, parameters: Parameters) 
 
 
 def _next_seats(state: SeatedState, validators: Sequence[int], parameters: Parameters) -> Seats:
-    """Draw the next shard committees. Most members stay, unless a shard has stalled or its committee was replaced after a timeout.
+    """Draw the next shard committees. Normally most members keep their seats.
 
-    In those cases, all committees are drawn from scratch. That makes nodes download other shards' states, which is expensive. So a stall
-    is ignored once it has lasted `TROUBLE_EPOCHS_MAX` epochs.
+    All committees are drawn from scratch if a shard has stalled, or if a committee had to be replaced by force. A full redraw is expensive,
+    because nodes must download new shards. It is therefore tried for at most `REDRAW_EPOCHS_MAX` epochs of a stall.
     """
-    epoch_began, long_ago = (state.height - epochs * parameters.epoch_length for epochs in (1, TROUBLE_EPOCHS_MAX))
+    epoch_began, long_ago = (state.height - epochs * parameters.epoch_length for epochs in (1, REDRAW_EPOCHS_MAX))
     is_stuck = any(long_ago < height <= epoch_began for height in state.crosslinked_at)
     if parameters.committees is Committees.EVERYONE or is_stuck or any(height > max(epoch_began, 0) for height in state.forced_at):
         return first_seats(validators, state.mix, parameters)
@@ -92,7 +92,7 @@ def schedule_handovers(state: BeaconState, parent_root: Root, epoch_length: int)
 
 
 def _record_replaced(state: SeatedState, is_due: Sequence[bool]) -> SeatedState:
-    """Record the epoch in which each shard began to wait for a new committee. The committee's deadline for syncing counts from it."""
+    """Record the current epoch on each shard that has just been assigned a new committee. This starts that committee's sync timeout."""
     successions = tuple(
         replace(known, replaced_in=state.epoch) if due and not known.replaced_in else known
         for known, due in zip(state.successions, is_due, strict=True)
@@ -101,9 +101,9 @@ def _record_replaced(state: SeatedState, is_due: Sequence[bool]) -> SeatedState:
 
 
 def is_boundary_reference(state: BeaconState, record: ShardRecord, reference: bytes) -> bool:
-    """Return whether a shard block that references the beacon block root `reference` is the last block of its committee.
+    """Return whether a shard block ends its committee's term. `reference` is the root of the beacon block that it references.
 
-    It is the last if the shard is changing committees, and the change had already begun in the referenced beacon block.
+    The term ends once a shard block references a beacon block in which the change of committee had already begun.
     """
     if record.closes_from == 0:
         return False
@@ -112,7 +112,7 @@ def is_boundary_reference(state: BeaconState, record: ShardRecord, reference: by
 
 
 def open_next_instance(state: BeaconState, shard: int) -> BeaconState:
-    """Put a shard's next committee in charge, and return the new state. The committee builds on the shard's newest crosslinked block."""
+    """Return the state with the shard's next committee in charge. That committee will build on the newest crosslinked block."""
     record = state.shards[shard]
     # Use the next block's epoch: this also runs on a parent state, whose own epoch may have ended.
     began = current_set(state).runs[shard]
@@ -124,9 +124,9 @@ def open_next_instance(state: BeaconState, shard: int) -> BeaconState:
 
 
 def force_handovers(state: BeaconState, handover_blocks: int) -> BeaconState:
-    """Replace each outgoing shard committee that failed to get its last block crosslinked within `handover_blocks` beacon blocks.
+    """Complete, by force, each change of a shard's committee that has been in progress for `handover_blocks` beacon blocks.
 
-    Also drop the entries of `BeaconState.handover_roots` that predate all committee changes still in progress.
+    Also drop the entries of `BeaconState.handover_roots` that are no longer needed.
     """
     for shard, record in enumerate(state.shards):
         if 0 < record.closes_from <= state.height - handover_blocks:

@@ -34,9 +34,9 @@ class ShardGenesis:
 
 
 def build_genesis_state(genesis: Genesis, shard_genesis: Sequence[ShardGenesis]) -> tuple[BeaconBlock, BeaconState]:
-    """Return the beacon chain's block 0 and its state. `shard_genesis` is indexed by shard and comes from the same genesis file.
+    """Return the beacon chain's genesis block and state. `shard_genesis` has each shard's genesis block, from the same genesis file.
 
-    Each shard's channel to the beacon chain is marked closed, so users cannot send messages there. The Staking contract still can.
+    The channels from the shards to the beacon chain start out closed to users. Only the Staking contract can send messages on them.
     """
     parameters = genesis.parameters
     chains = parameters.shard_count + 1

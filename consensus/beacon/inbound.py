@@ -48,9 +48,9 @@ def apply_inbound(state: StakedState, pages: Sequence[Inbound], parameters: Para
 
 
 def choose_pages(state: BeaconState, available: Mapping[int, Sequence[CrossShardReceipt]], parameters: Parameters) -> tuple[Inbound, ...]:
-    """Select staking receipts for the next beacon block, one batch per shard, until the block is full. Shards take turns going first.
+    """Select the staking receipts to include in the next beacon block, as one batch ("page") per shard, until the block is full.
 
-    `available` maps each shard to its undelivered receipts for the beacon chain. A shard is skipped if some of them are missing.
+    `available` has each shard's undelivered receipts. A shard whose list has gaps is skipped. Shards take turns going first.
     """
     pages, count, size = [], parameters.beacon_receipts_max, parameters.beacon_receipt_bytes_max
     for turn in range(state.beacon):
@@ -77,9 +77,9 @@ def size_of(receipts: Sequence[CrossShardReceipt]) -> int:
 
 
 def _totals_after(state: BeaconState, taken: Sequence[ChannelTotals], page: Inbound, parameters: Parameters) -> ChannelTotals:
-    """Return the count, value and running hash of all receipts received from a shard, including the new batch `page`.
+    """Add a batch of receipts (`page`) to the totals received from its shard. Return the new count, value and running hash.
 
-    Raise `InvalidBlock` unless the batch matches what the shard's crosslink records as sent.
+    Raise `InvalidBlock` if these are not the receipts that the shard sent, according to its crosslink.
     """
     source, beacon = page.source, state.beacon
     if source >= beacon or not page.receipts:

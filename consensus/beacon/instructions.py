@@ -17,10 +17,10 @@ from primitives.parameters import Parameters
 
 
 def apply_instructions(state: StakedState, instructions: Sequence[Instruction], parameters: Parameters) -> StakedState:
-    """Apply the validators' signed requests ("instructions") in a block. One that fails still uses up its sequence number.
+    """Apply the validators' signed requests ("instructions") in a block. Like a transaction, a failed request still uses up its nonce.
 
     Raises:
-        InvalidBlock: BAD_OPERATION: an instruction does not have its validator's next sequence number.
+        InvalidBlock: BAD_OPERATION: a request has the wrong nonce (`number`).
     """
     if not instructions:
         return state
@@ -55,9 +55,9 @@ def instruction_error(state: BeaconState, instruction: Instruction, parameters: 
 
 
 def sequence_error(done: int | None, instruction: Instruction) -> str:
-    """Return an error message if a validator's signed request has the wrong sequence number, otherwise an empty string.
+    """Return an error message if a validator's signed request has the wrong sequence number (nonce), otherwise an empty string.
 
-    `done` is the number of this validator's requests that blocks have included so far, or None if the validator does not exist.
+    `done` is the expected number: the count of the validator's earlier requests. It is None if the validator does not exist.
     """
     if done is None:
         return f"there is no validator {instruction.validator}"

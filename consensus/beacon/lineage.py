@@ -1,8 +1,8 @@
-"""Proofs of the beacon committees since genesis, for clients without a beacon chain (docs/decisions/0012-proofs-of-receipts.md).
+"""Light-client proofs of the beacon committees since genesis (docs/decisions/0012-proofs-of-receipts.md).
 
-The first committee is in genesis. Each committee finalizes a last ("boundary") block, whose state contains the next committee.
-From version 2 of the rules on, most committee changes only adjust voting weights, and a proof may skip such changes. A later boundary block
-is then accepted if its signers hold more than two thirds of the weight in the last committee that the proof did include.
+The genesis file names the first committee. Each committee finalizes a last ("boundary") block, whose state names the next committee.
+From version 2 of the rules on, most committee changes only adjust voting weights, and a proof may skip those. The verifier then counts the
+signatures on the next boundary block with the last weights that it knows, and requires more than two thirds.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ from primitives.votes import Certificate, Instance, VoteKind
 _SET_BRANCH_LENGTH = (EPOCH_SETS_MAX - 1).bit_length() + 1 + 5
 """Number of hashes in the Merkle proof of a validator set in the beacon state.
 
-It is the sum of three tree depths: the `epoch_sets` list, that list's SSZ length (1), and the state's fields (5).
+The proof climbs the tree of the `epoch_sets` list, then 1 level for SSZ's length mix-in, then 5 levels for the state's fields.
 """
 _FOLDED = ("parent_certificate", "randao_reveal", "crosslinks", "evidence", "operations")
 
@@ -97,9 +97,9 @@ def genesis_committee(genesis: Genesis) -> Committee:
 
 
 def committees_since_genesis(genesis: Genesis, handovers: Sequence[Handover], verifier: Verifier) -> dict[int, Committee]:
-    """Verify proofs of successive beacon committee changes. Return the committees from genesis on, keyed by their first epoch.
+    """Verify a chain of beacon committee changes that starts at genesis. Return the proven committees, keyed by their first epoch.
 
-    Under version 1 of the rules, no committee is skipped. All validators then serve on all chains, so these are the shards' committees too.
+    Under version 1 of the rules, the result lists every committee, and the shards have the same committees as the beacon chain.
 
     Raises:
         InvalidProof: BAD_CERTIFICATE, BAD_BRANCH or BAD_HANDOVER.
@@ -155,7 +155,7 @@ def _is_committee(members: EpochSet) -> bool:
 
 
 def check_final(header: BeaconHeader, finalization: Certificate, instance: Instance, committee: Committee, verifier: Verifier) -> None:
-    """Raise `InvalidProof` (BAD_CERTIFICATE) unless `committee` finalized `header`. `instance` is the expected chain and epoch."""
+    """Raise `InvalidProof` (BAD_CERTIFICATE) unless `committee` finalized `header`. `instance` is that committee's chain and epoch."""
     check_certificate(finalization, header.hash_tree_root(), instance, committee, verifier, f"beacon block {header.height}")
 
 

@@ -13,16 +13,16 @@ from consensus.beacon.state import BeaconState, SeatedState, Succession, changed
 from primitives.operations import Ready
 
 WAIT_EPOCHS_MAX = 8
-"""Maximum number of epochs to wait for a new committee to sync its shard. After that, it starts to take over even if not synced."""
-CLOSING_BLOCKS = 3
-"""Number of beacon blocks that replacing a shard's committee usually takes.
+"""Maximum number of epochs that a new committee gets to download its shard's state. After that, it takes over even if not ready."""
+COMMITTEE_CHANGE_BLOCKS = 3
+"""Number of beacon blocks that it usually takes to replace a shard's committee.
 
-A replacement that starts this close to an epoch's end finishes in the next epoch. So that epoch's committee must have synced too.
+If fewer blocks are left in the epoch, the next epoch's committee would be the one to take over, so it must have synced the shard too.
 """
 
 
 def ready_error(state: BeaconState, ready: Ready) -> str:
-    """Return why the next beacon block may not include this claim to have synced a shard, or "". The signature is not checked."""
+    """Validate a `Ready` message (a validator has synced a shard), except for its signature. Return the error, or "" if it is valid."""
     if not isinstance(state, SeatedState):
         return "this network's rules do not use readiness messages"
     if ready.shard >= state.beacon:
@@ -45,17 +45,17 @@ def record_ready(state: SeatedState, ready: Ready) -> SeatedState:
 
 
 def may_close(state: SeatedState, shard: int, height: int, epoch_length: int) -> bool:
-    """Return whether a shard may start to change committees at beacon `height`: the new one has synced, or the wait for it timed out."""
+    """Return whether a shard may start changing committees. It may once the new committee has synced the shard, or after a timeout."""
     replaced_in = state.successions[shard].replaced_in
     if replaced_in and compute_epoch(height, epoch_length) - replaced_in >= WAIT_EPOCHS_MAX:
         return True
-    is_near_end = compute_epoch(height + CLOSING_BLOCKS, epoch_length) > compute_epoch(height, epoch_length)
+    is_near_end = compute_epoch(height + COMMITTEE_CHANGE_BLOCKS, epoch_length) > compute_epoch(height, epoch_length)
     ready, successors = _ready(state, shard), [seats[shard] for seats in state.seats[-2:]]
     return all(3 * len(ready.intersection(seats)) > 2 * len(seats) for seats in successors[: 1 + is_near_end])
 
 
 def enables_close(state: BeaconState, readies: Iterable[Ready], epoch_length: int) -> bool:
-    """Return whether these `Ready` messages would give a shard's incoming committee enough synced members to take over."""
+    """Return whether including these `Ready` messages would unblock a shard's committee change that is waiting for members to sync."""
     if not isinstance(state, SeatedState):
         return False
     updated = state
@@ -67,9 +67,9 @@ def enables_close(state: BeaconState, readies: Iterable[Ready], epoch_length: in
 
 
 def prune_ready(state: SeatedState) -> SeatedState:
-    """Drop the record that a validator has synced a shard, unless it serves there in the next two epochs.
+    """Remove validators from a shard's list of synced validators if they have no seat on that shard in the next two epochs.
 
-    A validator without a seat may delete the shard's data, so the record could become false.
+    Such a validator may delete the shard's data, and so can no longer be assumed to be synced.
     """
 
     def seated(shard: int, known: Succession) -> Succession:

@@ -1,7 +1,7 @@
-"""Proof that a cross-shard receipt was sent and is final. It needs only the genesis file (docs/decisions/0012-proofs-of-receipts.md).
+"""Proof that a cross-shard receipt was sent and is final, verifiable from the genesis file (docs/decisions/0012-proofs-of-receipts.md).
 
-Each channel keeps a running hash of its receipt ids, the accumulator. The proof leads from the receipt to the accumulator in a crosslink,
-from there to a finalized beacon block, and from that block's committee back to the genesis committee.
+The proof has three steps. The receipt is part of the running hash ("accumulator") of sent receipts in a crosslink. That crosslink is in a
+finalized beacon block. The committee that finalized the block descends from the genesis committee.
 """
 
 from __future__ import annotations
@@ -28,12 +28,12 @@ from primitives.votes import Certificate, Instance
 
 PROOF_BYTES_MAX = 3 * 1024 * 1024
 """Maximum size of an encoded receipt proof, in bytes. It is small enough that a hex-encoded proof fits in one response to a peer."""
-PROOF_IDS_MAX = 32_768
-"""Maximum number of later receipts whose ids a proof may list. With default parameters, that many receipts fill 65 blocks."""
+PROOF_IDS_MAX = 32_768  # 65 full blocks with default parameters
+"""Maximum number of receipt ids in a proof, which must list every receipt sent between the proven one and the next crosslink."""
 PROOF_HEADERS_MAX = 256
-"""Maximum number of beacon headers in a proof. They link the crosslink's block to a descendant that has a finalization certificate."""
+"""Maximum length of the chain of beacon headers in a receipt proof."""
 PROOF_HANDOVERS_MAX = 128
-"""Maximum number of beacon committee changes in a receipt proof. Changes that only adjust voting weights can mostly be left out."""
+"""Maximum number of beacon committee changes that a receipt proof may list to get from genesis to the signing committee."""
 _CROSSLINK_BRANCH_LENGTH = (SHARDS_MAX - 1).bit_length() + 1
 """Number of hashes in a crosslink's Merkle proof: the tree depth of a beacon block's crosslink list, plus 1 for the list's length."""
 
@@ -46,9 +46,9 @@ class ReceiptProof(Container):
 
     receipt: CrossShardReceipt
     accumulator_before: Bytes32
-    """Running hash of the ids of the channel's earlier receipts. Extended by the remaining ids, it must equal the crosslink's hash."""
+    """Running hash of the ids of all receipts that were sent on the same channel before the proven receipt."""
     following: Annotated[tuple[Bytes32, ...], Repeated(PROOF_IDS_MAX)]
-    """Ids of the receipts sent after the proven one on the same channel, in order, up to the last one that the crosslink records."""
+    """Ids of the channel's later receipts, in order. The verifier needs them to recompute the running hash stored in the crosslink."""
     crosslink: Crosslink
     """The first crosslink that records the receipt."""
     position: Uint8
@@ -56,7 +56,7 @@ class ReceiptProof(Container):
     branch: Annotated[tuple[Bytes32, ...], Repeated(_CROSSLINK_BRANCH_LENGTH)]
     """Merkle branch from the crosslink to the beacon block's `crosslinks` root."""
     headers: Annotated[tuple[BeaconHeader, ...], Repeated(PROOF_HEADERS_MAX)]
-    """Consecutive beacon headers, from the block that includes the crosslink to the block that `finalization` signs."""
+    """A chain of beacon headers, oldest first. The first block contains the crosslink, and `finalization` proves the last one final."""
     finalization: Certificate
     handovers: Annotated[tuple[Handover, ...], Repeated(PROOF_HANDOVERS_MAX)]
     """Committee changes that lead from genesis to the committee that signed `finalization`."""
@@ -69,13 +69,13 @@ class SentReceipt:
     receipt: CrossShardReceipt
     id: Root
     shard_block: ShardHeader
-    """The source shard's crosslinked block. It or one of its ancestors sent the receipt."""
+    """Header of the crosslinked block of the sending shard. The receipt was sent in this block or an earlier one."""
     beacon_block: BeaconHeader
     beacon_root: Root
     final_block: BeaconHeader
-    """The beacon block whose finalization is in the proof. It is the block with the crosslink, or a descendant of it."""
+    """The beacon block that the proof shows to be final. The crosslink is in this block or an earlier one."""
     committees: int
-    """Number of successive beacon committees that the proof trusts, including the genesis committee."""
+    """Number of beacon committees whose signatures the proof relies on, including the genesis committee."""
 
 
 def build_receipt_proof(
@@ -86,9 +86,9 @@ def build_receipt_proof(
     finalization: Certificate,
     handovers: Sequence[Handover],
 ) -> ReceiptProof:
-    """Build the proof that a receipt was sent. Raise `InvalidProof` if it would be too large.
+    """Build the proof that a receipt was sent. Raise `InvalidProof` if the proof would be too large.
 
-    `blocks` runs from the beacon block that includes the receipt's crosslink to the block that `finalization` signs.
+    `blocks` are consecutive beacon blocks. The first contains the receipt's crosslink, and `finalization` proves the last one final.
     """
     links = blocks[0].crosslinks
     position = next(i for i, link in enumerate(links) if link.shard == receipt.source)
@@ -116,7 +116,7 @@ def build_receipt_proof(
 def verify_receipt_proof(encoded: bytes, genesis: Genesis, scheme: SignatureScheme | None = None) -> SentReceipt:
     """Verify an encoded receipt proof against a genesis file, and return what it proves.
 
-    The proof is sound if, in every committee since genesis, less than a third of the stake ever signs conflicting blocks, even years later.
+    This assumes that no committee since genesis has a third of its stake sign conflicting blocks, even years later (a long-range attack).
 
     Raises:
         InvalidProof: see `ProofReason`. MALFORMED includes bytes that do not decode, and non-canonical encodings.
@@ -139,7 +139,7 @@ def verify_receipt_proof(encoded: bytes, genesis: Genesis, scheme: SignatureSche
 
 
 def _check_channel(proof: ReceiptProof, genesis: Genesis) -> Root:
-    """Check that the channel's hash chain leads from the proven receipt to the hash in the crosslink. Return the receipt's id."""
+    """Check that the receipt is part of the crosslink's running hash of sent receipts. Return the receipt's id."""
     receipt, crosslink = proof.receipt, proof.crosslink
     identity = receipt.identity(genesis.parameters.receipt_form)
     totals = next((change.totals for change in crosslink.outgoing if change.chain == receipt.destination), None)

@@ -1,4 +1,4 @@
-"""The data that a shard block takes from the beacon block it references (docs/reference/protocol/shards.md#shard-blocks)."""
+"""Beacon chain data needed to execute a shard block, such as other shards' fees (docs/reference/protocol/shards.md#shard-blocks)."""
 
 from __future__ import annotations
 

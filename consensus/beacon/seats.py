@@ -8,8 +8,8 @@ from consensus.shuffling import compute_shuffled_index
 
 SEATS_MIN = 4
 """Minimum size of a shard's committee. If the whole network has fewer validators, all of them serve on every shard."""
-SHARE_REPLACED = 3
-"""Divisor that limits committee turnover. With 3, under a third of a shard's seats rotate per epoch, unless more validators left."""
+TURNOVER_DIVISOR = 3
+"""With a value of 3, under a third of a shard's committee is rotated out per epoch. Validators that exit can raise that share."""
 
 Seats = tuple[tuple[int, ...], ...]
 """All shard committees: for each shard, the sorted validator indices of its members."""
@@ -47,7 +47,7 @@ def redraw_seats(validators: Sequence[int], before: Seats, seed: bytes) -> Seats
     kept, free = [], []
     for members, size in zip(before, sizes(len(order), len(before)), strict=True):
         staying = sorted((index for index in members if index in place), key=place.__getitem__, reverse=True)
-        staying = staying[: size - (size - 1) // SHARE_REPLACED]
+        staying = staying[: size - (size - 1) // TURNOVER_DIVISOR]
         kept.append(set(staying))
         free.append(size - len(staying))
     held = dict.fromkeys(order, 0)

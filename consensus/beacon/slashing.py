@@ -22,8 +22,8 @@ def can_slash(state: BeaconState, validator: int) -> bool:
 def apply_evidence(state: BeaconState, evidence: tuple[Evidence, ...], proposer: int, parameters: Parameters) -> BeaconState:
     """Slash the validators that a block's evidence accuses, and return the new state. Check every rule except the signatures.
 
-    `slash_percent` of the stake is cut. The proposer gains `evidence_reward_percent` of the owner's loss, unless it is the accused itself.
-    The rest is burned.
+    Each loses `slash_percent` of its stake. Of the amount that its owner loses, `evidence_reward_percent` goes to the block's proposer.
+    The rest is burned. A proposer that reports itself gets nothing.
 
     Raises:
         InvalidBlock: BAD_EVIDENCE.

@@ -16,7 +16,7 @@ from primitives.ssz import Bytes32, Container, Repeated, Uint8, Uint32, Uint64, 
 REQUESTS_MAX = 8192
 """Maximum number of stake changes queued in one epoch.
 
-It suffices for 64 validators, if the owner and each of 32 shards request one increase and one decrease for every validator.
+The worst case fits: 64 validators, times 33 senders (32 shards and the validator's owner), times 2 changes (one up, one down).
 """
 LOTS_MAX = 1 << 20
 SENT_MAX = 4096
@@ -68,7 +68,7 @@ class OutgoingReceipt(Container):
     """A receipt that the beacon chain sends."""
 
     accumulator_before: Bytes32
-    """Running hash of the ids of all earlier receipts from the beacon chain to the same shard."""
+    """Running hash of the ids of all receipts that the beacon chain sent to the destination shard before this one."""
     receipt: CrossShardReceipt
 
 

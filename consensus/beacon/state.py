@@ -17,7 +17,7 @@ Value = TypeVar("Value")
 EPOCH_SETS_MAX = 128
 """Maximum number of validator sets in the state: this epoch's, the next one's, and older ones whose committees are still serving."""
 HANDOVER_ROOTS_MAX = 1024
-"""Maximum number of beacon block roots stored while a shard changes committees. Such a change must take fewer blocks than this."""
+"""Capacity of `BeaconState.handover_roots`, which gains one root per beacon block while a shard is changing committees."""
 
 
 @dataclass(frozen=True)
@@ -37,7 +37,7 @@ class ValidatorRecord(Container):
 
 @dataclass(frozen=True)
 class FrozenMember(Container):
-    """A validator's entry in the fixed validator set of an epoch."""
+    """A member of an epoch's validator set. It is a snapshot, so later changes of stake do not affect it."""
 
     caches_root: ClassVar[bool] = True
 
@@ -60,7 +60,7 @@ class EpochSet(Container):
     members: Annotated[tuple[FrozenMember, ...], Repeated(VALIDATORS_MAX)]
     """The epoch's validators, sorted by registry index."""
     runs: Annotated[tuple[Uint64, ...], Repeated(CHANNELS_MAX)]
-    """For each chain, the epoch in which its committee last changed. Votes use that epoch to identify the committee."""
+    """For each chain, the first epoch of its committee's term. That number serves as the committee's id in votes."""
 
     @cached_property
     def everyone(self) -> Committee:
@@ -85,9 +85,9 @@ class ShardRecord(Container):
     """First epoch of the shard's current committee. It identifies that committee in votes and certificates."""
     base_height: Uint64
     base_hash: Bytes32
-    """Hash of the crosslinked block on which the shard's current committee started building."""
+    """Hash of the shard's newest crosslinked block at the moment when the current committee took over. Its first block extends it."""
     closes_from: Uint64
-    """Beacon height at which the shard began to change over to its next committee. 0 if no change is in progress."""
+    """Beacon height at which the shard's committee was told to end its term, or 0 if it has not been told yet."""
     summary: Summary
     """The shard's running totals of receipts sent and received, fees and burned wei, as of its newest crosslinked block."""
     supply: Uint256
@@ -115,19 +115,19 @@ class BeaconState(Container):
     One vote is expected whenever a beacon block includes a certificate from a committee that the validator belongs to.
     """
     votes_seen: Annotated[tuple[Uint32, ...], Repeated(VALIDATORS_MAX)]
-    """For each validator, the number of its votes that beacon blocks have included this epoch. Shard votes in crosslinks count too."""
+    """For each validator, how many of its votes were recorded on the beacon chain this epoch, including its votes on shard blocks."""
     epoch_sets: Annotated[tuple[EpochSet, ...], Repeated(EPOCH_SETS_MAX)]
-    """Validator sets, oldest first. The second to last is for the next block's epoch, and the last is for the epoch after that."""
+    """Validator sets by epoch, oldest first. Seen from the next block, `[-2]` is the current epoch's and `[-1]` is the next epoch's."""
     shards: Annotated[tuple[ShardRecord, ...], Repeated(SHARDS_MAX)]
     handover_start: Uint64
     """Beacon height of the first entry in `handover_roots`."""
     handover_roots: Annotated[tuple[Bytes32, ...], Repeated(HANDOVER_ROOTS_MAX)]
-    """Roots of the beacon blocks since the oldest unfinished change of a shard's committee began.
+    """Roots of the recent beacon blocks during which some shard was changing committees. Empty if no change is in progress.
 
-    They are needed to recognize the old committee's last shard block: it references a beacon block from after the change began.
+    An outgoing committee ends its term by building a shard block that references one of the roots added since its change began.
     """
     own: Summary
-    """Count, value and running hash of the receipts that the beacon chain itself has sent to and received from each shard."""
+    """Totals of the receipts that the beacon chain itself has exchanged with each shard: their count, value and running hash."""
     in_flight: Annotated[tuple[Annotated[tuple[Uint256, ...], Repeated(CHANNELS_MAX)], ...], Repeated(CHANNELS_MAX)]
     """Wei sent but not yet delivered, indexed by source chain and then destination."""
     genesis_wei: Uint256
@@ -160,17 +160,17 @@ class BeaconState(Container):
 
 @dataclass(frozen=True)
 class Succession(Container):
-    """A shard's wait for its next committee: when the wait began, and which new members have synced the shard."""
+    """Progress of a shard's incoming committee: when it was assigned, and which of its members have synced the shard."""
 
     replaced_in: Uint64
-    """Epoch in which the shard was assigned a new committee that has not taken over yet. 0 if there is no such committee."""
+    """Epoch in which the shard's incoming committee was assigned, or 0 if no committee is waiting to take over."""
     ready: Annotated[tuple[Uint32, ...], Repeated(VALIDATORS_MAX)]
     """Sorted indices of the incoming committee members that have announced, with a `Ready` message, that they synced the shard."""
 
 
 @dataclass(frozen=True)
 class SeatedState(BeaconState):
-    """The beacon state from version 2 of the rules on, in which each shard has a committee of equally weighted seats."""
+    """The beacon state extended with a separate committee for each shard (one member, one vote). Used from version 2 of the rules on."""
 
     seats: Annotated[
         tuple[Annotated[tuple[Annotated[tuple[Uint32, ...], Repeated(VALIDATORS_MAX)], ...], Repeated(SHARDS_MAX)], ...],
@@ -180,11 +180,11 @@ class SeatedState(BeaconState):
     crosslinked_at: Annotated[tuple[Uint64, ...], Repeated(SHARDS_MAX)]
     """Beacon height of each shard's newest crosslink."""
     forced_at: Annotated[tuple[Uint64, ...], Repeated(SHARDS_MAX)]
-    """For each shard, the beacon height at which a committee was last replaced for not handing over in time. 0 if that never happened."""
+    """For each shard, the last beacon height at which a committee change timed out and was completed by force. 0 if never."""
     successions: Annotated[tuple[Succession, ...], Repeated(SHARDS_MAX)]
 
     def seated(self, place: int, shard: int) -> EpochSet:
-        """Return a shard's committee for the epoch of `epoch_sets[place]`, as a validator set in which every member has weight 1."""
+        """Return a shard's committee, with a voting weight of 1 per member. `place` selects the epoch: it is an index into `epoch_sets`."""
         held, seats = self.epoch_sets[place], frozenset(self.seats[place][shard])
         members = tuple(FrozenMember(member.index, member.public_key, 1) for member in held.members if member.index in seats)
         return EpochSet(held.epoch, held.seed, members, held.runs)

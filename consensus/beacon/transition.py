@@ -105,9 +105,9 @@ def _check_place(state: BeaconState, block: BeaconBlock, parent_root: Root, para
 
 
 def _check_parent_certificate(state: BeaconState, certificate: Certificate, parent_root: Root, parameters: Parameters) -> None:
-    """Check the parent's certificate that a block carries, except for its signature.
+    """Check a block's certificate of the votes for its parent block. The signature is not checked.
 
-    A committee's first block carries an unsigned placeholder instead, because that committee never voted on the parent.
+    A new committee never voted on the parent of its first block, so that block carries an unsigned placeholder instead.
     """
 
     def need(condition: bool, why: str) -> None:

@@ -33,9 +33,9 @@ def propose(ledger: Ledger, validator: int, subject: int, value: int, shard: int
 
 
 def _make_room(ledger: Ledger, validator: int) -> None:
-    """Make room for `validator`'s governance proposal if the list is full, by evicting the open proposal with the least support.
+    """Free a slot in a full list of governance proposals, by evicting the open proposal with the least voting weight in favour.
 
-    Raise `InvalidBlock` unless `validator` has more voting weight than that support. Eviction keeps small validators from filling the list.
+    Raise `InvalidBlock` unless `validator`, the new proposal's author, outweighs those votes. So small validators cannot clog the list.
     """
     if len(ledger.proposals) < PROPOSALS_MAX:
         return
@@ -72,7 +72,7 @@ def decide(ledger: Ledger) -> None:
 
 
 def votes_for(ledger: Ledger, proposal: Proposal) -> int:
-    """Return the voting weight in favour of a proposal. Only validators that registered before the epoch in which it opened count."""
+    """Return the voting weight in favour of a proposal. Validators that registered in or after its opening epoch do not count."""
     return sum(ledger.weights.get(i, 0) for i in proposal.in_favour if ledger.validators[i].entered <= proposal.opened)
 
 

@@ -13,9 +13,9 @@ from consensus.economy.weights import next_weights, update_seating, update_trust
 
 
 def end_epoch(ledger: Ledger, seed: bytes, on_duty: Container[int] = ()) -> dict[int, int]:
-    """Pay rewards, apply queued stake changes, and send each shard the results. Return the next beacon voting weights by validator.
+    """Pay rewards, apply queued stake changes, and send each shard the results. Return each validator's next beacon voting weight.
 
-    `on_duty` contains the validators still serving on a shard committee. If they are leaving, their stake is not released yet.
+    `on_duty` has the validators that still serve on a shard committee. They cannot get their stake back by exiting until they are relieved.
     """
     pay_rewards(ledger)
     apply_requests(ledger)

@@ -20,7 +20,7 @@ class Term(IntEnum):
     """Wei that was deposited or delegated during this epoch. It becomes stake when the epoch ends."""
     UNBONDING = 5
     UNCLAIMED = 6
-    """Released or refunded stake, in wei, that waits to be sent back to a shard at the end of an epoch."""
+    """Wei that is no longer staked (unbonded or refunded), but has not been sent back to its shard yet. It is sent at an epoch's end."""
     FEE_POOL = 7
     TREASURY = 8
 
@@ -61,9 +61,9 @@ FLOWS = (
     Flow("slashedUnbonding", Term.UNBONDING, None),
 )
 PARTS = ("commission", "proposers", "evidenceRewards")
-"""Names of reward subtotals, such as commission, that are tracked only for reports. They are not separate transfers of wei."""
+"""Names of statistics that break down the rewards for reports, such as how much was commission. They do not affect any balance."""
 FLOW_INDEX = {name: place for place, name in enumerate((*(flow.name for flow in FLOWS), *PARTS))}
-"""Maps the name of a transfer or reward subtotal to its index in `Ledger.flows`, the list of wei moved in an epoch."""
+"""Maps a name, such as "fees", to its index in `Ledger.flows`, the list of an epoch's totals in wei."""
 
 
 def closing_balances(opening: tuple[int, ...], flows: tuple[int, ...]) -> list[int]:

@@ -30,7 +30,7 @@ class Reward(NamedTuple):
 
 
 class Settlement(NamedTuple):
-    """The end-of-epoch message to a shard's Staking contract: the results of its delegation requests, and the wei paid back."""
+    """The beacon chain's end-of-epoch reply to a shard's Staking contract: the results of delegation requests, and the wei returned."""
 
     shard: int
     results: tuple[Result, ...]
@@ -51,27 +51,27 @@ class Ledger:
     """Wei in each part of the coin supply (stakes, treasury and so on). The `Term` enum gives the order."""
     validators: list[Validator]
     weights: Mapping[int, int]
-    """Beacon voting weights by validator index, from the newest validator set in the state."""
+    """Each validator's voting weight on the beacon chain, keyed by validator index. Taken from the newest validator set."""
     votes_due: list[int]
     votes_seen: list[int]
     points: list[int]
     """Each validator's points towards this epoch's proposer reward. It earns one point for each vote included in its blocks."""
     ordered: list[int]
-    """One flag per shard: 1 once its batch of delegation requests has arrived in this epoch. A second batch is rejected."""
+    """For each shard, 1 if it has already sent its delegation requests in this epoch. A shard may send only one batch per epoch."""
     requests: list[Request] = field(default_factory=list)
     lots: list[Lot] = field(default_factory=list)
     results: list[list[Result]] = field(default_factory=list)
-    """Outcomes of delegation requests that have not been reported yet, by requesting shard. They are sent when an epoch ends."""
+    """For each shard, the results of its delegation requests that are waiting to be sent back to it at the end of an epoch."""
     proposals: list[Proposal] = field(default_factory=list)
     proposed: int = 0
     """Number of governance proposals ever opened."""
     exit_epoch: int = 0
-    """Epoch in which the last stake now unbonding is released. `exit_left` is the unused part of that epoch's release limit, in wei."""
+    """Epoch in which the queue of unbonding stake will have drained. `exit_left` is how many more wei may be released in that epoch."""
     exit_left: int = 0
     flows: list[int] = field(default_factory=lambda: [0] * len(FLOW_INDEX))
     """Wei moved in this epoch by each kind of transfer (fees, issuance and so on), indexed by `FLOW_INDEX`."""
     banked: int = 0
-    """Wei reserved at genesis so that a developer can set account balances. `coins` excludes it from the supply."""
+    """Wei set aside at genesis to fund the developer commands that set an account's balance. It does not count as coin supply."""
     rewards: dict[int, Reward] = field(default_factory=dict)
     sent: list[Payment | Settlement] = field(default_factory=list)
     """Outgoing messages for the shards: payments and end-of-epoch staking results. They are sent as cross-shard receipts."""
@@ -82,7 +82,7 @@ class Ledger:
         return self.genesis_wei - self.banked + self.issued - self.burned
 
     def move(self, name: str, wei: int) -> None:
-        """Move `wei` between the two balances that the transfer `name` in `FLOWS` connects, and add it to that transfer's epoch total."""
+        """Debit one balance and credit another by `wei`, and count the transfer. `name` selects the pair of balances from `FLOWS`."""
         flow = FLOWS[FLOW_INDEX[name]]
         self.flows[FLOW_INDEX[name]] += wei
         if flow.source is None:
@@ -95,23 +95,23 @@ class Ledger:
             self.terms[flow.target] += wei
 
     def note(self, name: str, wei: int) -> None:
-        """Add wei to a reward subtotal, such as commission, that is tracked only for reports. No balance changes."""
+        """Add `wei` to a statistic for reports, such as the epoch's total commission. No balance changes."""
         self.flows[FLOW_INDEX[name]] += wei
 
     def change(self, validator: int, **values: Any) -> None:
         self.validators[validator] = replace(self.validators[validator], **values)
 
     def bond(self) -> int:
-        """Return the minimum stake, in wei, that the owner of a new validator must deposit.
+        """Return the minimum deposit for a new validator, in wei: `bond_min`, or half of the median owner's stake if that is more.
 
-        It is `bond_min`, or half of the median owner's stake if that is more. The median is over validators eligible for shard committees.
-        Seats there have equal weight, so they must not be cheap to obtain.
+        The minimum follows the median because every member of a shard committee has one vote, so cheap validators could capture a shard.
+        Only validators that are eligible for shard committees count towards the median.
         """
         stakes = sorted(v.stake for v in self.validators if v.works and v.seated)
         return max(self.rules.bond_min, stakes[(len(stakes) - 1) // 2] // 2) if stakes else self.rules.bond_min
 
     def surplus(self) -> list[int]:
-        """Compare each staking balance, such as all delegated wei, with the sum of its records. Return the differences, normally all 0."""
+        """Audit the staking totals: return each one minus the sum of the records that it stands for. All results should be 0."""
         found = {
             Term.STAKES: sum(v.stake for v in self.validators),
             Term.DELEGATED: sum(v.pool for v in self.validators),

@@ -23,7 +23,7 @@ from primitives.types import ZERO_ADDRESS, Address
 _ENTRY = Struct(">I12s16s")
 """Binary layout of one entry in a shard's batch of delegation requests: validator, wei to delegate, and shares to undelegate."""
 ORDERS_MAX = 2**32 - 1
-"""Highest sequence number of an "order", which is a shard's batch of delegation requests. Numbers start at 1."""
+"""Upper limit on the sequence number of an order. An order is one shard's batch of delegation requests, numbered from 1."""
 DEPOSIT_BYTES = 48 + 96 + 4 + 20
 """Size in bytes of the data of a validator deposit: public key, signature, commission and fee address."""
 
@@ -38,11 +38,11 @@ class Message(IntEnum):
     DEPOSIT = 2
     TOP_UP = 3
     LEAVE = 4
-    """An owner's request to make its slashed or idle validator exit. The validator's key need not sign it, as the key may be lost."""
+    """Exit a slashed or idle validator at its owner's request. This needs no signature by the validator's key, which may be lost."""
 
 
 class Outcome(IntEnum):
-    """The result code of a staking or governance request. If a receipt is rejected, its value is refunded, less any call fee."""
+    """The result code of a staking or governance request. The wei sent with a rejected request is refunded, minus any call fee."""
 
     DONE = 0
     MALFORMED = 1
@@ -58,7 +58,7 @@ class Outcome(IntEnum):
     HAS_LEFT = 11
     NEEDS_THE_KEY = 12
     REFUSED = 13
-    """A request signed by a validator, such as a withdrawal or a governance vote, was not allowed."""
+    """A validator's signed request, such as a withdrawal or a governance vote, broke a rule and had no effect."""
 
 
 class ReceiptResult(NamedTuple):
@@ -70,7 +70,7 @@ class ReceiptResult(NamedTuple):
 
 
 def apply_receipt(ledger: Ledger, receipt: CrossShardReceipt, proves: Proves) -> ReceiptResult:
-    """Apply a staking receipt and return the result. If it is rejected, refund its value, less any call fee, to its refund address."""
+    """Execute a staking request that arrived as a cross-shard receipt. If it is rejected, refund its wei, minus any call fee."""
     wei, result = receipt.amount + receipt.fee, ReceiptResult(Outcome.NOT_FROM_STAKING)
     is_call = receipt.sender == STAKING and receipt.data[:1] != bytes([Message.ORDER])
     if is_call:
@@ -170,7 +170,7 @@ def _deposit(ledger: Ledger, owner: tuple[int, bytes], body: bytes, wei: int, pr
 def new_validator(
     key: bytes, fee_address: bytes, owner: tuple[int, bytes], stake: int, shards: int, commission: int, *, entered: int, trust: int = 0
 ) -> Validator:
-    """Return the record of a new validator. `trust` is how many epochs it may be idle. If 0, it cannot join shard committees yet."""
+    """Return a new validator's record. `trust` is how many idle epochs it is allowed. With 0, it is not yet eligible for shard duty."""
     return Validator(
         public_key=key, stake=stake, fee_address=fee_address, slashed_at=0, home=owner[0], owner=owner[1], pool=0, shares=0,
         held=(0,) * shards, commission=commission, next_commission=0, commission_from=0, entered=entered, leaving=0, trust=trust,

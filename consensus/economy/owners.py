@@ -1,6 +1,6 @@
-"""Stake and commission changes that the validator's key must sign (docs/reference/protocol/economy.md#instructions-and-decisions).
+"""Changes to a validator's own stake and commission (docs/reference/protocol/economy.md#instructions-and-decisions).
 
-A call from the owner's account is not enough: a dishonest committee of the owner's shard could forge it and make the validator leave.
+The validator's key must sign them. A call from the owner's account would be unsafe: a dishonest shard committee could forge such a call.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ def reduce(ledger: Ledger, validator: int, wei: int) -> None:
 
 
 def leave(ledger: Ledger, validator: int) -> None:
-    """Mark a validator as leaving. Raise `InvalidBlock` (BAD_OPERATION) if it already is, or no other voting validator would remain."""
+    """Start a validator's exit. Raise `InvalidBlock` (BAD_OPERATION) if it is already exiting, or is the last validator that votes."""
     v = ledger.validators[validator]
     if v.leaving:
         raise _bad(f"validator {validator} is leaving already")
@@ -42,7 +42,7 @@ def set_commission(ledger: Ledger, validator: int, rate: int) -> None:
 
 
 def require_working(ledger: Ledger, validator: int) -> Validator:
-    """Return the validator's record. Raise `InvalidBlock` (BAD_OPERATION) if it has no stake, is leaving or was slashed."""
+    """Return an active validator's record. Raise `InvalidBlock` (BAD_OPERATION) if it has no stake, is leaving or was slashed."""
     v = ledger.validators[validator]
     if not v.works:
         raise _bad(f"validator {validator} has left or was slashed")

@@ -15,16 +15,16 @@ from primitives.ssz import Bytes20, Container, Repeated, Uint8, Uint32, Uint64, 
 RESULTS_MAX = 124
 """Maximum number of delegation results sent to a shard at the end of an epoch. The rest wait for the next epoch."""
 ORDER_ENTRIES_MAX = RESULTS_MAX // 2
-"""Maximum number of validators named in one shard's batch of delegation requests.
+"""Maximum number of entries in a shard's batch of delegation requests (an "order"). There is one entry per validator.
 
-Each validator can yield two results, one for delegating and one for undelegating. So the limit is half of `RESULTS_MAX`.
+An entry can both delegate and undelegate, and so produce two results. The limit is therefore half of `RESULTS_MAX`.
 """
 PROPOSALS_MAX = 8
 
 
 @dataclass(frozen=True)
 class Validator(ValidatorRecord):
-    """A validator's record with its owner and delegations. `stake` counts only the owner's wei."""
+    """A validator's record, extended with its owner and delegations. `stake` is the owner's own stake, without delegated wei."""
 
     home: Uint32
     """The shard where the account of the validator's owner lives."""
@@ -34,7 +34,7 @@ class Validator(ValidatorRecord):
     shares: Uint256
     """Total shares issued to this validator's delegators."""
     held: Annotated[tuple[Uint256, ...], Repeated(SHARDS_MAX)]
-    """For each shard, the number of this validator's delegation shares that accounts on that shard own."""
+    """The shares of this validator's delegators, totalled by the shard where their accounts live."""
     commission: Uint32
     """The owner's commission on all rewards, in basis points."""
     next_commission: Uint32
@@ -45,7 +45,7 @@ class Validator(ValidatorRecord):
     leaving: Uint8
     """1 once the owner has requested the withdrawal of its whole stake."""
     trust: Uint8
-    """Number of further epochs that the validator may be idle before its voting weight drops to 1 wei. Regular voting restores it."""
+    """How many more epochs the validator may be offline before it loses its voting weight. Voting regularly resets the countdown."""
     seated: Uint8
     """1 while the validator is eligible for seats on shard committees."""
     operations: Uint64
@@ -73,12 +73,12 @@ class RequestKind(IntEnum):
 
 
 WEI_REQUESTS = (RequestKind.DELEGATE, RequestKind.ADD)
-"""The kinds of stake change whose amount is wei paid in: delegations and owners' top-ups."""
+"""The kinds of request that add wei to a validator's stake: a delegation, and a top-up by the owner."""
 
 
 @dataclass(frozen=True)
 class Request(Container):
-    """A stake change queued until the epoch ends. It is a shard's delegation or undelegation, or an owner's top-up or withdrawal."""
+    """A pending stake change, applied when the epoch ends: a delegation, an undelegation, or an owner's top-up or withdrawal."""
 
     caches_root: ClassVar[bool] = True
 
@@ -86,7 +86,7 @@ class Request(Container):
     validator: Uint32
     shard: Uint32
     order: Uint64
-    """Sequence number of the shard's batch of delegation requests that contained this one. 0 if a validator's owner sent it."""
+    """Sequence number of the batch in which a shard sent this request. 0 for a request by a validator's owner, which is not batched."""
     amount: Uint256
 
 
@@ -101,7 +101,7 @@ class Lot(Container):
     validator: Uint32
     shard: Uint32
     order: Uint64
-    """Sequence number of the shard's batch of requests that undelegated this stake. 0 if the validator's owner withdrew it."""
+    """For a delegator's stake, the sequence number of the batch in which its shard asked to undelegate. 0 for an owner's own stake."""
     wei: Uint256
 
 
@@ -129,7 +129,7 @@ class Result(Container):
 PARAMETERS = tuple(Policy.model_fields)
 """Names of the policy parameters that proposals can change, indexed by `Proposal.subject`."""
 PAYMENT = len(PARAMETERS)
-"""Value of `Proposal.subject` for a governance proposal that pays from the treasury instead of changing a parameter."""
+"""Special value of `Proposal.subject` that marks a governance proposal as a treasury payment. Lower values name a parameter."""
 
 
 @dataclass(frozen=True)

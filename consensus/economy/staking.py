@@ -26,7 +26,7 @@ def queue_owner_request(ledger: Ledger, kind: RequestKind, validator: int, amoun
 
 
 def apply_requests(ledger: Ledger) -> None:
-    """Apply the epoch's queued stake changes. Rewards must be paid first, so that the price of delegation shares includes them."""
+    """Apply the epoch's queued stake changes. Call this after paying rewards, so that delegation shares trade at the updated price."""
     requests, ledger.requests = ledger.requests, []
     for request in requests:
         match request.kind:
@@ -76,7 +76,7 @@ def _with(held: tuple[int, ...], shard: int, more: int) -> tuple[int, ...]:
 
 
 def _unbond(ledger: Ledger, validator: int, shard: int, order: int, wei: int) -> None:
-    """Queue wei for release. The limit per epoch is `churn_bp` basis points of all stake, or `bond_min` wei if that is more."""
+    """Add `wei` to the unbonding queue. Each epoch releases at most `churn_bp` basis points of all stake, or `bond_min` wei if more."""
     everything = ledger.terms[Term.STAKES] + ledger.terms[Term.DELEGATED] + ledger.terms[Term.UNBONDING]
     room = max(everything * ledger.rules.churn_bp // BP, ledger.rules.bond_min)
     first = ledger.epoch + ledger.rules.unbonding
@@ -98,9 +98,9 @@ def leave(ledger: Ledger) -> None:
 
 
 def release(ledger: Ledger, on_duty: Container[int]) -> None:
-    """Pay out stake that has finished unbonding. A leaving validator's own stake is held while it still serves on a shard committee.
+    """Pay out stake that has finished unbonding. An exiting validator's owner must wait until it has left all shard committees.
 
-    The amounts owed to a validator's owner are combined into one payment, because a block can send only a limited number of receipts.
+    Each owner gets one combined payment per validator, because a block can send only a limited number of receipts.
     """
     kept, owed = [], Counter[int]()
     for lot in ledger.lots:
@@ -122,7 +122,7 @@ def release(ledger: Ledger, on_duty: Container[int]) -> None:
 def slash(ledger: Ledger, validator: int, proposer: int, height: int, percent: int, reward_percent: int) -> None:
     """Cut a validator's own, delegated and unbonding stake by `percent`, and reward the proposer that included the evidence.
 
-    The reward is a share of the owner's loss only. Otherwise an owner could profit at its delegators' expense by reporting itself.
+    The reward comes only out of the owner's stake. If it came out of delegated stake too, an owner could profit by reporting itself.
     """
     v = ledger.validators[validator]
     own, pool = v.stake * percent // 100, v.pool * percent // 100

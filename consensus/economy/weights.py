@@ -1,4 +1,4 @@
-"""Voting weights and shard committee eligibility, which lag behind stake changes (docs/reference/protocol/economy.md#voting-weights)."""
+"""Computes validators' voting weights and their eligibility for shard committees (docs/reference/protocol/economy.md#voting-weights)."""
 
 from __future__ import annotations
 
@@ -7,18 +7,18 @@ from consensus.shuffling import compute_shuffled_index
 from primitives.economy import BP
 
 DRIFT = 10
-"""Divisor for the smallest change in voting weight that is applied. With 10, some weight must change by more than a tenth.
+"""Voting weights are updated only if one of them would change by more than 1/DRIFT of its value, or if a validator joins.
 
-Every update of the weights forces a committee change, so smaller changes wait, unless a validator joins at the same time.
+Smaller changes wait, because every update of the weights forces a committee change.
 """
 UNTRUSTED = 1
-"""Minimal voting weight (1 wei), given to idle validators. New validators have it until they cast half of an epoch's expected votes."""
+"""The negligible voting weight (1 wei) of an offline validator, and of a new one until it has voted reliably for an epoch."""
 
 
 def update_trust(ledger: Ledger) -> None:
-    """Update `Validator.trust`, the number of further epochs that each validator may be idle before it loses its voting weight.
+    """Update each validator's `trust`: a countdown of the epochs that it may be offline before it loses its voting weight.
 
-    A validator that cast at least half of its expected votes gets the full allowance back. One that cast under a quarter loses one epoch.
+    Casting at least half of an epoch's expected votes resets the countdown. Casting under a quarter lowers it by one.
     """
     for i, v in enumerate(ledger.validators):
         due, seen = ledger.votes_due[i], ledger.votes_seen[i]
@@ -49,7 +49,7 @@ def next_weights(ledger: Ledger) -> dict[int, int]:
     able = {i: v.total if v.trust else UNTRUSTED for i, v in enumerate(ledger.validators) if v.works}
     kept = {i: weight if able[i] > UNTRUSTED else UNTRUSTED for i, weight in old.items() if i in able}
     if all(weight == UNTRUSTED for weight in kept.values()):
-        return _handed_over(kept, able)
+        return _recovery_weights(kept, able)
     if not _grows(ledger):
         return kept
     new = _grown({i: min(old.get(i, 0), stake) for i, stake in able.items()}, able, ledger)
@@ -57,11 +57,11 @@ def next_weights(ledger: Ledger) -> dict[int, int]:
     return new if drifts or new.keys() != kept.keys() else kept
 
 
-def _handed_over(weights: dict[int, int], stakes: dict[int, int]) -> dict[int, int]:
-    """Return new voting weights when all remaining beacon committee members are down to the minimal weight `UNTRUSTED`.
+def _recovery_weights(weights: dict[int, int], stakes: dict[int, int]) -> dict[int, int]:
+    """Return fresh voting weights for a beacon committee in which every member's weight has dropped to the minimum of 1 wei.
 
-    The members that vote regularly all get the smallest of their stakes as weight. The normal gradual growth would not work here, because
-    it adds only a fraction of the total weight, and offline validators would keep an equal say.
+    The members that vote regularly all get the same weight: the smallest of their stakes. Weights normally grow by a fraction of the total,
+    but with so tiny a total, offline members would keep an equal say.
     If no member votes, return an empty dict, which keeps the old committee.
     """
     trusted = {i: stakes[i] for i in weights if stakes[i] > UNTRUSTED}
@@ -73,11 +73,12 @@ def _grows(ledger: Ledger) -> bool:
 
 
 def _grown(weights: dict[int, int], stakes: dict[int, int], ledger: Ledger) -> dict[int, int]:
-    """Raise each voting weight towards the validator's stake, up to a cap. The total increase is limited, and shared equally."""
+    """Move each voting weight up towards the validator's stake. Each weight is capped, and so is the total increase."""
     kept = sum(weights.values())
     most = kept * ledger.rules.weight_max_bp // BP if len(stakes) >= 4 else max(stakes.values(), default=0)
     rest = kept // ledger.rules.growth
     wishes = sorted((min(stake, max(most, weights[i])) - weights[i], i) for i, stake in stakes.items())
+    # The total increase is shared equally among the validators that can still grow.
     for left, (wish, i) in zip(range(len(wishes), 0, -1), wishes, strict=True):
         part = min(wish, rest // left)
         weights[i] += part

@@ -15,11 +15,11 @@ from primitives.economy import COIN, EconomyRules
 from primitives.types import ZERO_ADDRESS, ZERO_ROOT
 
 VALIDATORS = 4
-OWN_PERCENT = 10
-"""Percentage of all stake that belongs to the validators' owners."""
+OWNERS_STAKE_PERCENT = 10
+"""Percentage of the simulation's initial stake that validators' owners put up themselves. The rest is delegated."""
 ROWS_PER_YEAR = 12
 ADJUSTMENT_EPOCHS = 30
-"""Reaction time of simulated delegators, in epochs. With 30, each epoch closes 1/30 of the gap between actual and desired stake."""
+"""How slowly simulated delegators react. With 30, they make 1/30 of their desired change of stake in each epoch."""
 
 Curve = tuple[tuple[float, float], ...]
 """A demand curve for staking. Each point is (yield in percent, percentage of all coins staked at that yield), sorted by yield."""
@@ -37,7 +37,7 @@ class Scenario:
     staked: float
     """Percentage of all coins that is staked at the start."""
     follows: Curve = ()
-    """Demand curve that the stakers follow: the share of coins that they stake at each yield. If empty, nobody joins or leaves."""
+    """How much the simulated users want to stake at each yield (a demand curve). If empty, nobody stakes or unstakes."""
 
 
 @dataclass(frozen=True)
@@ -81,7 +81,7 @@ def simulate(scenario: Scenario, years: int) -> Iterator[Row]:
 def _ledger(scenario: Scenario) -> Ledger:
     rules, coins = scenario.rules, scenario.coins * COIN
     stake = int(coins * scenario.staked / 100) // VALIDATORS
-    own = stake * OWN_PERCENT // 100
+    own = stake * OWNERS_STAKE_PERCENT // 100
     validators = [
         new_validator(bytes(48), ZERO_ADDRESS, (0, ZERO_ADDRESS), own, 1, 500, entered=0, trust=rules.idle) for _ in range(VALIDATORS)
     ]

@@ -10,13 +10,13 @@ from primitives.votes import Certificate, Instance, VoteKind, base_certificate
 
 
 class CertificateBook:
-    """Stores certificates by view: at most one notarization or finalization, and one nullification.
+    """Stores quorum certificates by view. A view can have one for its block (notarized or finalized), and one for skipping the view.
 
     View 0 holds an unsigned placeholder for the block that the committee starts from.
     """
 
     def __init__(self, instance: Instance, base: Root, first_view: int = 1) -> None:
-        """Create a store for a committee that builds on `base`. Views below `first_view` predate a snapshot revert and are skipped."""
+        """Create an empty store for a committee that builds on block `base`. `first_view` exceeds 1 only after a snapshot revert."""
         self.base = base_certificate(instance, base)
         self._first_view = first_view
         self.notarized: dict[int, Certificate] = {0: self.base}
@@ -29,7 +29,7 @@ class CertificateBook:
         self._first_seen_ms: dict[Root, int] = {}
 
     def start(self, now_ms: int) -> None:
-        """Record when the committee's starting block was first seen. The first proposal is timed from that moment."""
+        """Record `now_ms` as the time at which the committee began work. The deadline of its first proposal counts from then."""
         self._first_seen_ms[Root(self.base.root)] = now_ms
 
     def has(self, view: int, kind: int) -> bool:
@@ -64,9 +64,9 @@ class CertificateBook:
         return next((view for view in range(below - 1, max(above, self._first_view - 1), -1) if view not in self.nullified), None)
 
     def parent_for(self, view: int) -> Certificate | None:
-        """Return the certificate of the block that a proposal in `view` must extend: the newest notarized one before it.
+        """Return the certificate of the newest notarized block before `view`. A proposal in `view` must extend that block.
 
-        Return None if a view between that block and `view` is not known to be nullified.
+        Return None unless this node has proof that all views in between were skipped (nullified).
         """
         below = view - 1
         while below in self.nullified and below not in self.notarized:
@@ -88,7 +88,7 @@ class CertificateBook:
         self._first_seen_ms = {root: held for root, held in self._first_seen_ms.items() if root in roots}
 
     def overflow(self) -> Iterator[Certificate]:
-        """Evict and yield the oldest certificates beyond `CERTIFIED_VIEWS_MAX`. The newest notarized and final views stay."""
+        """Evict and yield the oldest certificates while the store is too full. Keep the newest notarization and finalization."""
         while len(self.notarized) + len(self.nullified) > CERTIFIED_VIEWS_MAX:
             oldest = min(v for book in (self.notarized, self.nullified) for v in book if v not in (self.final, self.newest))
             for book in (self.notarized, self.nullified):

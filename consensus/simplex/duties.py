@@ -16,7 +16,7 @@ from primitives.votes import Certificate, Proposal, VoteKind, Wake
 
 
 def act(state: State, turn: Turn) -> None:
-    """Propose, vote and fire timers as the current view requires, then set the next deadline. The call is idempotent."""
+    """Do whatever is due in the current view (propose, vote, handle timeouts), and set the next deadline. This is idempotent."""
     state.deadline_ms = None
     if state.ended:
         return
@@ -77,10 +77,10 @@ def _may_propose(state: State) -> bool:
 
 
 def _propose(state: State, turn: Turn, schedule: Schedule, parent: Certificate, block: BlockInfo, sees_work: bool) -> None:
-    """Act as the view's leader: once it is time to propose, emit `Build` to request a block.
+    """Act as the view's leader: prepare a block early (`Prepare` effect), and request it once it is due (`Build` effect).
 
-    Until then, emit `Prepare` if there is something to include, so that building can start early. Nothing may be built on a committee's
-    last block, so if `block` is that one, propose it again instead, without its body.
+    `block` is the parent. If it is the committee's last block, nothing may be built on it. In that case, propose the parent itself again,
+    without its body, so that it can be finalized.
     """
     if not _may_propose(state):
         return
@@ -114,8 +114,7 @@ def publish(state: State, turn: Turn, parent: Certificate, root: Root, block: by
 def on_built(state: State, turn: Turn, view: int, parent_root: Root, block: bytes | None, info: BlockInfo | None) -> None:
     """Propose a freshly built block, unless the view has changed or this node has already voted in the view.
 
-    While the block was being built, its parent may have turned out to be the committee's last block. The new block is then dropped, and
-    the parent is proposed again.
+    Also discard the block if its parent has meanwhile turned out to be the committee's last block, on which nothing may be built.
     """
     parent = state.building_on
     if state.ended or view != state.view or parent is None or parent.root != parent_root:
@@ -157,7 +156,7 @@ def _reject(state: State, turn: Turn, entry: Entry, reason: ConsensusReason) -> 
 
 
 def _try_check(state: State, turn: Turn, entry: Entry) -> None:
-    """Request validation of a proposal, once this node has its parent block and proof that all views since the parent were skipped."""
+    """Start validating a proposal if its parent block is here and the views in between were skipped. Otherwise fetch what is missing."""
     info = state.block(entry.vote.root)
     if info is not None and not _fits(state, turn, entry, info):
         return
@@ -179,9 +178,9 @@ def _try_check(state: State, turn: Turn, entry: Entry) -> None:
 
 
 def _fits(state: State, turn: Turn, entry: Entry, info: BlockInfo) -> bool:
-    """Return whether the block may be proposed in this view. Also discard received parent certificates that name the wrong block.
+    """Return whether a proposed block is allowed in the current view. Also drop attached certificates that are not for its parent.
 
-    Nothing may be built on a committee's last block. That block can only be proposed again, with its own notarization attached.
+    A block must be new in this view. The exception is a committee's last block, which may be proposed again but never built on.
     """
     again = info.view != state.view
     if again and not state.is_boundary(info):
@@ -200,7 +199,7 @@ def _fits(state: State, turn: Turn, entry: Entry, info: BlockInfo) -> bool:
 
 
 def on_checked(state: State, turn: Turn, root: Root, view: int, verdict: Verdict) -> None:
-    """Vote according to a proposal's validation result. Do not vote if the view is over, or if validation assumed the wrong parent."""
+    """Vote for a proposed block that passed validation, or else vote to skip the view. Ignore a result that is out of date."""
     entry = state.proposals.find(view, root)
     if state.ended or view != state.view or entry is None or entry.stage != Stage.CHECKING:
         return
@@ -222,7 +221,7 @@ def on_checked(state: State, turn: Turn, root: Root, view: int, verdict: Verdict
 
 
 def _timers(state: State, turn: Turn, schedule: Schedule, leads: bool, sees_work: bool) -> list[int]:
-    """Fire the view's expired timers, and return all deadlines. The proposal timeout is off while a block is being built or validated."""
+    """Handle the current view's timeouts that have expired, and return the times of all its deadlines."""
     now, moments = turn.now_ms, []
     proposals = state.proposals.of(state.view)
     if leads and _may_propose(state):
@@ -252,8 +251,8 @@ def _timers(state: State, turn: Turn, schedule: Schedule, leads: bool, sees_work
 def _resend_ms(state: State, schedule: Schedule) -> int:
     """Return the monotonic time at which to retransmit this node's consensus messages.
 
-    The wait is 4 network delays. It starts when the proposal was due, or earlier if a notarized block still awaits finalization, and
-    restarts after each retransmission.
+    That is 4 network delays after the proposal was due, or after the last retransmission if that was later. If a notarized block is still
+    waiting to be finalized, the wait counts from its notarization instead, if that is earlier.
     """
     interval = RESEND_DELTAS * schedule.delta
     moment = max(schedule.due, state.resent_ms) + interval
@@ -265,7 +264,7 @@ def _resend_ms(state: State, schedule: Schedule) -> int:
 
 
 def _follow(state: State, turn: Turn, schedule: Schedule) -> int:
-    """On a non-voting node, fetch certificates if the current view has lasted too long. Return the time of the next attempt."""
+    """Keep a non-voting node in sync: ask peers for certificates if the view seems stuck. Return the time of the next check."""
     interval = RESEND_DELTAS * schedule.delta
     if turn.now_ms >= max(schedule.due, state.resent_ms) + interval:
         state.resent_ms = turn.now_ms

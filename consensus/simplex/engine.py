@@ -57,10 +57,10 @@ class Simplex:
     ) -> None:
         """Create the engine for a committee that builds on the finalized block `base`.
 
-        `local` lists the validators that vote on this node. It is empty on a non-validator, or after the vote log was lost. `records` holds
-        what the engine persisted before a restart. `verified` is a certificate cache that other code may share.
-        Views below `first_view` were undone by a snapshot revert and are skipped (docs/decisions/0015-developer-controls.md).
-        In views below `careful_below` only nullify votes are cast, because the record of earlier votes may have been lost.
+        - `local`: the validators that vote on this node. Empty on a non-validator, or after the vote log was lost.
+        - `records`: what the engine persisted before a restart. `verified`: a cache of valid certificates, which may be shared.
+        - `first_view`: the view to start in, above 1 after a snapshot revert (docs/decisions/0015-developer-controls.md).
+        - `careful_below`: in lower views, vote only to skip the view. This node may have voted there and lost the record.
 
         Raises:
             InvalidEncoding: the records are damaged or belong to another chain or committee.
@@ -106,7 +106,7 @@ class Simplex:
 
     @property
     def silent(self) -> tuple[ValidatorIndex, ...]:
-        """Committee members with no vote in recent views. Use this only for display: a forged vote can make a member look active."""
+        """Committee members that have not voted in recent views. For display only, because unverified votes count too."""
         state = self._state
         views = range(max(1, state.view - state.parameters.skip_views), state.view + 1)
         return tuple(
@@ -117,7 +117,7 @@ class Simplex:
 
     @property
     def newest_finalization(self) -> Certificate | None:
-        """The newest finalization certificate of this consensus instance, or None. This node may not have its block yet."""
+        """This committee's newest finalization certificate, or None. This node may not have downloaded the finalized block yet."""
         return self._state.certificates.newest_finalization
 
     def with_all_votes(self, certificate: Certificate) -> Certificate:
@@ -133,7 +133,7 @@ class Simplex:
 
     @property
     def newest_notarization(self) -> Certificate:
-        """The newest notarization or finalization. If there is none yet, an unsigned placeholder for the committee's starting block."""
+        """Certificate of the newest notarized or finalized block. An unsigned placeholder until the committee has notarized a block."""
         return self._state.certificates.notarized[self._state.certificates.newest]
 
     def certificates(self, first: int, last: int) -> tuple[Certificate, ...]:
@@ -191,7 +191,7 @@ class Simplex:
         return self.handle_all(deque((event,)), now_ms)
 
     def handle_all(self, events: deque[Event], now_ms: int) -> list[Effect]:
-        """Pop and handle `events`, and return the effects. Stop early if a peer misbehaves, so the caller can drop its other events."""
+        """Pop and handle `events`, and return the effects. Stop after an invalid message, so that the caller can drop its sender."""
         assert self._state.view > 0, "start comes first"
         turn = Turn(now_ms)
         while events:
@@ -222,7 +222,7 @@ class Simplex:
                 pass
 
     def _settle(self, turn: Turn) -> None:
-        """Alternate between counting votes and acting on the result (proposing, voting) until no new vote is cast."""
+        """Count votes and act on the result. Repeat while acting casts new votes, because those may complete another quorum."""
         state = self._state
         intake.form_certificates(state, turn)
         duties.act(state, turn)

@@ -26,7 +26,7 @@ class BlockInfo:
     view: View
     """The view in which the block was first proposed. It stays the same if the block is proposed again in a later view."""
     epoch: int
-    """First epoch of the committee that built the block. It is not necessarily the epoch in which the block was built."""
+    """Identifies the committee that built the block: the epoch in which that committee took over. A committee can serve many epochs."""
     proposer: ValidatorIndex
     is_boundary: bool
     """Whether this is the last block before a new committee takes over (docs/reference/protocol/beacon.md#epochs-and-committees)."""
@@ -42,7 +42,7 @@ class ChainView(Protocol):
         """Return whether a block on `parent` would have anything to include, such as transactions. Idle chains build less often."""
 
     def wants_now(self, parent: Root) -> bool:
-        """Return whether a developer wants the next block on `parent` built at once. Only single-node networks allow such requests."""
+        """Return whether a developer has asked to mine a block on `parent` at once. This is possible only on a single-node network."""
 
     def interval_ms(self, parent: Root) -> int | None:
         """Return the fixed block interval that a developer has set, or None to use the network's normal pacing."""
@@ -139,7 +139,7 @@ Event = (
 
 @dataclass(frozen=True, slots=True)
 class Persist:
-    """Effect: write a record, or delete it if `value` is None. Sync it to disk before sending messages from the same batch of effects."""
+    """Effect: write a database record, or delete it if `value` is None. Sync to disk before sending the same batch's messages."""
 
     key: bytes
     value: bytes | None
@@ -147,7 +147,7 @@ class Persist:
 
 @dataclass(frozen=True, slots=True)
 class PersistBlock:
-    """Effect: store a block that this node votes for. Sync it to disk before sending messages from the same batch of effects."""
+    """Effect: store a block that this node is voting for. The block must reach the disk before the vote is sent."""
 
     root: Root
 
@@ -183,7 +183,7 @@ class Build:
     """Effect: build a block for a view that a local validator leads. The response is `BlockBuilt`."""
 
     parent: Certificate
-    """Certificate of the parent block. On the beacon chain, it is included in the new block."""
+    """Certificate of the votes for the parent block. A beacon block embeds this certificate, and a shard block does not."""
     parent_root: Root
     view: View
     leader: ValidatorIndex
@@ -198,10 +198,10 @@ class Check:
     """The encoded block to validate. If these bytes are empty or do not hash to `root`, the node must fetch the block from peers."""
     view: View
     parent: Certificate
-    """Certificate of the proposed block's parent. If `is_reproposal` is true, the certificate of the proposed block itself."""
+    """Certificate of the proposed block's parent. If an old block is being proposed again, this is that block's own certificate."""
     leader: ValidatorIndex
     is_reproposal: bool
-    """True if the block was already notarized in an earlier view. A committee's last block is proposed again until it is final."""
+    """True if the leader is proposing an already notarized block again. A committee does so with its last block until that is final."""
     peer: Peer | None
     """The peer that delivered the block. It is penalized if the bytes do not match `root`."""
 

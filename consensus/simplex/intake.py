@@ -21,9 +21,9 @@ _OUTCOMES = {VoteKind.NOTARIZE: "notarized", VoteKind.NULLIFY: "nullified", Vote
 
 
 def _is_ours(state: State, turn: Turn, peer: Peer, instance: Instance) -> bool:
-    """Return whether a message is for this engine's chain and committee, and the committee is still active.
+    """Return whether to process a message: it must be for this engine's chain and committee, whose term must not have ended.
 
-    If the committee has finalized its last block, send that finalization to the peer, which is lagging.
+    If the term has ended, the sender is lagging, so send it the committee's last finalization certificate.
     """
     if instance != state.instance:
         later = instance.chain == state.instance.chain and instance.epoch > state.instance.epoch
@@ -45,7 +45,7 @@ def _is_near(state: State, turn: Turn, peer: Peer, view: int) -> bool:
 
 
 def apply(turn: Turn, outcome: Outcome) -> None:
-    """Emit the effects for an `Outcome` of storing or counting votes: peer penalties, slashing evidence and limit metrics."""
+    """Turn the result of storing or counting votes into effects: penalize peers, report double votes and update metrics."""
     for peer in outcome.blamed:
         turn.reject(peer, ConsensusReason.BAD_VOTE_SIGNATURE)
     if outcome.over_limit:
@@ -122,9 +122,9 @@ def on_certificate(state: State, turn: Turn, peer: Peer, certificate: Certificat
 
 
 def accept(state: State, turn: Turn, certificate: Certificate, stored: bool = False) -> None:
-    """Store a new, verified certificate, advance past its view, and vote to finalize if it is a notarization.
+    """Store a new, verified certificate and move on to the next view. If it notarizes a block, also vote to finalize that block.
 
-    `stored` is true if the certificate was loaded from disk, so that it is not persisted or broadcast again.
+    Pass `stored=True` for a certificate that was loaded from disk. It is then neither persisted nor broadcast again.
     """
     view, kind = certificate.view, VoteKind(certificate.kind)
     state.certificates.add(certificate, turn.now_ms)

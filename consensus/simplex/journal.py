@@ -36,7 +36,7 @@ class Restored:
     """The view, votes, certificates and proposal that a consensus engine reads back from disk after a restart."""
 
     view: int
-    """The last view entered, or 0 if the instance was never started."""
+    """The view that this node was in before the restart, or 0 if it never ran consensus for this committee."""
     votes: tuple[Vote, ...]
     """This node's own votes, sorted by view, kind and validator."""
     certificates: tuple[Certificate, ...]
@@ -55,7 +55,7 @@ def certificate_key(certificate: Certificate) -> bytes:
 
 
 def binds(key: bytes) -> bool:
-    """Return whether `key` is the database key of a vote or of the current view. Those records prevent double votes after a restart."""
+    """Return whether a database key belongs to a record that prevents double voting after a restart: a vote, or the current view."""
     return key == VIEW_KEY or key.startswith(VOTE_PREFIX)
 
 

@@ -14,11 +14,11 @@ PARENTS_PER_PROPOSAL_MAX = 4
 PROPOSAL_BYTES_HELD_MAX = 16 * 1024 * 1024
 """Maximum total size in bytes of the blocks in pending proposals. Further proposals are stored without the block, to be fetched later."""
 CERTIFIED_VIEWS_MAX = 65_536
-"""Maximum number of certificates that an engine stores. They pile up while finality is stalled, and the oldest are evicted."""
+"""Maximum number of certificates that a consensus engine stores. If they pile up because nothing is finalized, the oldest are evicted."""
 RESEND_VIEWS_MAX = 64
 """Maximum number of recent views whose votes a node retransmits."""
 RESPONDED_PEERS_MAX = 1024
-"""Maximum number of lagging peers tracked by the rate limiter that decides when to send them the newest finalization again."""
+"""Size of the table that remembers when we last helped each lagging peer catch up, so that we do not reply to it too often."""
 REPORTED_MAX = 4096
 """Maximum number of double votes remembered, as (view, validator), so that each is reported only once."""
 CERTIFICATES_PER_RESPONSE_MAX = 256

@@ -15,10 +15,10 @@ View timeouts are multiples of delta. The limit is high so that even a slow mach
 """
 SETBACKS_PER_DOUBLING = 3
 LATE_SETBACKS = 2
-"""Number of back-off steps added for a view that is notarized but not finalized. View timeouts double every few steps.
+"""Number of back-off steps added when a view's block is notarized but not finalized. Each step leads towards longer view timeouts.
 
-A timely finalization removes one step, so two good views cancel one bad view. Faulty leaders that provoke such views would therefore
-have to lead a third of all views to keep the timeouts long.
+A view that is finalized in time removes one step. With a value of 2, timeouts therefore stay long only if a third of all views go wrong, so
+a small group of faulty leaders cannot keep them long.
 """
 BOUNDARY_WAIT_DELTAS = 2
 PROPOSAL_TIMER_DELTAS = 2
@@ -27,7 +27,7 @@ RESEND_DELTAS = 4
 
 
 def delta_ms(parameters: Parameters, setbacks: int) -> int:
-    """Return the assumed network delay in ms: the configured value, doubled for every `SETBACKS_PER_DOUBLING` back-off steps."""
+    """Return the assumed network delay in ms after exponential back-off. It doubles for every `SETBACKS_PER_DOUBLING` setbacks."""
     base: int = parameters.delta_ms
     if setbacks < SETBACKS_PER_DOUBLING:
         return base
@@ -45,27 +45,27 @@ class EndedView(NamedTuple):
 
 
 class Backoff:
-    """Adapts the assumed network delay (delta), from which all view timeouts derive, to how recent views ended.
+    """Lengthens view timeouts after failed views, and shortens them again after successful ones.
 
-    Delta grows with the number of back-off steps ("setbacks"). A nullified view adds one. A notarized but unfinalized view adds two,
-    because some validators timed out before its votes arrived. A finalization within delta removes one.
+    Timeouts are multiples of the assumed network delay (delta), which grows with a counter of "setbacks". A skipped view adds 1 to the
+    counter. A view that is notarized but not finalized adds 2, as its votes came too late. A view finalized within delta subtracts 1.
     """
 
     def __init__(self, parameters: Parameters) -> None:
         self._parameters = parameters
         self._settled = 0
-        """Number of back-off steps, which lengthen view timeouts, accumulated up to the newest finalized view."""
+        """Value of the back-off counter as of the newest finalized view. The higher the counter, the longer the view timeouts."""
         self._ended: list[EndedView] = []
         """Views that have ended since the newest finalization."""
         self._max = SETBACKS_PER_DOUBLING * ((DELTA_MAX_MS - 1) // parameters.delta_ms).bit_length()
-        """Maximum number of back-off steps. At this number, view timeouts are already as long as they can get."""
+        """Upper limit of the back-off counter. A higher count would not lengthen view timeouts any further."""
 
     def leave(self, ended: EndedView) -> None:
         self._ended.append(ended)
         del self._ended[: -self._max - 1]
 
     def finalize(self, view: int) -> None:
-        """Record a view's finalization. Undo one back-off step if the view took no longer than the assumed network delay."""
+        """Record that a view was finalized. If it finished within the assumed network delay, lower the back-off by one step."""
         lasted_ms = next((ended.lasted_ms for ended in self._ended if ended.view == view), 0)
         setbacks = self._sum(ended for ended in self._ended if ended.view < view)
         self._ended = [ended for ended in self._ended if ended.view > view]
@@ -76,7 +76,7 @@ class Backoff:
 
     @property
     def delta_ms(self) -> int:
-        """The assumed network delay in ms, with back-off. The last view adds no back-off if it is notarized and may still be finalized."""
+        """The assumed network delay in ms, after back-off. The previous view is not counted as failed while it may yet be finalized."""
         pending = bool(self._ended) and not self._ended[-1].nullified
         return delta_ms(self._parameters, self._sum(self._ended[:-1] if pending else self._ended))
 
@@ -88,7 +88,7 @@ class Schedule:
     due: int
     """Time at which the leader should propose."""
     wake: int
-    """Time at which a validator with something to include reminds the leader to propose, if no proposal has arrived."""
+    """Time at which to remind the leader to propose, if this node has something for a block and has seen no proposal."""
     proposal_timer: int
     advance_timer: int
     delta: int
@@ -100,9 +100,9 @@ def compute_schedule(
 ) -> Schedule:  # fmt: skip
     """Compute the deadlines of a view.
 
-    `delta` is the assumed network delay. `parent_seen_ms` is when this node first saw the parent's notarization, and `work_seen_ms` when it
-    first had something to include. `above_boundary` means that the parent is the committee's last block.
-    `requested_ms` is when a developer asked for an immediate block. `interval_ms` is a fixed block interval that a developer has set.
+    - `delta`: the assumed network delay. `above_boundary`: whether the parent is the committee's last block.
+    - `parent_seen_ms`, `work_seen_ms`: when this node first saw the parent notarized, and first had something to put in a block.
+    - `requested_ms`, `interval_ms`: when a developer asked for an immediate block, and a developer's fixed block interval.
     """
     if above_boundary:
         wait = min(parameters.block_time_ms, BOUNDARY_WAIT_DELTAS * delta)
@@ -142,9 +142,9 @@ class Activity:
         self._last_seen[position] = max(self._last_seen.get(position, 0), view)
 
     def span(self, view: int) -> range:
-        """Return the recent views to search for a vote by the leader of `view`. If there is none, the leader is considered offline.
+        """Return the range of views just before `view`. A leader that voted in none of them is considered offline.
 
-        Return an empty range if this node lacks a certificate for any of these views, because it then cannot tell who voted.
+        The range is empty if this node missed the certificate of one of those views, because it then cannot tell who voted.
         """
         views = range(view - self._skip_views, view)
         return views if self._certified.issuperset(views) else range(0)

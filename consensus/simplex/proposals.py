@@ -24,10 +24,10 @@ class Stage(Enum):
 
 @dataclass(slots=True)
 class Entry:
-    """A proposed block with its leader's vote, and the parent certificates that came with it.
+    """A received proposal: the block, the leader's vote for it, and candidate certificates for its parent block.
 
-    The leader does not sign the parent certificate, so a relaying peer could swap it. All candidates are therefore kept until the block is
-    decoded and its real parent is known.
+    There can be several candidates, because the leader's signature does not cover the certificate and a relaying peer could swap it.
+    Decoding the block reveals the real parent.
     """
 
     vote: Vote
@@ -39,11 +39,11 @@ class Entry:
     """The peer that delivered the block. It is penalized if the block is not the one that the leader signed."""
     stage: Stage = Stage.WAITING
     checked: Certificate | None = None
-    """The parent certificate that was chosen for validating the block, or None before validation starts."""
+    """Certificate of the block that was assumed to be the parent when validation of this proposal began. None before that."""
 
 
 def check_form(proposal: Proposal, base: Certificate) -> None:
-    """Check a proposal's structure, but not its signatures or leader. `base` stands for the block that the committee started from.
+    """Check a proposal's structure, but not its signatures or leader. `base` is the parent certificate of a committee's first block.
 
     Raises:
         InvalidConsensusMessage: PROPOSAL_WITHOUT_VOTE or PARENT_MISMATCH.

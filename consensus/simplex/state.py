@@ -58,20 +58,20 @@ class State:
         self.ended = False
         """Whether the committee's last block is final, so that no more votes are cast."""
         self.decided: dict[tuple[int, int], Root] = {}
-        """Maps (vote kind, view) to the block root that all of this node's validators voted for. Finalized views are removed."""
+        """The block root that this node has voted for, keyed by (vote kind, view). Entries are removed once their view is finalized."""
         self.own_votes: dict[tuple[int, int, int], Vote] = {}
         """This node's signed votes in views after the newest finalized view, keyed by (view, vote kind, validator)."""
         self.own_proposal: Proposal | None = None
         self.work_seen_ms: int | None = None
         self.requested_ms: int | None = None
-        """Time at which a developer requested an immediate block, or None."""
+        """Monotonic time at which a developer asked to mine a block at once, or None if there is no such request."""
         self.woken: set[int] = set()
         self.sent_wake = False
         """Whether this node has already asked the current view's leader to propose (a wake message)."""
         self.building_on: Certificate | None = None
         """Certificate of the parent of the block that this node is building in the current view. None if it is not building."""
         self.prepared: Root | None = None
-        """Root of the parent block for which a `Prepare` effect was emitted in this view, or None. It prevents emitting it twice."""
+        """Root of the parent on which this node has begun to prepare a block in this view, or None. It avoids preparing twice."""
         self.resent_ms = 0
         self.uncounted: deque[tuple[int, int, Root]] = deque()
         """Queue of (view, vote kind, block root) that received a new vote and must be checked for a quorum."""
@@ -89,7 +89,7 @@ class State:
 
     @property
     def vote_floor(self) -> int:
-        """The lowest view whose votes are stored. Votes of past views are kept to detect silent validators and double votes."""
+        """The oldest view whose votes are still kept. Old votes serve to detect offline validators and double votes."""
         late = self.view - self.parameters.skip_views
         return max(self.view - VOTE_VIEWS_BEHIND_MAX, min(self.certificates.final, late))
 
@@ -112,7 +112,7 @@ class State:
     # Rate-limited traffic ------------------------------------------------------------------------
 
     def send_finalization(self, turn: Turn, peer: Peer) -> None:
-        """Send the newest finalization to a lagging peer, at most once per `delta_ms` (the assumed network delay)."""
+        """Help a lagging peer catch up by sending it the newest finalization certificate. Each peer gets at most one per `delta_ms`."""
         finalization = self.certificates.newest_finalization
         if finalization is not None and _rate_limit(self._responded, peer, turn.now_ms, self.parameters.delta_ms, RESPONDED_PEERS_MAX):
             turn.add(SendTo(peer, finalization))

@@ -15,7 +15,7 @@ class Turn:
         self._visible: list[Effect] = []
         self._sent: set[Broadcast] = set()
         self.blames = False
-        """Whether a peer was caught misbehaving in this batch of events."""
+        """True once an event in this batch has shown that a peer misbehaved."""
 
     def add(self, *effects: Effect) -> None:
         """Append effects in order, skipping a broadcast of a message that is already queued."""

@@ -1,6 +1,6 @@
 """Buffered reads for libp2p's TCP connections.
 
-libp2p reads a two-byte length and then the message in each layer. Without a buffer that is four system calls per gossip message.
+libp2p reads each length prefix and each message separately. Without a buffer, one gossip message would cost four system calls.
 """
 
 from __future__ import annotations

@@ -59,7 +59,7 @@ class DialLog:
         self._failing_since = None
 
     def failed(self, reason: DialFailure) -> None:
-        """Log a failed dial, subject to `LOG_INTERVAL_SECONDS` and `LOG_DELAY_SECONDS`. A wrong peer id is logged without the delay."""
+        """Log a failed dial, unless the failures began only just now or were logged recently. A wrong peer id gets no grace period."""
         now = trio.current_time()
         if self._failing_since is None:
             self._failing_since = now

@@ -384,7 +384,7 @@ class Gossip(Pubsub):  # type: ignore[misc,unused-ignore]
 
 
 async def _cancel_once_ended(stream: INetStream, scope: trio.CancelScope) -> None:
-    """Cancel `scope` as soon as the peer closes the stream. Otherwise we would notice the closed stream only at the next write."""
+    """Wait until the peer closes the stream, then cancel `scope`. Without this, we would notice the close only at the next write."""
     try:
         await stream.read(1)
     except (IOException, ValueError) as error:

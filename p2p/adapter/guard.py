@@ -97,9 +97,9 @@ class Guard:
         return self._banned.get(peer, 0.0) > trio.current_time()
 
     def is_blocked(self, peer: ID) -> bool:
-        """Return whether to ignore all of a peer's traffic: it is banned, is being disconnected, or has no secp256k1 key.
+        """Return whether to ignore all of a peer's traffic, because it is banned, is being disconnected, or has an unsupported key type.
 
-        If a peer with another key type were admitted, we might pass its id on in peer discovery, and other nodes would penalise us for it.
+        Only secp256k1 keys are supported. Other nodes would penalise us if we passed on a peer id of another type in peer discovery.
         """
         return peer in self._leaving or self.is_banned(peer) or not is_node_id(peer)
 
@@ -110,10 +110,10 @@ class Guard:
     # Messages
 
     def allows(self, peer: ID, limit: MessageLimit, size_bytes: int, scope: str = "") -> bool:
-        """Charge one inbound message to the peer's rate limit. Return False if the limit is exceeded.
+        """Count an inbound message against the peer's rate limit. If that is exceeded, return False and penalise the peer.
 
-        The peer is then penalised, if `limit.is_blamed`. Exceeding only the limit shared by an IP address carries no penalty, because
-        another peer at that address may be the cause.
+        There is no penalty if `limit.is_blamed` is false. Nor is there one if only the combined limit of the peer's IP address is exceeded,
+        because another peer at that address may be the cause.
         """
         now, scope = trio.current_time(), scope or limit.name
         if not self._limiter.take(peer.to_base58(), scope, limit, size_bytes, now):
@@ -126,9 +126,8 @@ class Guard:
     def accepts_author(self, deliverer: ID, author: ID) -> bool:
         """Return whether to process a gossip message signed by `author` and forwarded by `deliverer`. Reject banned authors.
 
-        Penalties for invalid content go to the author, so an attacker could escape them by signing each message with a new key. We
-        therefore limit how fast one peer may forward messages by unknown authors. The excess is dropped without a penalty, because honest
-        peers relay whatever they receive.
+        An attacker could dodge bans by signing each message with a new key, so each peer may introduce new authors only at a limited rate.
+        Messages beyond that rate are dropped. The forwarding peer is not penalised, because honest peers relay whatever they receive.
         """
         if self.is_banned(author):
             return False
@@ -178,9 +177,9 @@ class Guard:
         return not limit.is_paced or self._sent.take("", topic, limit, size_bytes, trio.current_time(), OWN_FACTOR)
 
     def may_request(self, peer: ID, limit: MessageLimit, size_bytes: int) -> bool:
-        """Return whether to send one more request to a peer. We stay below the peer's rate limit, so that it never penalises us.
+        """Return whether we can send a peer another request without being penalised for exceeding its rate limit.
 
-        Request types whose limit carries no penalty are always allowed, because the peer simply refuses the excess.
+        Some request types are never penalised (the peer just refuses the excess). For those, always return True.
         """
         if not limit.is_blamed or self._sent.take(peer.to_base58(), limit.name, limit, size_bytes, trio.current_time(), REQUEST_FACTOR):
             return True
@@ -188,7 +187,7 @@ class Guard:
         return False
 
     def charge_response(self, peer: ID, limit: MessageLimit, size_bytes: int) -> None:
-        """Add a received response's bytes to our estimate of how much of the peer's rate limit we have used. The peer counts them too."""
+        """Count a response that we received against our own request budget for that peer, mirroring the peer's rate limiter."""
         if limit.is_blamed:
             self._sent.charge(peer.to_base58(), limit.name, limit, size_bytes, trio.current_time(), REQUEST_FACTOR)
 

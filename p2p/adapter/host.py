@@ -160,7 +160,7 @@ class Network:
                 self._start_keeping(address)
 
     def learn(self, address: PeerAddress) -> bool:
-        """Stay connected to a peer found by peer discovery, until `unlearn` is called. Rate limits still treat it as unconfigured.
+        """Dial a discovered peer, and keep redialling it until `unlearn` is called. It does not get the privileges of a configured peer.
 
         Return False if the peer is already known, or if `LEARNED_PEERS_MAX` is reached.
         """
@@ -394,7 +394,7 @@ class Network:
             self._observe("p2p_peers", {}, len(self._connectivity.peers()))
 
     def _has_room(self, peer: ID) -> bool:
-        """Return whether a newly connected peer may stay without taking a connection slot reserved for configured peers."""
+        """Return whether there is a free connection slot for a new peer. Some slots are reserved for the peers in our configuration."""
         if not self._guard.is_stranger(peer):
             return True
         connections = self._libp2p.get_network().get_connections()

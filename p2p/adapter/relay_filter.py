@@ -16,20 +16,20 @@ from typing import Final
 from libp2p.peer.id import ID
 
 AUTHORS_MAX: Final = 64
-"""Maximum number of gossip authors whose messages a neighbour can tell us not to relay. We tell it about at most as many."""
-OWED_IDS_MAX: Final = 512
-"""Maximum number of message ids sent per topic and heartbeat to a neighbour that wants ids in place of relayed gossip messages."""
-UNSTEADY_SECONDS: Final = 60.0
-"""Minimum time to accept relayed copies of an author's gossip again, after one of its messages failed to reach us directly."""
+"""Maximum number of authors that a neighbour can mute, by asking us not to relay their gossip. Our own requests have the same limit."""
+QUEUED_IDS_MAX: Final = 512
+"""Maximum number of message ids queued for one neighbour and topic per heartbeat. The ids announce gossip that we did not relay to it."""
+RELAY_FALLBACK_SECONDS: Final = 60.0
+"""If an author's gossip fails to reach us directly, we have our neighbours relay that author's messages for at least this long."""
 PEER_ID_BYTES_MAX: Final = 42
-"""Maximum length of a peer id. Gossip message ids are always longer, so the length tells the two apart in a control message."""
+"""Maximum length of a peer id in bytes. Gossip message ids are always longer, so the two kinds of id can be told apart by length."""
 
 Ids = dict[str, list[bytes]]
 """Lists of gossip message ids, keyed by topic name."""
 
 
 class RelayFilter:
-    """Tracks whose gossip we have told each neighbour not to relay to us, and whose gossip each neighbour has told us not to relay."""
+    """Tracks requests of the form "do not relay this author's gossip to me", both those that we sent and those that we received."""
 
     def __init__(self) -> None:
         self._requested: dict[ID, set[bytes]] = {}
@@ -44,19 +44,19 @@ class RelayFilter:
     # Our requests to neighbours
 
     def on_repeated(self, neighbour: ID, author: bytes) -> None:
-        """Record that a neighbour relayed a duplicate. At the next heartbeat, we tell it to stop relaying this author's messages."""
+        """Record that a neighbour relayed a message that we already had. We will soon ask it to stop relaying that message's author."""
         if neighbour.to_bytes() != author and author not in self._unsteady and author not in self._requested.get(neighbour, ()):
             self._to_request.setdefault(neighbour, set()).add(author)
 
     def on_relayed_first(self, neighbour: ID, author: bytes, now_seconds: float) -> bool:
-        """Handle a message that a neighbour delivered before its author did. Return True if we had told it not to relay that author."""
+        """Note that a relayed message arrived before the author's direct copy. Return True if we should turn relaying back on."""
         if author not in self._requested.get(neighbour, ()):
             return False
-        self._unsteady[author] = now_seconds + UNSTEADY_SECONDS
+        self._unsteady[author] = now_seconds + RELAY_FALLBACK_SECONDS
         return True
 
     def resume_author(self, author: bytes) -> list[ID]:
-        """Withdraw our requests not to relay this author's messages. Return the neighbours that must be told to relay them again."""
+        """Record that we want this author's gossip relayed to us again. Return the neighbours that we had asked to stop relaying it."""
         for wishes in self._to_request.values():
             wishes.discard(author)
         neighbours = [neighbour for neighbour, authors in self._requested.items() if author in authors]
@@ -65,7 +65,7 @@ class RelayFilter:
         return neighbours
 
     def new_suppressions(self, now_seconds: float) -> Iterator[tuple[ID, list[bytes]]]:
-        """Yield each neighbour with the authors that it should now stop relaying to this node."""
+        """Yield the new requests to send, as (neighbour, authors). Each asks the neighbour to stop relaying those authors' gossip."""
         self._unsteady = {author: until for author, until in self._unsteady.items() if until > now_seconds}
         wishes, self._to_request = self._to_request, {}
         for neighbour, authors in wishes.items():
@@ -88,18 +88,18 @@ class RelayFilter:
         self._suppressed.get(neighbour, set()).discard(author)
 
     def is_suppressed(self, neighbour: ID, author: bytes, topic: str, message_id: bytes) -> bool:
-        """Return whether a neighbour has told us not to relay this author's messages. If so, queue the id to be announced instead."""
+        """Return whether a neighbour asked us not to relay this author's gossip. If so, queue just the message's id to send to it."""
         if author not in self._suppressed.get(neighbour, ()):
             return False
         ids = self._owed.setdefault(neighbour, {}).setdefault(topic, [])
-        if len(ids) < OWED_IDS_MAX:
+        if len(ids) < QUEUED_IDS_MAX:
             ids.append(message_id)
         return True
 
     def announcements(self) -> Iterator[tuple[ID, str, list[bytes]]]:
-        """Yield (neighbour, topic, message ids) to announce in place of relayed messages.
+        """Yield (neighbour, topic, message ids) for the messages that we did not relay, so that a neighbour can fetch any it lacks.
 
-        Each id is held back for one heartbeat, so that the author's own copy has time to reach the neighbour first.
+        Each id is delayed by one heartbeat, which gives the author time to deliver the message to the neighbour directly.
         """
         due, self._due, self._owed = self._due, self._owed, {}
         for neighbour, topics in due.items():
@@ -114,5 +114,5 @@ class RelayFilter:
 
 
 def is_peer_id(message_id: bytes) -> bool:
-    """Return whether an id in a control message is an author's peer id instead of a message id."""
+    """Return whether an id in an IDONTWANT or IWANT list is really a peer id. There, a peer id means "all messages by this author"."""
     return len(message_id) <= PEER_ID_BYTES_MAX

@@ -29,11 +29,11 @@ CONTROL_ENTRIES_MAX: Final = 256
 WANTED_BYTES_MAX: Final = 4 * 1024 * 1024
 """Limit of payload bytes sent in response to one IWANT request."""
 IDONTWANT_BYTES_MIN: Final = 8 * 1024
-"""Minimum size of a received gossip payload for which we tell other peers not to send us a duplicate (IDONTWANT)."""
+"""When we receive a gossip payload of at least this size, we tell our other peers not to send us another copy (IDONTWANT)."""
 FEW_PEERS_MAX: Final = 32
 """If a topic has at most this many subscribers, we send our own small messages to all of them, not just to our gossip mesh peers.
 
-Large messages go to all subscribers only if their number does not exceed the maximum mesh size.
+For large messages, the threshold is lower: the maximum size of the mesh.
 """
 _GOSSIP_HISTORY: Final = 6
 _GOSSIP_WINDOW: Final = 3
@@ -140,18 +140,18 @@ class Router(GossipSub):  # type: ignore[misc,unused-ignore]
                 self._push(peer, frame, relayed_id=message_id)
 
     def reaches_all(self, topic: str, size_bytes: int) -> bool:
-        """Return whether a topic has so few subscribers that we send our own message to all of them, instead of only to our mesh peers."""
+        """Return whether to send our own message to every subscriber instead of only to mesh peers. We do so if there are few."""
         assert self.pubsub is not None, "the router is attached when pubsub is built"
         subscribers: int = len(self.pubsub.peer_topics.get(topic, ()))
         return subscribers <= (self.degree_high if size_bytes >= IDONTWANT_BYTES_MIN else FEW_PEERS_MAX)
 
     def on_first(self, neighbour: ID, author: bytes) -> None:
-        """Handle a message that a neighbour delivered before its author did. If we had turned off relaying of that author, resume it."""
+        """Handle a relayed message that arrived before the author's direct copy: ask neighbours to relay that author's gossip again."""
         if self._relay_filter.on_relayed_first(neighbour, author, trio.current_time()):
             self._resume_relaying(author)
 
     def on_repeated(self, neighbour: ID, author: bytes) -> None:
-        """Record that a neighbour relayed a message that had already arrived directly from its author."""
+        """Record that a neighbour relayed a redundant copy of a message, which we had already received from its author."""
         self._relay_filter.on_repeated(neighbour, author)
 
     def _resume_relaying(self, author: bytes) -> None:
@@ -160,13 +160,13 @@ class Router(GossipSub):  # type: ignore[misc,unused-ignore]
             self._push(neighbour, frame_of(rpc_pb2.RPC(control=wish).SerializeToString()), control=True)
 
     def remove_peer(self, peer_id: ID) -> None:
-        """Remove a peer. Its messages no longer reach us directly, so tell the other neighbours to relay them to us again."""
+        """Remove a disconnected peer, and ask our other neighbours to relay its gossip, which no longer reaches us directly."""
         super().remove_peer(peer_id)
         self._relay_filter.forget(peer_id)
         self._resume_relaying(peer_id.to_bytes())
 
     async def handle_idontwant(self, idontwant_msg: Any, sender_peer_id: ID) -> None:
-        """Handle a peer's IDONTWANT: stop relaying to it the listed messages, and all messages of the listed authors."""
+        """Handle IDONTWANT: do not relay the listed messages to this peer. A peer id in the list means all messages by that author."""
         for name in filter(is_peer_id, idontwant_msg.messageIDs):
             self._relay_filter.suppress(sender_peer_id, name)
         ids = [message_id for message_id in idontwant_msg.messageIDs if not is_peer_id(message_id)]
@@ -187,9 +187,9 @@ class Router(GossipSub):  # type: ignore[misc,unused-ignore]
         await super().handle_rpc(bounded, sender_peer_id)
 
     async def handle_graft(self, graft_msg: Any, sender_peer_id: ID) -> None:
-        """Add a peer to the topic's mesh at its request (GRAFT). If the mesh is too small, ignore the peer's back-off after a PRUNE.
+        """Handle GRAFT, a peer's request to join a topic's mesh. If the mesh is too small, accept even a peer that is still in back-off.
 
-        Otherwise two peers that pruned each other might never rejoin, because each retries just before the other's back-off ends.
+        Otherwise two peers that pruned each other could reject each other forever, each retrying just before the other's back-off ends.
         """
         if len(self.mesh[graft_msg.topicID]) < self.degree_low:
             self.back_off.get(graft_msg.topicID, {}).pop(sender_peer_id, None)
@@ -199,7 +199,7 @@ class Router(GossipSub):  # type: ignore[misc,unused-ignore]
         return True  # back-off serves the same purpose, and expires on both sides
 
     async def handle_iwant(self, iwant_msg: Any, sender_peer_id: ID) -> None:
-        """Handle a peer's IWANT: send the listed messages, up to `WANTED_BYTES_MAX`, and resume relaying the listed authors to it."""
+        """Handle IWANT: send the listed messages, up to a size limit. A peer id in the list asks us to resume relaying that author."""
         for name in filter(is_peer_id, iwant_msg.messageIDs):
             self._relay_filter.resume(sender_peer_id, name)
         if not self._check_iwant_rate_limit(sender_peer_id):
@@ -279,10 +279,9 @@ class Router(GossipSub):  # type: ignore[misc,unused-ignore]
 
 
 def bounded_control(control: Any, topics: Any) -> Any:
-    """Return a copy of a peer's control message with only known kinds, our topics, and bounded numbers of entries.
+    """Return a sanitised copy of a peer's gossip control message, without unknown kinds, unknown topics and excess entries.
 
-    The peers that a PRUNE suggests are removed, because the sender could use them to make us dial third parties. A PRUNE's back-off is
-    capped, then extended by one second: both sides count whole seconds, so we might otherwise graft before the sender allows it.
+    The peers suggested in a PRUNE are removed, so that the sender cannot make us dial third parties.
     """
 
     def ours(entries: Sequence[Any]) -> list[Any]:
@@ -291,6 +290,7 @@ def bounded_control(control: Any, topics: Any) -> Any:
     return rpc_pb2.ControlMessage(
         graft=[rpc_pb2.ControlGraft(topicID=graft.topicID) for graft in ours(control.graft)],
         prune=[
+            # The extra second keeps us from grafting before the sender allows it: both sides count whole seconds.
             rpc_pb2.ControlPrune(topicID=prune.topicID, backoff=min(prune.backoff, _PRUNE_BACK_OFF_SECONDS) + 1)
             for prune in ours(control.prune)
         ],

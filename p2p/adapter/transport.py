@@ -177,7 +177,7 @@ class BoundedYamux(Yamux):  # type: ignore[misc,unused-ignore]
     """Yamux that disconnects a peer that exceeds its flow-control window, instead of buffering without limit."""
 
     async def _write_frame(self, data: bytes) -> None:
-        """Write a whole frame, shielded from cancellation. After a partial write, the peer could not decrypt anything that follows."""
+        """Write a whole frame, shielded from cancellation, because a partly written frame would corrupt the encrypted connection."""
         async with self._write_lock:
             with trio.CancelScope(shield=True, deadline=trio.current_time() + FRAME_WRITE_TIMEOUT_SECONDS) as scope:
                 await self.secured_conn.write(data)

@@ -6,7 +6,7 @@ import pytest
 from libp2p.peer.id import ID
 
 from p2p.adapter.identity import identity_of
-from p2p.adapter.relay_filter import AUTHORS_MAX, OWED_IDS_MAX, UNSTEADY_SECONDS, RelayFilter, is_peer_id
+from p2p.adapter.relay_filter import AUTHORS_MAX, QUEUED_IDS_MAX, RELAY_FALLBACK_SECONDS, RelayFilter, is_peer_id
 from tests.p2p.adapter.harness import TOPIC, keep_each_other, nodes_in, running, subscribe
 
 RELAY, OTHER = ID(b"relay"), ID(b"other")
@@ -87,10 +87,10 @@ def test_an_author_that_fails_is_passed_on_for_a_while():
     assert spared.on_relayed_first(RELAY, b"author", 0.0)
     assert spared.resume_author(b"author") == [RELAY]
     spared.on_repeated(RELAY, b"author")
-    assert not list(spared.new_suppressions(UNSTEADY_SECONDS - 1))
-    assert not list(spared.new_suppressions(UNSTEADY_SECONDS))
+    assert not list(spared.new_suppressions(RELAY_FALLBACK_SECONDS - 1))
+    assert not list(spared.new_suppressions(RELAY_FALLBACK_SECONDS))
     spared.on_repeated(RELAY, b"author")
-    assert list(spared.new_suppressions(UNSTEADY_SECONDS)) == [(RELAY, [b"author"])]
+    assert list(spared.new_suppressions(RELAY_FALLBACK_SECONDS)) == [(RELAY, [b"author"])]
 
 
 def test_what_is_left_out_is_announced_once_and_a_heartbeat_later():
@@ -112,9 +112,9 @@ def test_a_peer_cannot_fill_our_memory():
     assert len(spared._suppressed[RELAY]) == AUTHORS_MAX
     [(_, authors)] = spared.new_suppressions(0.0)
     assert len(authors) == AUTHORS_MAX
-    for number in range(OWED_IDS_MAX + 5):
+    for number in range(QUEUED_IDS_MAX + 5):
         assert spared.is_suppressed(RELAY, b"1", TOPIC, b"%d" % number)
-    assert len(spared._owed[RELAY][TOPIC]) == OWED_IDS_MAX
+    assert len(spared._owed[RELAY][TOPIC]) == QUEUED_IDS_MAX
     spared.forget(RELAY)
     spared.forget(OTHER)
     assert not any([spared._suppressed, spared._requested, spared._to_request, spared._owed, spared._due])
