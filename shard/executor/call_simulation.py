@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from dataclasses import replace
 
 import msgspec
@@ -14,6 +13,7 @@ from primitives.receipts import EMPTY_CHANNEL
 from shard.engine.interface import BlockContext, Meter
 from shard.executor.ancestors import ancestor_hashes
 from shard.executor.executor import ShardExecutor
+from shard.executor.gas_search import search_gas_limit
 from shard.executor.pending import CallEnvironment, PendingStates
 from shard.executor.reads import ShardReader
 from shard.executor.schema import StoredBlock
@@ -33,9 +33,6 @@ from shard.views import (
 
 FEE_HISTORY_BLOCKS_MAX = 1024
 FEE_HISTORY_PERCENTILES_MAX = 100
-ESTIMATE_ERROR = 0.015
-"""Fraction by which a gas estimate may exceed the lowest sufficient gas limit, as in geth."""
-CALL_STIPEND = 2300
 
 
 class CallSimulator:
@@ -117,7 +114,7 @@ class CallSimulator:
         if not best.success:
             reverted = best.error.startswith("execution reverted")
             return Estimate(None, best if reverted or allowed == gas_limit else _over_allowance(allowed))
-        return Estimate(_search_gas_limit(attempt, best.gas_used, allowed), None)
+        return Estimate(search_gas_limit(attempt, best, allowed), None)
 
     def create_access_list(self, selector: BlockSelector | NextBlock, request: CallRequest, meter: Meter) -> AccessOutcome:
         """Compute a call's access list as geth does, by re-running the call with the last list until it stops changing.
@@ -244,28 +241,3 @@ def _over_allowance(gas: int) -> CallOutcome:
 
 def _with_gas(request: CallRequest, gas: int | None) -> CallRequest:
     return msgspec.structs.replace(request, gas=gas)
-
-
-def _search_gas_limit(attempt: Callable[[int], CallOutcome | None], gas_used: int, allowed: int) -> int:
-    def succeeds(gas: int) -> bool:
-        outcome = attempt(gas)
-        return outcome is not None and outcome.success
-
-    low, high = max(gas_used, TRANSACTION_GAS) - 1, allowed
-    # Refunds hide at most a fifth of the gas used, and a call forwards at most 63/64 of its gas.
-    likely = (gas_used * 5 // 4 + CALL_STIPEND) * 64 // 63
-    if succeeds(low + 1):
-        return low + 1
-    low += 1
-    if likely < high:
-        if succeeds(likely):
-            high = likely
-        else:
-            low = likely
-    while high - low > 1 and (high - low) / high > ESTIMATE_ERROR:
-        middle = min((low + high) // 2, low * 2)
-        if succeeds(middle):
-            high = middle
-        else:
-            low = middle
-    return high

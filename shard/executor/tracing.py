@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Container
+from itertools import islice
 
 import msgspec
 
@@ -98,7 +99,8 @@ class BlockTracer:
         decoded = ShardBlock.decode(body)
         items: list[CrossShardReceipt | tuple[Transaction, bytes]] = [*decoded.inbound]
         senders = [transaction.sender for transaction in store.transactions(block.result.hash)][len(items) :]
-        items += [(read_transaction(raw), sender) for raw, sender in zip(decoded.transactions, senders, strict=True)]
+        signed = islice(zip(decoded.transactions, senders, strict=True), max(0, count - len(items)))
+        items += [(read_transaction(raw), sender) for raw, sender in signed]
         parent_header = ShardHeader.decode(parent.result.header)
         context = self._context(header, parent_header, parent.result)
         return self._executor.engine.trace_block(parent_header.state_root, context, items[:count], indices, config, meter)

@@ -75,7 +75,7 @@ class FastComputation(ShardComputation):
     @classmethod
     def apply_message(
         cls, state: Any, message: MessageAPI, transaction_context: TransactionContextAPI, parent_computation: ComputationAPI | None = None
-    ) -> FastComputation:
+    ) -> ComputationAPI:
         """Execute a message as py-evm does, but without formatting its debug log lines."""
         if message.depth > STACK_DEPTH_LIMIT:
             raise StackDepthLimit("Stack depth limit reached")

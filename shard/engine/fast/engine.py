@@ -9,22 +9,24 @@ from primitives.parameters import Parameters
 from shard.engine.fast.accounts import FastAccounts
 from shard.engine.fast.block import FastBlock
 from shard.engine.fast.programs import Programs
+from shard.engine.fast.read_cache import CachedAccounts, ReadCache
 from shard.engine.fast.state import FastState
+from shard.engine.fast.tracing import CachedTracedAccounts, FastTracedState
 from shard.engine.interface import BlockContext, Meter, NodeReader, ReplayFunction
 from shard.engine.reference import ReferenceEngine
-from shard.engine.reference.accesses import SimulatedAccounts
 from shard.engine.reference.accounts import Accounts
 from shard.engine.reference.calls import simulate
 from shard.views import AccessOutcome, CallOutcome, CallRequest
 
 
 class FastEngine(ReferenceEngine):
-    """An `Engine` that translates hot EVM code to Python. For traces, eth_simulateV1 and access lists it uses the reference engine."""
+    """An `Engine` that translates hot EVM code to Python. For eth_simulateV1 and access lists it uses the reference engine."""
 
     def __init__(self, parameters: Parameters, shard: int, reader: NodeReader, replay: ReplayFunction) -> None:
         super().__init__(parameters, shard, reader, replay)
         # Two caches: RPC calls run in another thread than blocks, and must not evict the code that blocks run.
         self.programs, self.call_programs = Programs(), Programs()
+        self._read_cache = ReadCache()
         self._evictions = 0
 
     def begin(self, parent_state_root: bytes, context: BlockContext) -> FastBlock:
@@ -38,7 +40,7 @@ class FastEngine(ReferenceEngine):
         return engine
 
     def call(self, state_root: bytes, context: BlockContext, request: CallRequest, meter: Meter | None = None) -> CallOutcome:
-        accounts = SimulatedAccounts(self._reader, state_root)
+        accounts = CachedAccounts(self._reader, state_root, self._read_cache)
         return simulate(FastState(accounts, context, self._config, self._replay, self.call_programs), request, meter)
 
     def take_evictions(self) -> int:
@@ -49,6 +51,10 @@ class FastEngine(ReferenceEngine):
         """Delegate to the reference engine. Access lists include failing frames, and translated code may fail at a different opcode."""
         reference = ReferenceEngine(self._parameters, self._shard, self._reader, self._replay)
         return reference.access_list(state_root, context, request, meter)
+
+    def _traced(self, state_root: bytes, context: BlockContext, meter: Meter) -> FastTracedState:
+        accounts = CachedTracedAccounts(self._reader, state_root, self._read_cache)
+        return FastTracedState(accounts, context, self._config, self._replay, meter, self.call_programs)
 
     def _state(self, root: bytes, context: BlockContext) -> FastState:
         return FastState(Accounts(self._reader, root), context, self._config, self._replay, self.programs)

@@ -84,10 +84,12 @@ class Accounts:
         try:
             return self._accounts[address]
         except KeyError:
-            encoded = self._trie.get(keccak256(address))
-            account = decode_account(encoded) if encoded else None
-            self._accounts[address] = account
+            account = self._accounts[address] = self._stored_account(address)
             return account
+
+    def _stored_account(self, address: bytes) -> Account | None:
+        encoded = self._trie.get(keccak256(address))
+        return decode_account(encoded) if encoded else None
 
     def set_account(self, address: bytes, account: Account | None) -> None:
         """Write an account's record, or delete it if `account` is None."""
@@ -152,10 +154,13 @@ class Accounts:
             return b""
         code = self._codes.get(code_hash)
         if code is None:
-            code = self._reader.get(code_hash)
-            if code is None:
-                raise MissingNodeError(f"code {code_hash.hex()} is not stored")
-            self._codes[code_hash] = code
+            code = self._codes[code_hash] = self._stored_code(code_hash)
+        return code
+
+    def _stored_code(self, code_hash: bytes) -> bytes:
+        code = self._reader.get(code_hash)
+        if code is None:
+            raise MissingNodeError(f"code {code_hash.hex()} is not stored")
         return code
 
     def set_code(self, address: bytes, code: bytes) -> None:
@@ -174,11 +179,14 @@ class Accounts:
         """Return an account's storage cache, and register it as used by the current transaction."""
         storage = self._storages.get(address)
         if storage is None:
-            storage = self._storages[address] = Storage(self._reader.get, address, (self.get(address) or EMPTY_ACCOUNT).storage_root)
+            storage = self._storages[address] = self._stored_storage(address, (self.get(address) or EMPTY_ACCOUNT).storage_root)
         if not storage.is_open:
             storage.is_open = True
             self._open.append(storage)
         return storage
+
+    def _stored_storage(self, address: bytes, root: bytes) -> Storage:
+        return Storage(self._reader.get, address, root)
 
     def get_storage(self, address: bytes, slot: int, from_journal: bool = True) -> int:
         """Return a storage word. With `from_journal` False, return its value at the start of the transaction (EIP-2200)."""

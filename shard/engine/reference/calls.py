@@ -40,13 +40,13 @@ def run(state: ShardState, request: CallRequest, meter: Meter | None) -> CallOut
     check_intrinsic_gas(transaction)
     state.use_meter(meter)
     result = messages.run_transaction(state, transaction, sender, price, price - base_fee)
-    return outcome_of(result)
+    return outcome_of(result, state.failed_calls)
 
 
-def outcome_of(result: messages.MessageResult) -> CallOutcome:
+def outcome_of(result: messages.MessageResult, failed_calls: int = 0) -> CallOutcome:
     """Convert a message result to a `CallOutcome` with geth's error text."""
     error = geth_error(result.error)
-    return CallOutcome(success=result.success, output=result.output, gas_used=result.gas_used, error=error)
+    return CallOutcome(result.success, result.output, result.gas_used, error, result.gas_before_refunds, failed_calls)
 
 
 def override(state: ShardState, overrides: tuple[AccountOverride, ...], meter: Meter | None) -> None:

@@ -115,6 +115,7 @@ class ShardComputation(PragueComputation):
         self._effects.join(child.settle())
         self._note_call(child)
         if child.is_error:
+            cast(Any, self.state).failed_calls += 1
             # The traceback refers back to the child, which would then live until the next garbage collection.
             child.error.__traceback__ = None
 

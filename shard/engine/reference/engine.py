@@ -32,7 +32,7 @@ from shard.engine.reference.calls import simulate, simulate_accesses
 from shard.engine.reference.state import ShardState
 from shard.engine.reference.tracing.replay import trace_items, trace_request
 from shard.engine.reference.tracing.simulate import SimulationOptions, simulate_block
-from shard.engine.reference.tracing.state import TracedState
+from shard.engine.reference.tracing.state import TracedAccounts, TracedState
 from shard.engine.reference.tracing.tracer import TraceBudget
 from shard.engine.trie import MissingNodeError, Trie
 from shard.operations import developer_account
@@ -95,7 +95,7 @@ class ReferenceEngine:
         )
 
         def run(state_root: bytes, context: BlockContext, block: BlockToSimulate) -> SimulatedResult:
-            state = TracedState(reader, context, self._config, self._replay, state_root, meter)
+            state = TracedState(TracedAccounts(reader, state_root), context, self._config, self._replay, meter)
             return simulate_block(state, block, options, budget, writes, meter)
 
         return run
@@ -112,7 +112,7 @@ class ReferenceEngine:
         return tuple(trace_items(block, state, items, indices, config, meter))
 
     def _traced(self, state_root: bytes, context: BlockContext, meter: Meter) -> TracedState:
-        return TracedState(self._reader, context, self._config, self._replay, state_root, meter)
+        return TracedState(TracedAccounts(self._reader, state_root), context, self._config, self._replay, meter)
 
     def terms(self, state_root: bytes) -> tuple[ChannelTerms, ...]:
         return system.read_terms(Accounts(self._reader, state_root).get_storage, self._parameters.shard_count)

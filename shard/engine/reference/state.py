@@ -29,6 +29,8 @@ class ShardState(PragueState):
         self._account_db = cast(Any, accounts)
         self.calls: dict[tuple[bytes, bytes], tuple[int, int]] | None = None
         """(Number of calls, gas used) for each (caller, callee) pair in the current transaction."""
+        self.failed_calls = 0
+        """Number of inner calls and creations that have failed on this state. Gas estimation compares this number between runs."""
         self.replayed_by: object = None
         """Context of the transaction that has re-executed a rollup block, or None. A shard block may have only one such transaction."""
         self.is_replaying = False

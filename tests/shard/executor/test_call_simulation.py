@@ -68,7 +68,7 @@ def request(to, data=b"", sender=SENDER, gas=None, price=0, value=0, **more):
 
 
 @pytest.fixture(scope="module")
-def chain():
+def chain(engine):
     return Chain()
 
 

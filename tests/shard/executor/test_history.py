@@ -33,7 +33,7 @@ class Searched(Chain):
 
 
 @pytest.fixture(scope="module")
-def chain():
+def chain(engine):
     return Searched()
 
 

@@ -55,7 +55,7 @@ class Chain:
 
 
 @pytest.fixture(scope="module")
-def chain():
+def chain(engine):
     return Chain()
 
 

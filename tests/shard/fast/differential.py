@@ -20,6 +20,7 @@ from shard.views import CallRequest, big
 from tests.shard.engine.support import GWEI, Shard, address
 from tests.shard.fast.mutated import Mutator
 from tests.shard.fast.random_programs import Writer
+from tests.shard.fast.traces import compare_traces
 
 CONTRACTS = tuple(bytes([0xC1 + i]) * 20 for i in range(5))
 DELEGATED = b"\xd1" * 20
@@ -154,6 +155,7 @@ def main() -> None:
     for seed in itertools.count(arguments.seed):
         try:
             pair = run(seed)
+            compare_traces(seed)
         except BaseException:
             print(f"seed {seed}")
             raise

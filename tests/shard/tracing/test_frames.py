@@ -22,7 +22,7 @@ def hexed(value):
 
 
 @pytest.fixture(scope="module")
-def chain():
+def chain(engine):
     return Chain()
 
 

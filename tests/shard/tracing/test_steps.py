@@ -13,7 +13,7 @@ CODE_AT = b"\x61" * 20
 
 
 @pytest.fixture(scope="module")
-def chain():
+def chain(engine):
     return Chain()
 
 

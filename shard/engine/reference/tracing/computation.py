@@ -23,8 +23,8 @@ def tracer_of(state: object) -> Any:
     return cast(Any, state).tracer
 
 
-class TracedComputation(MeteredComputation):
-    """A call frame that reports its start, its end and its logs to the tracer."""
+class ReportsFrames(MeteredComputation):
+    """A base class for the call frames of both engines, which reports the start and the end of each frame to the tracer."""
 
     @classmethod
     def apply_message(
@@ -56,6 +56,10 @@ class TracedComputation(MeteredComputation):
         computation = super().apply_create_message(state, message, transaction_context, parent_computation)
         tracer.leave(computation)
         return computation
+
+
+class TracedComputation(ReportsFrames):
+    """A call frame that reports its start, its end and its logs to the tracer."""
 
     def add_log_entry(self, account: Address, topics: tuple[int, ...], data: bytes) -> None:
         super().add_log_entry(account, topics, data)

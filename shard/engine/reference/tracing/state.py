@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from primitives.forks import ChainConfig
-from shard.engine.interface import BlockContext, Meter, NodeReader, ReplayFunction
+from shard.engine.interface import BlockContext, Meter, ReplayFunction
 from shard.engine.reference.computation import MeteredComputation, MeteredInboundComputation
 from shard.engine.reference.state import ShardState
 from shard.engine.reference.tracing.prestate import TouchedAccounts
@@ -13,12 +13,10 @@ from shard.engine.reference.tracing.tracer import Tracer
 class TracedState(ShardState):
     """A `ShardState` whose execution can always be interrupted. It reports to the tracer that `set_tracer` attaches."""
 
-    def __init__(
-        self, reader: NodeReader, context: BlockContext, config: ChainConfig, replay: ReplayFunction, state_root: bytes, meter: Meter
-    ) -> None:
+    def __init__(self, accounts: TracedAccounts, context: BlockContext, config: ChainConfig, replay: ReplayFunction, meter: Meter) -> None:
         self._meter = meter
         self.tracer: Tracer | None = None
-        self.touched_accounts = TracedAccounts(reader, state_root)
+        self.touched_accounts = accounts
         self.touched_accounts.state = self
         super().__init__(self.touched_accounts, context, config, replay)
 

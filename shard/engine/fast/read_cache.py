@@ -1,0 +1,87 @@
+"""A cache of the accounts, storage words and code that simulated calls and traces read from the tries.
+
+Every key contains a hash that determines the value: a state root, a storage root or a code hash. So an entry never becomes stale. State
+overrides and the writes of a call stay in the call's own `Accounts`, above the cache. Blocks do not use the cache.
+"""
+
+from __future__ import annotations
+
+from collections import OrderedDict
+from collections.abc import Callable
+from typing import TypeVar
+
+from shard.engine.interface import NodeReader
+from shard.engine.reference.accesses import SimulatedAccounts
+from shard.engine.reference.account import Account
+from shard.engine.reference.storage import Storage
+
+CACHED_ACCOUNTS_MAX = 8192
+"""Maximum number of account records in the read cache of simulated calls. An entry takes about 500 bytes."""
+CACHED_WORDS_MAX = 32_768
+"""Maximum number of storage words in the read cache of simulated calls. An entry takes about 300 bytes."""
+CACHED_CODES_MAX = 256
+"""Maximum number of contracts whose code is in the read cache of simulated calls. A deployed contract has at most 24 KiB of code."""
+
+Key = TypeVar("Key")
+Value = TypeVar("Value")
+
+
+class _Table(OrderedDict[Key, Value]):
+    """A dictionary of bounded size that evicts its oldest entry to make room."""
+
+    def __init__(self, entries_max: int) -> None:
+        super().__init__()
+        self._entries_max = entries_max
+
+    def add(self, key: Key, value: Value) -> Value:
+        """Store `value` under a new key, and return `value`."""
+        if len(self) >= self._entries_max:
+            self.popitem(last=False)
+        self[key] = value
+        return value
+
+
+class ReadCache:
+    """The values that one engine's simulated calls and traces have read. Only the thread that runs such calls may use the cache."""
+
+    def __init__(self) -> None:
+        self.accounts = _Table[tuple[bytes, bytes], Account | None](CACHED_ACCOUNTS_MAX)
+        """Account records by state root and address. None means that the account does not exist."""
+        self.words = _Table[tuple[bytes, int], int](CACHED_WORDS_MAX)
+        """Storage words by storage root and slot. They stay useful in later blocks, until the contract's storage changes."""
+        self.codes = _Table[bytes, bytes](CACHED_CODES_MAX)
+        """Contract code by its hash."""
+
+
+class CachedStorage(Storage):
+    """The storage of one account, which looks for a word in the read cache before it reads the trie."""
+
+    __slots__ = ("_cached",)
+
+    def __init__(self, read: Callable[[bytes], bytes | None], address: bytes, root: bytes, cache: ReadCache) -> None:
+        super().__init__(read, address, root)
+        self._cached = cache.words
+
+    def stored_word(self, slot: int) -> int:
+        key = self.root, slot
+        word = self._cached.get(key)
+        return self._cached.add(key, super().stored_word(slot)) if word is None else word
+
+
+class CachedAccounts(SimulatedAccounts):
+    """Account state for simulated calls, which looks in the read cache before it reads the database."""
+
+    def __init__(self, reader: NodeReader, state_root: bytes, cache: ReadCache) -> None:
+        super().__init__(reader, state_root)
+        self._state_root, self._cache = state_root, cache
+
+    def _stored_account(self, address: bytes) -> Account | None:
+        key, cached = (self._state_root, address), self._cache.accounts
+        return cached[key] if key in cached else cached.add(key, super()._stored_account(address))
+
+    def _stored_code(self, code_hash: bytes) -> bytes:
+        cached = self._cache.codes
+        return cached.get(code_hash) or cached.add(code_hash, super()._stored_code(code_hash))
+
+    def _stored_storage(self, address: bytes, root: bytes) -> Storage:
+        return CachedStorage(self._reader.get, address, root, self._cache)

@@ -1,0 +1,77 @@
+"""Tracing on the fast engine, for the tracers that see only call frames and logs, such as callTracer.
+
+Tracers that inspect single instructions or state accesses need the reference engine's frames. The transactions that precede the traced one
+in its block run on the fast engine for every tracer.
+"""
+
+from __future__ import annotations
+
+from typing import Any
+
+from primitives.forks import ChainConfig
+from shard.engine.fast.computation import FastMeteredComputation, FastMeteredInboundComputation
+from shard.engine.fast.programs import Programs
+from shard.engine.fast.read_cache import CachedAccounts
+from shard.engine.interface import BlockContext, Meter, ReplayFunction
+from shard.engine.reference.computation import MeteredComputation, MeteredInboundComputation
+from shard.engine.reference.effects import NumberedLog
+from shard.engine.reference.tracing.computation import FramesComputation, InboundFramesComputation, ReportsFrames
+from shard.engine.reference.tracing.state import TracedAccounts, TracedState
+from shard.engine.reference.tracing.tracer import Tracer
+
+
+class _ReportedLogs(list[NumberedLog]):
+    """The logs of one call frame. Translated code appends each new log directly, so the list itself reports the log to the tracer."""
+
+    def __init__(self, tracer: Tracer) -> None:
+        self._tracer = tracer
+
+    def append(self, entry: NumberedLog) -> None:
+        super().append(entry)
+        _, log = entry
+        self._tracer.log(log.address, tuple(map(int.from_bytes, log.topics)), log.data)
+
+
+class FastFramesComputation(ReportsFrames, FastMeteredComputation):
+    """A fast-engine call frame that reports the same events to the tracer as `FramesComputation` does."""
+
+    opcodes = FramesComputation.opcodes
+
+    def __init__(self, state: Any, message: Any, transaction_context: Any) -> None:
+        super().__init__(state, message, transaction_context)
+        self._log_entries = _ReportedLogs(state.tracer)
+
+
+class FastInboundFramesComputation(FastFramesComputation, FastMeteredInboundComputation):
+    """A `FastFramesComputation` with the precompile prices of cross-shard calls."""
+
+
+_FAST_FRAMES: dict[type[Any], type[Any]] = {
+    MeteredComputation: FastMeteredComputation,
+    MeteredInboundComputation: FastMeteredInboundComputation,
+    FramesComputation: FastFramesComputation,
+    InboundFramesComputation: FastInboundFramesComputation,
+}
+"""Maps a call frame class of the reference engine to the fast engine's equivalent. The classes of the other tracers have none."""
+
+
+class CachedTracedAccounts(CachedAccounts, TracedAccounts):
+    """Account state for traces, which looks in the read cache before it reads the database."""
+
+
+class FastTracedState(TracedState):
+    """A `TracedState` that runs a message in the fast engine's call frames whenever the tracer allows that."""
+
+    def __init__(
+        self, accounts: TracedAccounts, context: BlockContext, config: ChainConfig, replay: ReplayFunction, meter: Meter, programs: Programs
+    ) -> None:
+        self.programs = programs
+        super().__init__(accounts, context, config, replay, meter)
+
+    def use_meter(self, meter: Meter | None) -> None:
+        super().use_meter(meter)
+        self.computation_class = _FAST_FRAMES.get(self.computation_class, self.computation_class)
+
+    def use_inbound_prices(self, meter: Meter | None) -> None:
+        super().use_inbound_prices(meter)
+        self.computation_class = _FAST_FRAMES.get(self.computation_class, self.computation_class)
