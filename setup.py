@@ -5,7 +5,7 @@ from pathlib import Path
 from setuptools import setup
 from setuptools.command.build_py import build_py
 
-BUNDLED = ("benchmarks/**/*.py", "docs/examples/*/*.json")
+BUNDLED = ("benchmarks/**/*.py", "benchmarks/**/*.json", "docs/examples/*/*.json")
 """The benchmarks and the contracts that they deploy. MANIFEST.in lists the same files."""
 
 

@@ -1,14 +1,17 @@
 #!/usr/bin/env bash
-# Installs the clients of docs/guide/wallets.md from npm, with the command and the versions that the page names.
+# Installs from npm the clients of docs/guide/wallets.md, in the versions that the page names, and the contracts of Uniswap v3 and Safe.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
 if ! command -v npm >/dev/null; then
-    echo "clients: npm is missing, so the tests of ethers, viem, cast, forge and hardhat will be skipped"
+    echo "clients: npm is missing, so the tests of ethers, viem, cast, forge, hardhat, Uniswap and Safe will be skipped"
     exit 0
 fi
 read -ra install < <(grep -m 1 '^npm install --no-save ' docs/guide/wallets.md)
 # The bridge tests need anvil, in the same version as cast.
 install+=("$(printf '%s\n' "${install[@]}" | sed -n 's|^@foundry-rs/cast|@foundry-rs/anvil|p')")
+# One call installs everything, because npm removes what earlier calls with --no-save have installed. The peer dependencies of Safe
+# are left out: they name ethers 5, and the tests read only its compiled contracts.
+install+=(@uniswap/v3-core@1.0.1 @uniswap/v3-periphery@1.4.4 @safe-global/safe-contracts@1.4.1 --legacy-peer-deps)
 "${install[@]}" --no-audit --no-fund --loglevel error
 npm install --prefix docs/wallets/hardhat --no-package-lock --no-audit --no-fund --loglevel error

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import json
 import time
-from collections.abc import Collection, Mapping
-from contextlib import AbstractContextManager
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from contextlib import AbstractContextManager, ExitStack, contextmanager, nullcontext
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -16,14 +16,15 @@ from click.core import ParameterSource
 from rich.console import Console
 
 from benchmarks.load.anvil import find_anvil
-from benchmarks.load.compare import Comparison, compare
+from benchmarks.load.compare import Comparison, ShardComparison, compare, compare_shards
 from benchmarks.load.display import Display, make_table
 from benchmarks.load.fleet import Fleet, make_lanes
 from benchmarks.load.networks import fresh_anvil, fresh_shardnet
 from benchmarks.load.outcome import Outcome
+from benchmarks.load.pools import KIT, UNISWAP
 from benchmarks.load.profiles import PER_SECOND, Profile, play
 from benchmarks.load.profiles import TRANSACTIONS as PROFILE_TRANSACTIONS
-from benchmarks.load.request import Request, make_request
+from benchmarks.load.request import Request, make_requests, title_of
 from benchmarks.load.run import default_pace, index_places, run
 from benchmarks.load.target import Target, running_network
 from benchmarks.load.workload import SENDERS_MAX, Kind
@@ -46,6 +47,9 @@ PROFILE_OPTIONS = {"profile", "transactions", "rate", "rpc", "chain_id", "payer"
 SCENARIO_PLAYS = 4
 """Number of concurrent plays per shard when --profile names a scenario."""
 
+StartNetwork = Callable[[], AbstractContextManager[Target]]
+"""A function that returns a network, which runs for the duration of a `with` block."""
+
 
 class Percent(click.ParamType[int]):
     """Option type for a whole percentage such as 10%."""
@@ -59,11 +63,30 @@ class Percent(click.ParamType[int]):
         return int(text)
 
 
+class ShardCounts(click.ParamType[tuple[int, ...]]):
+    """Option type for a number of shards, or several such as 1,2."""
+
+    name = "numbers"
+
+    def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> tuple[int, ...]:
+        words: list[Any] = str(value).split(",")
+        counts = tuple(click.IntRange(1, SHARDS_MAX).convert(word, param, ctx) for word in words)
+        if len(set(counts)) < len(counts):
+            self.fail(f"{value!r} repeats a number: name each once, as in 1,2", param, ctx)
+        return counts
+
+
 @click.command(
     epilog="Example: shardnet bench load --kind mix --shards 2 --cross 10%   (or: shardnet bench load --against anvil)",
     context_settings=CONTEXT_SETTINGS,
 )
 @click.option("--kind", type=click.Choice([kind.value for kind in Kind]), default="transfer", show_default=True, help="Transaction type.")
+@click.option(
+    "--pool",
+    type=click.Choice([UNISWAP, KIT]),
+    show_default="uniswap if npm has installed @uniswap/v3-core here",
+    help="With --kind swap: the pool to swap in.",
+)
 @click.option(
     "--profile",
     type=click.Choice([*(profile.value for profile in Profile), *OF_CONTRACTS]),
@@ -79,7 +102,12 @@ class Percent(click.ParamType[int]):
 )
 @click.option("--senders", type=click.IntRange(2, SENDERS_MAX), default=100, show_default=True, help="Sending accounts on each shard.")
 @click.option("--nodes", type=click.IntRange(1, NODES_MAX), default=1, show_default=True, help="Nodes of the fresh network.")
-@click.option("--shards", type=click.IntRange(1, SHARDS_MAX), show_default="1, or 2 with --cross", help="Shards that are loaded.")
+@click.option(
+    "--shards",
+    type=ShardCounts(),
+    show_default="1, or 2 with --cross",
+    help="Number of shards that are loaded. Several, such as 1,2, are compared.",
+)
 @click.option("--cross", type=Percent(), default="0%", show_default=True, help="Share of the transactions that go to another shard.")
 @click.option(
     "--block-time",
@@ -112,7 +140,13 @@ class Percent(click.ParamType[int]):
     help="Account that pays the senders: faucet, the number of a test account, or a secret key.",
 )
 @click.option("--against", type=click.Choice(["anvil"]), help="Send the same transactions to a fresh network and a fresh anvil in turn.")
-@click.option("--pairs", type=click.IntRange(1, PAIRS_MAX), default=3, show_default=True, help="With --against: number of pairs of runs.")
+@click.option(
+    "--pairs",
+    type=click.IntRange(1, PAIRS_MAX),
+    default=3,
+    show_default=True,
+    help="Rounds of a comparison with anvil or between numbers of shards.",
+)
 @as_json
 @click.pass_context
 def load(context: click.Context, /, as_json: bool, **values: Any) -> None:
@@ -124,12 +158,13 @@ def load(context: click.Context, /, as_json: bool, **values: Any) -> None:
     if values["profile"] is not None:
         _play(values, given, as_json=as_json)
         return
-    request = make_request(values, given)
-    outcome = measure(request, find_anvil(Path.cwd()) if values["against"] else None, values["pairs"])
+    requests = make_requests(values, given)
+    outcome = measure(requests, find_anvil(Path.cwd()) if values["against"] else None, values["pairs"])
     if as_json:
-        click.echo(json.dumps(outcome.as_json(), indent=2))
+        pool = requests[0].workload.pool
+        click.echo(json.dumps(outcome.as_json() | ({} if pool is None else {"pool": pool.name}), indent=2))
     else:
-        Console().print(make_table(request.title, outcome))
+        Console().print(make_table(title_of(requests), outcome))
 
 
 def _play(values: Mapping[str, Any], given: Collection[str], *, as_json: bool) -> None:
@@ -173,23 +208,33 @@ def _play_scenario(values: Mapping[str, Any], given: Collection[str], target: Ta
         click.echo(f"{outcome.plays} plays sent {outcome.transactions:,} transactions in {seconds:.0f} s, and the money adds up")
 
 
-def measure(request: Request, anvil: str | None, pairs: int) -> Outcome | Comparison:
-    """Sign the transactions and send them to the requested network. If `anvil` is a program path, compare with it."""
-    running = None if request.rpc is None else running_network(request.rpc, request.workload.chain_id, request.workload.shards)
-    lanes = make_lanes(request.workload.shards, request.connections)
-    with Display.showing(request.workload.transactions) as display, Fleet.signing(request.workload, lanes, request.batch_size) as fleet:
+def measure(requests: Sequence[Request], anvil: str | None, pairs: int) -> Outcome | Comparison | ShardComparison:
+    """Sign the transactions and send them to the requested network. Compare several requests, or with `anvil` if it is a program path."""
+    first = requests[0]
+    running = None if first.rpc is None else running_network(first.rpc, first.workload.chain_id, first.workload.shards)
+    with Display.showing(first.workload.transactions) as display, ExitStack() as fleets:
+        senders = [fleets.enter_context(_signed(request, display)) for request in requests]
+        if running is not None:
+            return senders[0](running.name, lambda: nullcontext(running))
+        ours = {
+            request.workload.shards: partial(send, "shardnet", partial(fresh_shardnet, request.settings))
+            for request, send in zip(requests, senders, strict=True)
+        }
+        if anvil is not None:
+            return compare(ours[1], partial(senders[0], "anvil", partial(fresh_anvil, first.settings, anvil)), pairs)
+        return compare_shards(ours, pairs) if len(ours) > 1 else ours[first.workload.shards]()
+
+
+@contextmanager
+def _signed(request: Request, display: Display) -> Iterator[Callable[[str, StartNetwork], Outcome]]:
+    """Sign a request's transactions. Yield a function that starts a named network, sends them to it and returns the result."""
+    with Fleet.signing(request.workload, make_lanes(request.workload.shards, request.connections), request.batch_size) as fleet:
         places = index_places(fleet.hashes(partial(display.update, "signing")))
         pace = default_pace(fleet, request.per_second)
 
-        def on(name: str, network: AbstractContextManager[Target]) -> Outcome:
+        def send(name: str, start: StartNetwork) -> Outcome:
             display.update(f"{name}: starting", None)
-            with network as target:
+            with start() as target:
                 return run(fleet, target, places, pace, request.payer, display.update)
 
-        if running is not None:
-            return run(fleet, running, places, pace, request.payer, display.update)
-        if anvil is None:
-            return on("shardnet", fresh_shardnet(request.settings))
-        return compare(
-            lambda: on("shardnet", fresh_shardnet(request.settings)), lambda: on("anvil", fresh_anvil(request.settings, anvil)), pairs
-        )
+        yield send

@@ -1,8 +1,8 @@
-"""Runs the same transactions alternately on fresh shardnet and anvil networks, so that machine noise affects both alike."""
+"""Compares shardnet with anvil, or networks with different numbers of shards. Runs alternate, so that machine noise affects all alike."""
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from statistics import median
 
@@ -49,6 +49,36 @@ def compare(shardnet: Callable[[], Outcome], anvil: Callable[[], Outcome], pairs
             ours, theirs = shardnet(), anvil()
         found.append(Pair(ours, theirs))
     return Comparison(tuple(found))
+
+
+@dataclass(frozen=True, slots=True)
+class ShardComparison:
+    """The results of the same load on networks with different numbers of shards."""
+
+    runs: Mapping[int, tuple[Outcome, ...]]
+    """The result of each round, by number of shards. The first entry is the baseline."""
+
+    def median_ratio(self, shards: int) -> float | None:
+        """Return the median over all rounds of the throughput with `shards` divided by the baseline's, or None if that mined nothing."""
+        rounds = zip(next(iter(self.runs.values())), self.runs[shards], strict=True)
+        ratios = [run.mined_per_second / baseline.mined_per_second for baseline, run in rounds if baseline.mined_per_second]
+        return median(ratios) if ratios else None
+
+    def as_json(self) -> dict[str, object]:
+        networks = [
+            {"shards": shards, "median_ratio": _rounded(self.median_ratio(shards)), "runs": [run.as_json() for run in runs]}
+            for shards, runs in self.runs.items()
+        ]
+        return {"networks": networks}
+
+
+def compare_shards(networks: Mapping[int, Callable[[], Outcome]], rounds: int) -> ShardComparison:
+    """Measure each network, given by its number of shards, once per round. Every other round runs in reverse order."""
+    found: dict[int, list[Outcome]] = {shards: [] for shards in networks}
+    for number in range(rounds):
+        for shards in list(networks)[:: -1 if number % 2 else 1]:
+            found[shards].append(networks[shards]())
+    return ShardComparison({shards: tuple(runs) for shards, runs in found.items()})
 
 
 def _rounded(ratio: float | None) -> float | None:

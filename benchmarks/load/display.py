@@ -9,7 +9,7 @@ from rich.console import Console
 from rich.progress import BarColumn, MofNCompleteColumn, Progress, TaskID, TextColumn, TimeElapsedColumn
 from rich.table import Table
 
-from benchmarks.load.compare import Comparison
+from benchmarks.load.compare import Comparison, ShardComparison
 from benchmarks.load.outcome import Outcome
 
 REFRESHES_PER_SECOND = 4
@@ -67,8 +67,10 @@ def _rows(outcome: Outcome) -> dict[str, str | None]:
     }
 
 
-def make_table(title: str, outcome: Outcome | Comparison) -> Table:
-    """Build the result table for a single run or for a comparison with anvil."""
+def make_table(title: str, outcome: Outcome | Comparison | ShardComparison) -> Table:
+    """Build the result table for a single run, a comparison with anvil, or a comparison of numbers of shards."""
+    if isinstance(outcome, ShardComparison):
+        return _table_of_shards(title, outcome)
     return _table_of_run(title, outcome) if isinstance(outcome, Outcome) else _table_of_pairs(title, outcome)
 
 
@@ -88,6 +90,13 @@ def _table_of_pairs(title: str, comparison: Comparison) -> Table:
         table.add_row(str(number), _rate(pair.shardnet), _rate(pair.anvil), _ratio(pair.ratio))
     table.add_section()
     table.add_row("median", "", "", _ratio(comparison.median_ratio))
+    return table
+
+
+def _table_of_shards(title: str, comparison: ShardComparison) -> Table:
+    table = Table("shards", "mined per second, in each round", "median ratio to the first row", title=title)
+    for shards, runs in comparison.runs.items():
+        table.add_row(str(shards), "; ".join(map(_rate, runs)), _ratio(comparison.median_ratio(shards)))
     return table
 
 

@@ -1,4 +1,4 @@
-"""Funds the senders of a workload before timing starts, with coins and, if needed, tokens."""
+"""Funds the senders of a workload and deploys its contracts, before timing starts."""
 
 from __future__ import annotations
 
@@ -7,9 +7,10 @@ from collections.abc import Sequence
 
 import coincurve
 
-from benchmarks.load.signing import TOKEN_UNITS, VALUE_WEI, sign, token_address, token_transfer
+from benchmarks.load.pools import Unsigned
+from benchmarks.load.signing import TOKEN_UNITS, VALUE_WEI, contract_address, sign, token_transfer
 from benchmarks.load.target import Target
-from benchmarks.load.workload import MAX_FEE_WEI, Action, Kind, Workload, address_of
+from benchmarks.load.workload import MAX_FEE_WEI, Action, Workload, address_of
 from primitives.errors import UserError
 from shard.contracts.artefacts import artefact
 from shardnet.client.format import show_coins
@@ -25,7 +26,7 @@ SHARE_GAS = 80_000
 
 
 def fund(workload: Workload, target: Target, payer: coincurve.PrivateKey) -> None:
-    """Fund the senders on every shard, deploying the token if needed. Raise `UserError` on insufficient funds or timeout."""
+    """Fund the senders on every shard, and deploy the contracts. Raise `UserError` on insufficient funds, failure or timeout."""
     target.require_chain_ids()
     for shard in range(workload.shards):
         client = Client(target.url(shard), TIMEOUT_SECONDS)
@@ -44,21 +45,17 @@ class _Funding:
         keys = [self._workload.key(sender) for sender in range(self._workload.senders)]
         addresses = [address_of(key) for key in keys]
         needs = [(address, self._needed_wei(sender)) for sender, address in enumerate(addresses)]
-        has_token = self._workload.kind is not Kind.TRANSFER
-        deployer = self._workload.key(self._workload.senders)
-        if has_token:
-            needs.append((address_of(deployer), (DEPLOY_GAS + len(keys) * SHARE_GAS) * MAX_FEE_WEI))
+        deployer, setup = self._workload.key(self._workload.senders), self._setup(addresses)
+        if setup:
+            needs.append((address_of(deployer), sum(gas for gas, *_ in setup) * MAX_FEE_WEI))
         self._require_coins(payer, sum(wei for _, wei in needs) + len(needs) * Action.TRANSFER.value * MAX_FEE_WEI)
         self._send(payer, [(Action.TRANSFER.value, address, wei, b"") for address, wei in needs])
-        if has_token:
-            self._deploy(deployer, addresses)
+        if setup:
+            self._require_success(self._send(deployer, setup))
 
     def _needed_wei(self, sender: int) -> int:
         """Return the wei that a sender needs for all its transactions at their maximum fee."""
-        most_gas = max(
-            Action.CROSSING.value if self._workload.cross_percent else 0,
-            Action.TRANSFER.value if self._workload.kind is Kind.TRANSFER else Action.ERC20.value,
-        )
+        most_gas = max(Action.CROSSING.value if self._workload.cross_percent else 0, *(action.value for action in self._workload.actions))
         return self._workload.count_of(sender, self._shard) * (most_gas * MAX_FEE_WEI + VALUE_WEI)
 
     def _require_coins(self, payer: coincurve.PrivateKey, wei: int) -> None:
@@ -70,26 +67,37 @@ class _Funding:
                 "name another payer with --from, or send fewer transactions"
             )
 
-    def _deploy(self, deployer: coincurve.PrivateKey, holders: Sequence[bytes]) -> None:
-        """Deploy a token with its whole supply on this shard, and give every holder enough for the run."""
-        token, units = token_address(self._workload), self._workload.transactions * TOKEN_UNITS
-        supply = units * len(holders)
-        code = artefact("token").creation(("Load", "LOAD", supply, address_of(deployer), self._shard, self._workload.chain_id))
-        self._send(deployer, [(DEPLOY_GAS, b"", 0, code), *((SHARE_GAS, token, 0, token_transfer(holder, units)) for holder in holders)])
-        if self._client.call("eth_getCode", "0x" + token.hex(), "latest") == "0x":
-            raise UserError(f"the token could not be deployed on {self._client.url}: send --kind transfer there")
+    def _setup(self, senders: Sequence[bytes]) -> list[Unsigned]:
+        """Return the transactions that deploy the workload's pool, or that deploy its token and give every sender enough of it."""
+        workload = self._workload
+        deployer = address_of(workload.key(workload.senders))
+        if workload.pool is not None:
+            return workload.pool.setup(deployer, self._shard, workload.chain_id)
+        if Action.ERC20 not in workload.actions:
+            return []
+        token, units = contract_address(workload), workload.transactions * TOKEN_UNITS
+        code = artefact("token").creation(("Load", "LOAD", units * len(senders), deployer, self._shard, workload.chain_id))
+        return [(DEPLOY_GAS, b"", 0, code), *((SHARE_GAS, token, 0, token_transfer(sender, units)) for sender in senders)]
 
-    def _send(self, key: coincurve.PrivateKey, transactions: Sequence[tuple[int, bytes, int, bytes]]) -> None:
-        """Send transactions given as (gas limit, receiver, value, data), and wait until the last is mined."""
+    def _require_success(self, hashes: Sequence[str]) -> None:
+        """Raise `UserError` if one of the first mined setup transactions has failed. These include all deployments."""
+        receipts = self._client.batch([("eth_getTransactionReceipt", (name,)) for name in hashes[:BATCH_CALLS]])
+        if any(receipt["status"] != "0x1" for receipt in receipts):
+            raise UserError(f"the contracts could not be deployed on {self._client.url}: send --kind transfer there")
+
+    def _send(self, key: coincurve.PrivateKey, transactions: Sequence[Unsigned]) -> list[str]:
+        """Send transactions, wait until the last is mined, and return their hashes."""
         address = "0x" + address_of(key).hex()
         nonce = int(self._client.call("eth_getTransactionCount", address, "pending"), 16)
         signed = [
             "0x" + sign(key, self._chain_id, nonce + number, gas, to, value, data).hex()
             for number, (gas, to, value, data) in enumerate(transactions)
         ]
+        hashes: list[str] = []
         for first in range(0, len(signed), BATCH_CALLS):
-            self._client.batch([("eth_sendRawTransaction", (raw,)) for raw in signed[first : first + BATCH_CALLS]])
+            hashes += self._client.batch([("eth_sendRawTransaction", (raw,)) for raw in signed[first : first + BATCH_CALLS]])
         while int(self._client.call("eth_getTransactionCount", address, "latest"), 16) < nonce + len(signed):
             if time.monotonic() > self._deadline:
                 raise UserError(f"the senders were not paid within {TIMEOUT_SECONDS:g} s: check that {self._client.url} makes blocks")
             time.sleep(POLL_SECONDS)
+        return hashes

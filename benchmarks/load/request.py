@@ -3,13 +3,15 @@
 from __future__ import annotations
 
 import secrets
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
+from pathlib import Path
 from typing import Any
 
 import coincurve
 
 from benchmarks.load.networks import Settings
+from benchmarks.load.pools import Pool, find_pool
 from benchmarks.load.workload import Kind, Workload
 from primitives.errors import InvalidConfig
 from shardnet.cluster.layout import flag
@@ -18,6 +20,7 @@ BATCHES_PER_SECOND = 10
 """Requests per second on a rate-limited connection. Small batches spread the load evenly."""
 FRESH_ONLY_OPTIONS = ("nodes", "block_time", "gas_limit", "against", "pairs")
 """Options that apply only to a fresh network, and so conflict with --rpc."""
+KIND_NAMES = {Kind.TRANSFER: "transfers", Kind.ERC20: "ERC-20 transfers", Kind.MIX: "transfers and ERC-20 transfers", Kind.SWAP: "swaps"}
 
 
 @dataclass(frozen=True, slots=True)
@@ -36,24 +39,35 @@ class Request:
     rpc: str | None
     """URL of the running network to load, or None to start a fresh one."""
 
-    @property
-    def title(self) -> str:
-        """A short description of the run, for the title of the result table."""
-        workload, settings = self.workload, self.settings
-        what = {Kind.TRANSFER: "transfers", Kind.ERC20: "ERC-20 transfers", Kind.MIX: "transfers and ERC-20 transfers"}[workload.kind]
-        crossing = f", {workload.cross_percent} % to another shard" if workload.cross_percent else ""
-        where = self.rpc or f"{_count(settings.nodes, 'node')}, block time {settings.block_seconds:g} s, gas limit {settings.gas_limit:,}"
-        return f"{workload.transactions:,} {what}{crossing}; {_count(workload.shards, 'shard')}; {where}"
+
+def title_of(requests: Sequence[Request]) -> str:
+    """Return the title of the result table for requests that differ only in their number of shards."""
+    workload, settings = requests[0].workload, requests[0].settings
+    what = KIND_NAMES[workload.kind] + ("" if workload.pool is None else f" in {workload.pool.description}")
+    crossing = f", {workload.cross_percent} % to another shard" if workload.cross_percent else ""
+    shards = f"{_count(workload.shards, 'shard')}; " if len(requests) == 1 else ""
+    fresh = f"{_count(settings.nodes, 'node')}, block time {settings.block_seconds:g} s, gas limit {settings.gas_limit:,}"
+    return f"{workload.transactions:,} {what}{crossing}; {shards}{requests[0].rpc or fresh}"
 
 
 def _count(number: int, name: str) -> str:
     return f"{number} {name}{'' if number == 1 else 's'}"
 
 
-def make_request(values: Mapping[str, Any], given: Collection[str]) -> Request:
-    """Build a request from option values. `given` names the options that the user set. Raise `InvalidConfig` if they conflict."""
+def make_requests(values: Mapping[str, Any], given: Collection[str]) -> list[Request]:
+    """Return one request per number of shards. `given` names the options that the user set. Raise `InvalidConfig` if they conflict."""
+    counts = values["shards"] or (2 if values["cross"] else 1,)
+    if len(counts) > 1 and values["rpc"] is not None:
+        raise InvalidConfig("--shards", "several numbers need a fresh network for each: name one number, or leave out --rpc")
+    is_swap = values["kind"] == Kind.SWAP
+    if values["pool"] is not None and not is_swap:
+        raise InvalidConfig("--pool", "only swaps use a pool: add --kind swap, or leave it out")
+    pool = find_pool(values["pool"], Path.cwd()) if is_swap else None
+    return [_make_request(values, given, shards, pool) for shards in counts]
+
+
+def _make_request(values: Mapping[str, Any], given: Collection[str], shards: int, pool: Pool | None) -> Request:
     rpc, cross_percent = values["rpc"], values["cross"]
-    shards = values["shards"] or (2 if cross_percent else 1)
     if rpc is not None:
         for name in FRESH_ONLY_OPTIONS:
             if name in given:
@@ -68,7 +82,9 @@ def make_request(values: Mapping[str, Any], given: Collection[str]) -> Request:
         batch_size = max(1, min(batch_size, int(per_second / (connections * shards * BATCHES_PER_SECOND))))
     # A fresh network has seen none of the accounts, so it can get the same ones each time.
     seed = b"" if rpc is None else secrets.token_bytes(16)
-    workload = Workload(Kind(values["kind"]), values["transactions"], shards, values["senders"], cross_percent, values["chain_id"], seed)
+    workload = Workload(
+        Kind(values["kind"]), values["transactions"], shards, values["senders"], cross_percent, values["chain_id"], seed, pool
+    )
     settings = Settings(values["nodes"], shards, values["block_time"], values["gas_limit"], values["chain_id"])
     payer = coincurve.PrivateKey(bytes.fromhex(values["payer"].removeprefix("0x")))
     return Request(workload, settings, connections, batch_size, per_second, payer, rpc)

@@ -8,6 +8,7 @@ from functools import cache
 import coincurve
 import rlp
 
+from benchmarks.load.pools import swap_call
 from benchmarks.load.workload import MAX_FEE_WEI, TIP_WEI, Action, Planned, Workload, address_of
 from primitives.hashing import keccak256
 from shard.contracts import OUTBOX, OUTBOX_CONTRACT
@@ -46,14 +47,14 @@ def sign_lane(workload: Workload, lane: Lane, batch_size: int) -> Signed:
     """Sign the workload's transactions that belong to a lane, and group them into batches."""
     keys = [workload.key(sender) for sender in range(workload.senders)]
     addresses = [address_of(key) for key in keys]
-    token = token_address(workload)
+    contract = contract_address(workload)
     hashes: list[bytes] = []
     calls: list[bytes] = []
     batches: list[bytes] = []
     for planned in workload.planned(lane.shard):
         if not lane.has(planned.sender):
             continue
-        to, value, data = _target(planned, addresses[planned.receiver], token)
+        to, value, data = _target(planned, addresses[planned.receiver], contract)
         raw = sign(keys[planned.sender], workload.chain_id + lane.shard, planned.nonce, planned.action.value, to, value, data)
         hashes.append(keccak256(raw))
         calls.append(_call(len(hashes), raw))
@@ -63,12 +64,14 @@ def sign_lane(workload: Workload, lane: Lane, batch_size: int) -> Signed:
     return Signed(hashes, batches + ([_batch(calls)] if calls else []))
 
 
-def _target(planned: Planned, receiver: bytes, token: bytes) -> tuple[bytes, int, bytes]:
+def _target(planned: Planned, receiver: bytes, contract: bytes) -> tuple[bytes, int, bytes]:
     """Return the receiver, value and call data of a planned transaction."""
     if planned.action is Action.TRANSFER:
         return receiver, VALUE_WEI, b""
     if planned.action is Action.ERC20:
-        return token, 0, token_transfer(receiver, TOKEN_UNITS)
+        return contract, 0, token_transfer(receiver, TOKEN_UNITS)
+    if planned.action is Action.SWAP:
+        return contract, 0, swap_call(planned.sender, planned.nonce)
     return OUTBOX, VALUE_WEI, OUTBOX_CONTRACT.encode_call("transfer", planned.to_shard, receiver)
 
 
@@ -80,8 +83,8 @@ def sign(key: coincurve.PrivateKey, chain_id: int, nonce: int, gas: int, to: byt
     return b"\x02" + bytes(rlp.encode([*fields, signature[64], r, s]))
 
 
-def token_address(workload: Workload) -> bytes:
-    """Return the address of the workload's token, which is the same on every shard."""
+def contract_address(workload: Workload) -> bytes:
+    """Return the address of the token or trader contract that the workload calls. The address is the same on every shard."""
     return keccak256(rlp.encode([address_of(workload.key(workload.senders)), 0]))[12:]
 
 

@@ -8,6 +8,7 @@ from enum import Enum, StrEnum
 
 import coincurve
 
+from benchmarks.load.pools import Pool
 from primitives.hashing import keccak256
 
 TIP_WEI = 10**9
@@ -24,6 +25,7 @@ class Kind(StrEnum):
     ERC20 = "erc20"
     MIX = "mix"
     """Alternating coin transfers and ERC-20 transfers."""
+    SWAP = "swap"
 
 
 class Action(Enum):
@@ -33,6 +35,7 @@ class Action(Enum):
     ERC20 = 60_000
     CROSSING = 150_000
     """A coin transfer to another shard."""
+    SWAP = 300_000
 
 
 @dataclass(frozen=True, slots=True)
@@ -63,9 +66,11 @@ class Workload:
     """Chain id of shard 0. Shard s has this id plus s."""
     seed: bytes
     """Seed from which the senders' keys are derived. A second run on the same network needs a new one."""
+    pool: Pool | None = None
+    """The pool that the swaps use, or None if the workload has no swaps."""
 
     def key(self, sender: int) -> coincurve.PrivateKey:
-        """Return the secret key of a sender. The index after the last sender is the account that deploys the token."""
+        """Return the secret key of a sender. The index after the last sender is the account that deploys the contracts."""
         return coincurve.PrivateKey(keccak256(b"shardnet.load" + self.seed + sender.to_bytes(4, "big")))
 
     def count(self, shard: int) -> int:
@@ -79,7 +84,7 @@ class Workload:
 
     def planned(self, shard: int) -> Iterator[Planned]:
         """Yield a shard's transactions in order. Each sender sends once per round, and the order rotates so that all do every action."""
-        crossings = 0
+        actions, crossings = self.actions, 0
         for number in range(self.count(shard)):
             nonce, place = divmod(number, self.senders)
             sender = (place + nonce) % self.senders
@@ -89,12 +94,12 @@ class Workload:
                 crossings += 1
                 yield Planned(sender, nonce, Action.CROSSING, receiver, to_shard)
             else:
-                yield Planned(sender, nonce, self._action(number), receiver, shard)
+                yield Planned(sender, nonce, actions[number % len(actions)], receiver, shard)
 
-    def _action(self, number: int) -> Action:
-        if self.kind is Kind.MIX:
-            return Action.ERC20 if number % 2 else Action.TRANSFER
-        return Action.ERC20 if self.kind is Kind.ERC20 else Action.TRANSFER
+    @property
+    def actions(self) -> tuple[Action, ...]:
+        """The types of the transactions that stay on their shard. They take turns."""
+        return (Action.TRANSFER, Action.ERC20) if self.kind is Kind.MIX else (Action[self.kind.name],)
 
 
 def address_of(key: coincurve.PrivateKey) -> bytes:

@@ -1,4 +1,4 @@
-"""Compile the Vyper sources of the system contracts, of the contracts that users can deploy, and of the documentation's examples.
+"""Compile the Vyper sources of the system contracts, of the contracts that users can deploy, and of the examples and benchmarks.
 
 `python -m shard.contracts.build` writes the JSON artefacts, and `--check` compares them with the sources. The compiler is taken from
 SHARDNET_VYPER, then from .venv-vyper (created by `make setup-checks`), then from the PATH.
@@ -29,6 +29,9 @@ KIT_CONTRACTS = (
 EXAMPLES = HERE.parents[1] / "docs" / "examples"
 EXAMPLE_CONTRACTS = (("swap", "pool"), ("swap", "token"), ("callback", "orders"), ("moving", "shop"))
 """Folder and name of each example contract under docs/examples."""
+TRADERS = HERE.parents[1] / "benchmarks" / "load"
+TRADER_CONTRACTS = ("kit_trader", "uniswap_trader")
+"""Names of the contracts through which `shardnet bench load` swaps."""
 _TYPED_REVERT = re.compile(r'method_id\("(\w+)\(([\w,]*)\)"\)')
 _MODULE = re.compile(r"^import (\w+)$", re.MULTILINE)
 
@@ -104,7 +107,7 @@ def main(arguments: list[str] | None = None) -> int:
     stale = []
     compiled = [(HERE / f"{name}.json", compile_contract(compiler, name)) for name in CONTRACTS]
     for_users = [(HERE, name) for name in READY_MADE] + [(KIT, name) for name in KIT_CONTRACTS]
-    for_users += [(EXAMPLES / folder, name) for folder, name in EXAMPLE_CONTRACTS]
+    for_users += [(EXAMPLES / folder, name) for folder, name in EXAMPLE_CONTRACTS] + [(TRADERS, name) for name in TRADER_CONTRACTS]
     compiled += [(folder / f"{name}.json", compile_for_users(compiler, folder, name)) for folder, name in for_users]
     for path, text in compiled:
         if not check:

@@ -27,6 +27,20 @@ def test_every_kind_of_transaction_arrives(tmp_path: Path, monkeypatch: pytest.M
 
 
 @pytest.mark.e2e
+def test_swaps_are_compared_between_numbers_of_shards(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("TMPDIR", str(tmp_path))
+    words = "bench load --kind swap --pool kit --shards 1,2 --pairs 1 --transactions 40 --senders 4 --block-time 0.5 --json"
+    ended = run_command(*words.split(), seconds=SECONDS_MAX)
+    assert ended.returncode == 0, ended.stderr
+    told = json.loads(ended.stdout)
+    one, two = told["networks"]
+    assert (told["pool"], one["shards"], two["shards"], one["median_ratio"]) == ("kit", 1, 2, 1)
+    (first,), (second,) = one["runs"], two["runs"]
+    assert first["mined_transactions"] == second["mined_transactions"] == 40
+    assert two["median_ratio"] == pytest.approx(second["mined_per_second"] / first["mined_per_second"], abs=0.01)
+
+
+@pytest.mark.e2e
 @pytest.mark.long
 @pytest.mark.parametrize("profile", ["game", "drop"])
 def test_a_profile_leads_to_advice(tmp_path: Path, profile: str) -> None:

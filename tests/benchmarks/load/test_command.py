@@ -34,6 +34,13 @@ def run(*arguments: object) -> int:
         ("--rpc http://127.0.0.1:1 --nodes 4", "option --nodes: this is for a fresh network"),
         ("--rpc http://127.0.0.1:1 --against anvil", "option --against: this is for a fresh network"),
         ("--senders 1", "--senders"),
+        ("--shards 1,17", "17 is not in the range"),
+        ("--shards 1,", "is not a valid integer"),
+        ("--shards 2,2", "repeats a number: name each once"),
+        ("--shards 1,2 --against anvil", "option --against: anvil has one shard"),
+        ("--shards 1,2 --cross 10%", "option --cross: there is no other shard to send to"),
+        ("--shards 1,2 --rpc http://127.0.0.1:1", "option --shards: several numbers need a fresh network for each"),
+        ("--pool kit", "option --pool: only swaps use a pool: add --kind swap"),
     ],
 )
 def test_options_that_make_no_sense_are_refused(words: str, told: str, capsys: Captured) -> None:

@@ -5,7 +5,7 @@ from collections import Counter, defaultdict
 
 import pytest
 
-from benchmarks.load.signing import VALUE_WEI, Lane, sign_lane, token_address
+from benchmarks.load.signing import VALUE_WEI, Lane, contract_address, sign_lane
 from benchmarks.load.workload import Action, Kind, Workload, address_of
 from shard.contracts import OUTBOX
 from shard.transactions import decode_transaction, recover_sender
@@ -57,7 +57,7 @@ def test_connections_carry_the_whole_plan_signed() -> None:
             assert transaction.hash == name
             assert transaction.chain_id == 735_701
             sent[accounts[recover_sender(transaction)], transaction.nonce] = transaction.to, transaction.value
-    wanted = {Action.ERC20: (token_address(workload), 0), Action.CROSSING: (OUTBOX, VALUE_WEI)}
+    wanted = {Action.ERC20: (contract_address(workload), 0), Action.CROSSING: (OUTBOX, VALUE_WEI)}
     keys = [workload.key(sender) for sender in range(10)]
     assert sent == {
         (each.sender, each.nonce): wanted.get(each.action, (address_of(keys[each.receiver]), VALUE_WEI)) for each in workload.planned(1)

@@ -9,6 +9,7 @@ import pytest
 
 from tests.e2e.clients import PACKAGES, require_installed
 from tests.e2e.harness import ROOT, make_options, running
+from tests.e2e.real_protocols import require_real_protocols_work
 from tests.e2e.serving.test_wallet_pages import SECONDS_MAX, forge_environment, transcript
 
 HARDHAT = ROOT / "docs" / "wallets" / "hardhat"
@@ -48,3 +49,8 @@ def test_what_hardhat_tests_passes(solo):
     assert re.findall(r"✔ (.*?)(?: \(\d+ms\))?$", told, re.MULTILINE) == cases
     page = (ROOT / "docs" / "guide/applications.md").read_text()
     assert [case for case in cases if case not in page] == []
+
+
+def test_uniswap_and_safe_work_on_one_node(solo):
+    solo.client().call("evm_setAutomine", False)
+    require_real_protocols_work(solo.options.url(0, 0))

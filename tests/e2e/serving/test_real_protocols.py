@@ -1,0 +1,11 @@
+"""Uniswap v3 and Safe on four nodes. tests/e2e/controls/test_tools.py runs them on one node."""
+
+import pytest
+
+from tests.e2e.harness import Cluster
+from tests.e2e.real_protocols import require_real_protocols_work
+
+
+@pytest.mark.long
+def test_uniswap_and_safe_work_on_four_nodes(cluster: Cluster) -> None:
+    require_real_protocols_work(cluster.options.url(0, 0))
