@@ -17,7 +17,7 @@ Candidates = tuple[tuple[bytes, bytes], ...]
 """Transactions to try in a block, in order, as (signed bytes, sender) pairs."""
 if TYPE_CHECKING:
     BlockSelector = int | bytes | str
-    """Selects a block by height, by hash, or by tag: `earliest`, `latest`, `safe` or `finalized`. `pending` means `latest`."""
+    """Selects a block by height, by hash, or by tag: `earliest`, `latest`, `safe` or `finalized`. For `pending`, see `NextBlock`."""
 else:
     # MessagePack distinguishes bytes from text, but msgspec does not support a union of the two.
     BlockSelector = Any

@@ -6,12 +6,15 @@ from contextlib import asynccontextmanager
 import trio
 
 from node.executors.inline import InlineExecutor
+from node.executors.requests.calls import Call
 from node.executors.requests.reads import Account
 from primitives.receipts import CrossShardReceipt
 from shard.database import MemoryDatabase
 from shard.engine.engines import ROLLUP_ENGINE
 from shard.rollup.rules import CONTRACT, ROLLUP, PostedBlock
 from shard.transactions.rlp import creation_address
+from shard.views import CallRequest
+from shardnet.apps.rollup.backend import RollupReads
 from shardnet.apps.rollup.chain import Chain
 from shardnet.apps.rollup.ledger import Ledger
 from tests.shard.engine.support import COINBASE, address
@@ -96,6 +99,20 @@ async def test_calls_from_the_shard_that_read_much_stop_no_deposit_behind_them()
         assert int.from_bytes((await executor.request(Account("latest", address(2)))).balance, "big") == COIN
         # the one that reads all of them has failed, and its coins go back to the shard
         assert [(each.to, each.amount) for each in ledger.withdrawals(0, 9)] == [(address(1), COIN)]
+
+
+async def test_a_call_at_pending_runs_at_the_present_time_after_the_pool(monkeypatch):
+    sign = Lab.__new__(Lab)
+    sign.nonces = {}
+    async with opened(MemoryDatabase()) as (chain, _, executor):
+        assert await chain.make_block()
+        later = chain.latest.timestamp + 3000
+        monkeypatch.setattr(time, "time", lambda: later)
+        code = bytes.fromhex("435f52" + "42602052" + "600140604052" + "60605ff3")  # returns the number, the time and the hash of block 1
+        await chain.submit(sign.transaction(0, None, data=returning(code), gas=200_000))
+        reads, request = RollupReads(chain, executor), CallRequest(address(1), creation_address(address(0), 0), None, b"", b"", b"")
+        outcome = await reads.request(Call("latest", request, reads.next_block()))
+        assert outcome.output == (2).to_bytes(32, "big") + later.to_bytes(32, "big") + chain.latest.hash
 
 
 async def test_an_empty_block_is_made_if_one_is_due():
