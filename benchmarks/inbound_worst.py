@@ -11,7 +11,7 @@ import hashlib
 import random
 import time
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 
 from eth_utils import keccak
 from py_ecc import optimized_bls12_381 as bls12_381
@@ -23,8 +23,10 @@ from primitives.callbacks import CALLBACK_GAS_BYTES, Outcome
 from primitives.genesis import GenesisAccount
 from primitives.parameters import Parameters
 from primitives.receipts import EMPTY_CHANNEL, RECEIPT_DATA_BYTES_MAX, RECEIPT_FIXED_BYTES, CrossShardReceipt, ReceiptKind, alias_of
+from primitives.rules import DRAFT, NEWEST
 from shard.contracts import OUTBOX, OUTBOX_CONTRACT
 from shard.engine.interface import BlockContext
+from shard.engine.precompiles.self_check import P256_SIGNATURE
 from shard.engine.reference import ReferenceEngine
 from shard.engine.reference.code import without_pushes
 from shard.inbound import CREDIT_GAS, PRECOMPILE_GAS_FACTORS
@@ -56,6 +58,13 @@ class Program:
     data: bytes = b""
     """Input that the program passes to its precompile."""
     gas: int = GAS
+    is_osaka: bool = False
+    """True if the program runs on Osaka. All others run on Prague."""
+
+    @property
+    def parameters(self) -> Parameters:
+        """The parameters of a network that follows the program's fork."""
+        return Parameters(rules_version=NEWEST, rules_draft=DRAFT) if self.is_osaka else Parameters()
 
 
 def push(value: int) -> bytes:
@@ -244,6 +253,15 @@ def _word(value: int, size: int = 32) -> bytes:
     return value.to_bytes(size, "big")
 
 
+def _modexp(base: int, exponent: int, modulus: int) -> Program:
+    """Return a program that calls MODEXP with numbers of the given lengths in bytes."""
+    # Use random numbers: if the base is 0 or 1 modulo the modulus, every power is trivial.
+    chance = random.Random(base << 40 | exponent << 20 | modulus)
+    odd = chance.randbytes(modulus - 1) + bytes([chance.randrange(128, 256) | 1])
+    data = _word(base) + _word(exponent) + _word(modulus) + chance.randbytes(base) + b"\xff" * exponent + odd
+    return calling(f"modexp {base} ^ {exponent} mod {modulus} bytes", 5, data)
+
+
 def _precompiles() -> list[Program]:
     n1, n2 = (tuple(int(c) for c in bn128.normalize(bn128.G1)), bn128.normalize(bn128.G2))
     bn_g1 = b"".join(map(_word, n1))
@@ -254,12 +272,6 @@ def _precompiles() -> list[Program]:
     infinity = b"\xc0" + bytes(47)
     kzg = b"\x01" + hashlib.sha256(infinity).digest()[1:] + _word(5) + _word(0) + infinity + infinity
     signature = keccak(b"m") + _word(27) + _word(0x1234567890ABCDEF << 128 | 7) + _word(0x234567890ABCDEF << 128 | 5)
-
-    def modexp(base: int, exponent: int, modulus: int) -> bytes:
-        # Use random numbers: if the base is 0 or 1 modulo the modulus, every power is trivial.
-        chance = random.Random(base << 40 | exponent << 20 | modulus)
-        odd = chance.randbytes(modulus - 1) + bytes([chance.randrange(128, 256) | 1])
-        return _word(base) + _word(exponent) + _word(modulus) + chance.randbytes(base) + b"\xff" * exponent + odd
 
     programs = [
         calling("ecrecover", 1, signature),
@@ -281,7 +293,7 @@ def _precompiles() -> list[Program]:
         (8, 20_000, 8),
         (1024, 32, 1024),
     ):
-        programs.append(calling(f"modexp {base} ^ {exponent} mod {modulus} bytes", 5, modexp(base, exponent, modulus)))
+        programs.append(_modexp(base, exponent, modulus))
     programs += [
         calling("bn128 add", 6, bn_g1 + bn_g1),
         calling("bn128 mul", 7, bn_g1 + _word(2**256 - 1)),
@@ -300,8 +312,19 @@ def _precompiles() -> list[Program]:
     return programs
 
 
+def _osaka() -> list[Program]:
+    """Return programs for the opcode and the precompiles that Osaka adds or reprices."""
+    sizes = ((1, 1, 1), (32, 4, 32), (32, 32, 32), (256, 3, 256), (32, 1024, 32), (1024, 1, 1024), (1024, 3, 1024))
+    programs = [
+        Program("CLZ", loop(bytes([0x1E]), push(2**256 - 1))),
+        calling("P256VERIFY", 0x100, P256_SIGNATURE),
+        *(_modexp(*lengths) for lengths in sizes),
+    ]
+    return [replace(program, name=f"{program.name} on Osaka", is_osaka=True) for program in programs]
+
+
 FAMILIES: dict[str, Callable[[], list[Program]]] = {
-    "operators": _operators, "memory": _memory, "state": _state, "frames": _frames, "precompiles": _precompiles,
+    "operators": _operators, "memory": _memory, "state": _state, "frames": _frames, "precompiles": _precompiles, "osaka": _osaka,
 }  # fmt: skip
 
 
@@ -368,7 +391,7 @@ def deliver(
 
 def seconds_per_million(program: Program) -> float:
     """Return the CPU seconds per million gas charged for one call of a program."""
-    used, seconds = deliver([call_of(program)], {TARGET: program.code, **program.others}, Parameters())
+    used, seconds = deliver([call_of(program)], {TARGET: program.code, **program.others}, program.parameters)
     return seconds / used * 1e6
 
 
@@ -385,12 +408,12 @@ def measure_inbound_worst() -> list[Figure]:
         calls = [call_of(worst, nonce) for nonce in range(rules.inbound_call_gas_max // worst.gas)]
         credits = filling((rules.inbound_gas_max - rules.inbound_call_gas_max) // CREDIT_GAS, ReceiptKind.CREDIT, len(calls))
         name = f"{len(calls)} calls ({worst.name}), {len(credits)} credits"
-        blocks.append((name, [*calls, *credits], {TARGET: worst.code, **worst.others}))
+        blocks.append((name, [*calls, *credits], {TARGET: worst.code, **worst.others}, worst.parameters))
     small = filling(rules.inbound_call_gas_max // CREDIT_GAS, ReceiptKind.CALL)
     large = filling(rules.inbound_bytes_max // (RECEIPT_FIXED_BYTES + RECEIPT_DATA_BYTES_MAX), UNKNOWN_KIND, size=RECEIPT_DATA_BYTES_MAX)
-    blocks += [(f"{len(small)} calls that do not run", small, {}), (f"{len(large)} unknown kinds with 4 KiB", large, {})]
-    for name, receipts, contracts in blocks:
-        figures.append(Figure("inbound-worst", f"a block: {name}", deliver(receipts, contracts, rules)[1], "s", BLOCK_SECONDS_MAX))
+    blocks += [(f"{len(small)} calls that do not run", small, {}, rules), (f"{len(large)} unknown kinds with 4 KiB", large, {}, rules)]
+    for name, receipts, contracts, parameters in blocks:
+        figures.append(Figure("inbound-worst", f"a block: {name}", deliver(receipts, contracts, parameters)[1], "s", BLOCK_SECONDS_MAX))
     requests, results = with_callback(rules.inbound_call_gas_max // CREDIT_GAS, rules)
     for name, receipts, before in (
         (f"{len(results)} results with 1 KiB", results, requests),

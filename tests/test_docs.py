@@ -10,6 +10,7 @@ from node.config import NodeConfig
 from primitives.hashing import keccak256
 from primitives.parameters import Parameters
 from shardnet.cli.options import with_checksum
+from shardnet.cluster.fork_options import FORK_OPTIONS
 from shardnet.cluster.layout import GENESIS_OPTIONS, flag
 from tools.citations import anchors
 
@@ -82,7 +83,7 @@ def test_every_setting_is_told() -> None:
 @pytest.mark.parametrize("page", PAGES, ids=lambda page: page.relative_to(ROOT).as_posix())
 def test_an_example_of_a_network_with_other_options_names_its_folder(page: Path) -> None:
     """The usual folder may hold the network of `make up`, which refuses other options."""
-    others = {"--persona", *map(flag, GENESIS_OPTIONS)}
+    others = {"--persona", *map(flag, GENESIS_OPTIONS + FORK_OPTIONS)}
     examples = [set(re.findall(r"--[a-z-]+", words)) for words in re.findall(r"(?:shardnet|make) up\b([^`\n]*)", page.read_text())]
     assert [options for options in examples if options & others and "--data-dir" not in options] == []
 

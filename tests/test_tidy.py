@@ -105,7 +105,18 @@ def test_direct_requirements_are_pinned() -> None:
 def test_consensus_code_is_pinned_in_the_metadata() -> None:
     pins = dict(re.findall(r"^([\w.-]+)==([\w.]+)", (ROOT / "requirements.in").read_text(), re.MULTILINE))
     execution = {"py-evm", "rlp", "trie", "eth-abi", "eth-bloom", "eth-hash", "eth-keys", "eth-utils", "ssz"}
-    cryptography = {"blake2b-py", "ckzg", "coincurve", "gmpy2", "py-arkworks-bls12381", "py-ecc", "pyblst", "pycryptodome", "safe-pysha3"}
+    cryptography = {
+        "blake2b-py",
+        "ckzg",
+        "coincurve",
+        "cryptography",
+        "gmpy2",
+        "py-arkworks-bls12381",
+        "py-ecc",
+        "pyblst",
+        "pycryptodome",
+        "safe-pysha3",
+    }
     assert pins.keys() >= execution | cryptography
     lock = (ROOT / "requirements.lock").read_text()
     assert not [package for package, version in pins.items() if f"\n{package}=={version} " not in f"\n{lock}"]

@@ -17,7 +17,7 @@ PRECOMPILED = [program for program in PROGRAMS if program.precompile and len(pro
 
 
 def run(program: Program, to: bytes, data: bytes, gas: int) -> CallOutcome:
-    shard = Shard({TARGET: program.code, **program.others})
+    shard = Shard({TARGET: program.code, **program.others}, rules_version=program.parameters.rules_version)
     context: BlockContext = shard.context()
     request = CallRequest(sender=address(0), to=to, gas=gas, gas_price=b"", value=b"", data=data)
     return shard.engine.call(shard.root, context, request)

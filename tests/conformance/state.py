@@ -15,6 +15,7 @@ REASONS = {
     "SENDER_NOT_EOA": "sender_has_code",
     "INSUFFICIENT_MAX_FEE_PER_GAS": "fee_below_base",
     "GAS_ALLOWANCE_EXCEEDED": "exceeds_block_gas_limit",
+    "GAS_LIMIT_EXCEEDS_MAXIMUM": "exceeds_transaction_gas_cap",
     "GASLIMIT_PRICE_PRODUCT_OVERFLOW": "fee_overflow",
     "INTRINSIC_GAS_TOO_LOW": "intrinsic_gas",
     "INTRINSIC_GAS_BELOW_FLOOR_GAS_COST": "intrinsic_gas",
@@ -24,6 +25,7 @@ REASONS = {
 }
 """What the suite calls a fault, and what we do."""
 BLOB_TRANSACTION = 3
+FOLDERS = {"Prague": "eest", "Osaka": "eest_osaka"}
 
 
 def _check(execute: Callable[[dict[str, Any], dict[str, Any]], Result], test: dict[str, Any], post: dict[str, Any]) -> None:
@@ -39,20 +41,20 @@ def _check(execute: Callable[[dict[str, Any], dict[str, Any]], Result], test: di
     assert result.state_root == data(post["hash"]), "state root"
 
 
-def cases() -> list[Case]:
+def cases(fork: str) -> list[Case]:
     """One a test and post-state, on the reference engine."""
-    return _cases(run)
+    return _cases(fork, run)
 
 
-def fast_cases() -> list[Case]:
+def fast_cases(fork: str) -> list[Case]:
     """The same on the fast engine."""
-    return _cases(run_fast)
+    return _cases(fork, run_fast)
 
 
-def _cases(execute: Callable[[dict[str, Any], dict[str, Any]], Result]) -> list[Case]:
+def _cases(fork: str, execute: Callable[[dict[str, Any], dict[str, Any]], Result]) -> list[Case]:
     return [
         Case(f"{path.stem}/{name}#{i}" if i else f"{path.stem}/{name}", partial(_check, execute, test, post))
-        for path in sorted((VECTORS / "eest").glob("*.json"))
+        for path in sorted((VECTORS / FOLDERS[fork]).glob("*.json"))
         for name, test in json.loads(path.read_text()).items()
-        for i, post in enumerate(test["post"]["Prague"])
+        for i, post in enumerate(test["post"][fork])
     ]

@@ -3,15 +3,17 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from functools import cache
+from functools import cache, partial
 
 from tests.conformance import curves, encodings, precompiles, shuffling, state, transactions
 from tests.conformance.cases import Case
 from tests.conformance.rpc import exchanges
 
 SUITES: dict[str, tuple[Callable[[], list[Case]], int]] = {
-    "eest_state_prague": (state.cases, 743),
-    "eest_state_prague_fast": (state.fast_cases, 743),
+    "eest_state_prague": (partial(state.cases, "Prague"), 743),
+    "eest_state_prague_fast": (partial(state.fast_cases, "Prague"), 743),
+    "eest_state_osaka": (partial(state.cases, "Osaka"), 256),
+    "eest_state_osaka_fast": (partial(state.fast_cases, "Osaka"), 256),
     "ethereum_tests_transactions": (transactions.cases, 134),
     "ethereum_tests_rlp": (encodings.rlp_cases, 55),
     "ethereum_tests_trie": (encodings.trie_cases, 37),

@@ -46,3 +46,21 @@ def test_version_2_is_final_at_draft_11():
 def test_other_drafts_and_versions_are_refused_whatever_else_they_hold(values, named):
     with pytest.raises(InvalidGenesis, match=f"follows {named} of the rules, which this release does not know: use the release"):
         parse_genesis(with_parameters(**values))
+
+
+@pytest.mark.parametrize("version", [{}, {"rules_version": 2, "rules_draft": 11}], ids=["version 1", "version 2"])
+@pytest.mark.parametrize(("name", "value"), [("osaka_time", 0), ("osaka_time", None), ("transaction_gas_cap", True)])
+def test_released_versions_neither_write_nor_accept_the_fields_of_osaka(version, name, value):
+    assert name not in parse_genesis(with_parameters(**version)).to_json()
+    with pytest.raises(InvalidGenesis, match=f"{name}: version . of the rules has no Osaka"):
+        parse_genesis(with_parameters(**version, **{name: value}))
+
+
+def test_the_root_of_version_2_is_that_of_its_release():
+    found = parse_genesis(with_parameters(rules_version=2, rules_draft=11))
+    assert found.root.hex() == "151ec8f7c71014f0c8a595df8ba9c3eb16c0e56a0074034f9e7b96a539ccbcfa"
+
+
+def test_the_gas_cap_needs_osaka():
+    with pytest.raises(InvalidGenesis, match="transaction_gas_cap begins with Osaka"):
+        parse_genesis(with_parameters(rules_version=NEWEST, rules_draft=DRAFT, osaka_time=None, transaction_gas_cap=True))

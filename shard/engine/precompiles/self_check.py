@@ -6,7 +6,19 @@ import functools
 import hashlib
 
 from primitives.errors import StartupRefused
-from shard.engine.precompiles import PRECOMPILES
+from primitives.forks import OSAKA
+from shard.engine.precompiles import BY_FORK
+
+PRECOMPILES = BY_FORK[OSAKA]
+"""The precompiles to check. Those of the newest fork use all the native code that those of older forks use."""
+P256_SIGNATURE = bytes.fromhex(
+    "af2bdbe1aa9b6ec1e2ade1d694f41fc71a831d0268e9891562113d8a62add1bf"
+    "efd48b2aacb6a8fd1140dd9cd45e81d69d2c877b56aaf991c34d0ea84eaf3716"
+    "f7cb1c942d657c41d436c7a1b6e29f65f3e900dbb9aff4064dc4ab2f843acda8"
+    "60fed4ba255a9d31c961eb74c6356d68c049b8923b61fa6ce669622e60f29fb6"
+    "7903fe1008b8bc99a41ae9e95628bc64f2f1b20c2d7e9f5177a3c294d4462299"
+)
+"""A valid input of the P-256 precompile: the SHA-256 of "sample", its signature and the public key from RFC 6979, section A.2.5."""
 
 
 def _words(*numbers: int) -> bytes:
@@ -19,7 +31,7 @@ def _run(address: int, data: bytes) -> bytes:
         output = precompile.run(data, lambda: None)
     except Exception as error:
         raise _broken(address, f"fails ({error})") from error
-    if hashlib.sha256(output).hexdigest()[:8] != _OUTPUT_HASHES[address - 1]:
+    if hashlib.sha256(output).hexdigest()[:8] != _OUTPUT_HASHES[list(PRECOMPILES).index(address)]:
         raise _broken(address, "returns a wrong result")
     return output
 
@@ -31,7 +43,7 @@ def _broken(address: int, problem: str) -> StartupRefused:
 
 _OUTPUT_HASHES = (
     "4c797321 4f8b42c2 8ec875de ba7816bf 6eaa28f3 28b9678b af9b5dd8 ec4916dd 033dfd11 "
-    "41981f51 a505bbdd 52a380a6 423377d8 da3a16ad 66687aad 0647fec9 c13325ff"
+    "41981f51 a505bbdd 52a380a6 423377d8 da3a16ad 66687aad 0647fec9 c13325ff ec4916dd"
 ).split()
 """Expected result of each precompile's self-test, in address order: the first eight hex digits of the output's SHA-256."""
 
@@ -53,3 +65,6 @@ def check_precompiles() -> None:
     g1, g2 = _run(0x10, _words(0, 1)), _run(0x11, _words(0, 1, 0, 2))
     for address, data in enumerate((g1 + g1, g1 + _words(3), g2 + g2, g2 + _words(3), g1 + g2), 0x0B):
         _run(address, data)
+    _run(0x100, P256_SIGNATURE)
+    if PRECOMPILES[0x100].run(bytes(32) + P256_SIGNATURE[32:], lambda: None):
+        raise _broken(0x100, "accepts a wrong signature")

@@ -72,6 +72,7 @@ async def serve(genesis: Genesis, database: MemoryDatabase) -> AsyncIterator[Cli
         nursery.start_soon(admission.run)
         node: Any = FakeNode()
         node.genesis, node.shards = genesis, [_Reads(cast(ShardChain, chain), executor, admission.submit, lambda: 0)]
+        node.shards += [None] * (genesis.parameters.shard_count - 1)
         try:
             yield Client(node=node)
         finally:

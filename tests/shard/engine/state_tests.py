@@ -17,6 +17,7 @@ from shard.engine.reference.accounts import Accounts
 from shard.engine.reference.state import ShardState
 from shard.rollup.replay import replay
 from shard.transactions import check_against_account, check_stateless, decode_transaction, recover_sender
+from shard.transactions.checks import check_gas_cap
 from shard.transactions.rlp import encode_list, encode_text
 
 
@@ -78,7 +79,7 @@ def run(test: dict[str, Any], post: dict[str, Any], meter: Any = None, programs:
     root = pre_state(test["pre"], nodes)
     context = context_of(test["env"])
     chain_id = number(test["config"]["chainid"])
-    config = ChainConfig(chain_id, osaka_time=0 if "Osaka" in test["post"] else None)
+    config = ChainConfig(chain_id, osaka_time=0 if "Osaka" in test["post"] else None, has_gas_cap=True)
     accounts = Accounts(nodes, root)
     state = ShardState(accounts, context, config, replay) if programs is None else FastState(accounts, context, config, replay, programs)
     accounts = state.accounts
@@ -88,6 +89,7 @@ def run(test: dict[str, Any], post: dict[str, Any], meter: Any = None, programs:
         transaction = decode_transaction(data(post["txbytes"]))
         # Signed before EIP-155 these tests say nothing of the rule that this network refuses such transactions.
         signed_for = chain_id if transaction.chain_id is not None else None
+        check_gas_cap(transaction, config.transaction_gas_max(context.timestamp))
         check_stateless(transaction, chain_id=signed_for, chain_id_base=chain_id, shard_count=1, block_gas_limit=context.gas_limit)
         sender = recover_sender(transaction)
         code = accounts.get_code(sender)

@@ -5,7 +5,8 @@ import dataclasses
 import pytest
 
 from primitives.errors import StartupRefused
-from shard.engine.precompiles import PRECOMPILES, self_check
+from shard.engine.precompiles import self_check
+from shard.engine.precompiles.self_check import PRECOMPILES
 from tests.shard.precompiles.support import theirs
 
 
@@ -24,6 +25,11 @@ def test_the_expected_outputs_are_those_of_the_evm_library(monkeypatch):
 def test_a_wrong_result_refuses_the_start(monkeypatch, address):
     with pytest.raises(StartupRefused, match=f"{address:#04x} .* returns a wrong result on this machine: install shardnet again"):
         check_with(monkeypatch, {address: lambda data, meter: b"wrong"})
+
+
+def test_a_verifier_that_accepts_every_signature_refuses_the_start(monkeypatch):
+    with pytest.raises(StartupRefused, match=r"0x100 .* accepts a wrong signature"):
+        check_with(monkeypatch, {0x100: lambda data, meter: (1).to_bytes(32, "big")})
 
 
 def test_a_missing_algorithm_refuses_the_start(monkeypatch):

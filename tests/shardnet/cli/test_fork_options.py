@@ -1,0 +1,89 @@
+"""The options that select the rules version and the hard fork."""
+
+import json
+
+import pytest
+
+from primitives.genesis import parse_genesis
+from shardnet.cluster.fork_options import FORK_OPTIONS, require_same_forks
+from shardnet.cluster.layout import Layout, Options, fresh_options, merge_options, read_options
+from tests.shardnet.cli.test_commands import run
+
+
+def created(folder, options):
+    assert run("genesis", "--out", folder, "--nodes", 1, *options.split()) == 0
+    return parse_genesis(Layout(folder).genesis.read_bytes())
+
+
+@pytest.mark.parametrize(
+    ("options", "version", "forks", "has_cap"),
+    [
+        ("", 3, "osaka osaka osaka", False),
+        ("--hardfork osaka --transaction-gas-cap", 3, "osaka osaka osaka", True),
+        ("--hardfork prague", 3, "prague prague prague", False),
+        ("--osaka-after 60", 3, "prague prague osaka", False),
+        ("--rules 2", 2, "prague prague prague", False),
+        ("--rules 2 --hardfork prague", 2, "prague prague prague", False),
+    ],
+)
+def test_options_reach_the_genesis_file(tmp_path, options, version, forks, has_cap):
+    genesis = created(tmp_path, options)
+    chain = genesis.parameters.chain_config(0)
+    assert (genesis.parameters.rules_version, chain.has_gas_cap) == (version, has_cap)
+    assert [chain.fork_at(genesis.timestamp + seconds).name for seconds in (0, 59, 60)] == forks.split()
+
+
+@pytest.mark.parametrize("command", ["up --data-dir", "genesis --out", "genesis --kubernetes"])
+@pytest.mark.parametrize(
+    ("options", "said"),
+    [
+        ("--rules 1", "must be 2 to 3"),
+        ("--rules 4", "must be 2 to 3"),
+        ("--osaka-after -1", "must be 0 to"),
+        ("--hardfork prague --osaka-after 60", "leave one out"),
+        ("--rules 2 --hardfork osaka", "version 2 has no Osaka"),
+        ("--rules 2 --osaka-after 0", "version 2 has no Osaka"),
+        ("--rules 2 --transaction-gas-cap", "version 2 has no gas cap"),
+        ("--hardfork prague --transaction-gas-cap", "Prague has no gas cap"),
+    ],
+)
+def test_wrong_options_get_one_sentence_and_write_nothing(tmp_path, capsys, command, options, said):
+    assert run(*command.split(), tmp_path, *options.split()) == 2
+    [line] = capsys.readouterr().err.splitlines()
+    assert said in line
+    assert not list(tmp_path.iterdir())
+
+
+@pytest.mark.parametrize(
+    ("options", "other", "said"),
+    [
+        ("", "--rules 2", "--rules 3, not --rules 2"),
+        ("", "--hardfork prague", "--hardfork osaka, not --hardfork prague"),
+        ("", "--transaction-gas-cap", "--no-transaction-gas-cap, not --transaction-gas-cap"),
+        ("--osaka-after 60", "--hardfork osaka", "--osaka-after 60, not --hardfork osaka"),
+        ("--osaka-after 60", "--osaka-after 61", "--osaka-after 60, not --osaka-after 61"),
+        ("--rules 2", "--osaka-after 5", "--hardfork prague, not --osaka-after 5"),
+    ],
+)
+def test_up_refuses_options_that_contradict_the_folder(tmp_path, capsys, options, other, said):
+    created(tmp_path, options)
+    assert run("up", "--data-dir", tmp_path, *other.split()) == 2
+    [line] = capsys.readouterr().err.splitlines()
+    assert f"this network was created with {said}: " in line
+
+
+def test_a_folder_of_an_older_release_resumes_with_its_rules_and_starts_over_with_the_newest(tmp_path):
+    created(tmp_path, "--rules 2")
+    layout = Layout(tmp_path)
+    stored = json.loads(layout.network.read_text())
+    layout.network.write_text(json.dumps({name: value for name, value in stored.items() if name not in FORK_OPTIONS}))
+    given = {"rules": 2, "hardfork": "prague", "transaction_gas_cap": False}
+    require_same_forks(layout.genesis, given)
+    assert merge_options(read_options(layout), given) == read_options(layout)
+    assert fresh_options(layout, {}) == Options(nodes=1)
+
+
+def test_starting_over_keeps_the_fork_unless_another_is_given(tmp_path):
+    created(tmp_path, "--osaka-after 60")
+    assert fresh_options(Layout(tmp_path), {}) == Options(nodes=1, osaka_after=60)
+    assert fresh_options(Layout(tmp_path), {"hardfork": "prague"}) == Options(nodes=1, hardfork="prague")
