@@ -79,7 +79,7 @@ class CallSimulator:
             return found
         gas = found.gas
         for environment in [environment for place in places for environment in place][1:]:
-            if not _succeeds(environment, _with_gas(request, gas), meter):
+            if not _runs_without_failure(environment, _with_gas(request, gas), meter):
                 gas = max(gas, self._try_estimate(environment, request, meter)[0].gas or 0)
         return Estimate(gas, None)
 
@@ -194,12 +194,14 @@ def _applied(environment: CallEnvironment, request: CallRequest) -> tuple[CallEn
     return replace(environment, context=_overridden(environment.context, request.block)), _with_gas(request, gas)
 
 
-def _succeeds(environment: CallEnvironment, request: CallRequest, meter: Meter) -> bool:
+def _runs_without_failure(environment: CallEnvironment, request: CallRequest, meter: Meter) -> bool:
+    """Return whether a call and all of its inner calls succeed. A failed inner call may have lacked gas."""
     environment, request = _applied(environment, request)
     try:
-        return environment.call(request, meter).success
+        outcome = environment.call(request, meter)
     except InvalidTransaction:
         return False
+    return outcome.success and not outcome.failed_calls
 
 
 def _affordable(environment: CallEnvironment, request: CallRequest) -> int:
