@@ -55,6 +55,12 @@ class Rules(NamedTuple):
     """If True, a shard block is valid only if all balances add up to the supply expected from the wei sent, received and burned."""
     has_osaka: bool = False
     """True if the genesis file can schedule Ethereum's Osaka fork for the shards. If False, shards always follow Prague."""
+    shows_executed_calls: bool = False
+    """True if JSON-RPC shows a delivery's `input`, `value` and `gas` as executed. If False, it shows the fields of the message."""
+    has_unique_delivery_nonces: bool = False
+    """True if a delivery's `nonce` in JSON-RPC is above all real nonces. If False, it is the message's position in its channel."""
+    has_message_context: bool = False
+    """True if the Inbox system contract tells a contract its shard, and the source and sender of the message being delivered."""
 
 
 _VERSION_1 = Rules(draft=0, receipt_type=0x7D, presigned=frozenset())
@@ -75,7 +81,9 @@ _VERSION_2 = Rules(
     resolves_forks=True,
     checks_block_supply=True,
 )
-_VERSION_3 = _VERSION_2._replace(draft=1, has_osaka=True)
+_VERSION_3 = _VERSION_2._replace(
+    draft=1, has_osaka=True, shows_executed_calls=True, has_unique_delivery_nonces=True, has_message_context=True
+)
 VERSIONS = {1: _VERSION_1, 2: _VERSION_2, 3: _VERSION_3}
 NEWEST = max(VERSIONS)
 """The rules version that new networks use."""

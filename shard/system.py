@@ -22,6 +22,7 @@ from shard.contracts import (
     CLOSED,
     INBOX,
     INBOX_CONTRACT,
+    INBOX_V2_CODE,
     MOVER,
     MOVER_CONTRACT,
     OUTBOX,
@@ -39,6 +40,8 @@ ReadWord = Callable[[bytes, int], int]
 """Function that reads a storage word, given an account and a slot."""
 REPLAY_GAS_SLOT = 0
 """Storage slot of the Replay account that holds the gas limit of rollup blocks."""
+CURRENT_MESSAGE_SLOT = 1
+"""Transient storage slot of the variable `current` in inbox.vy. Vyper reserves slot 0 for its reentrancy lock."""
 _COUNT_BITS = 64
 _MASK64 = 2**64 - 1
 _SENT_DATA = ("uint8", "address", "address", "uint256", "uint64", "uint256", "address", "bytes")
@@ -69,8 +72,19 @@ def genesis_contracts(parameters: Parameters, shard: int) -> tuple[GenesisAccoun
         GenesisAccount(address=BEACON_ROOTS, nonce=1, code=BEACON_ROOTS_CODE),
         GenesisAccount(address=BLOCK_HASHES, nonce=1, code=BLOCK_HASHES_CODE),
         GenesisAccount(address=OUTBOX, nonce=1, code=OUTBOX_CODES[parameters.rules_version], storage=storage),
-        GenesisAccount(address=INBOX, nonce=1, code=INBOX_CONTRACT.code),
+        _inbox(parameters, shard),
     )
+
+
+def _inbox(parameters: Parameters, shard: int) -> GenesisAccount:
+    if not parameters.rules.has_message_context:
+        return GenesisAccount(address=INBOX, nonce=1, code=INBOX_V2_CODE)
+    return GenesisAccount(address=INBOX, nonce=1, code=INBOX_CONTRACT.code, storage={INBOX_CONTRACT.slots["here"]: shard})
+
+
+def message_word(source: int, sender: bytes) -> bytes:
+    """Return the word from which `Inbox.messageSender` reads the source shard and the sender of the message being delivered."""
+    return (1 << 192 | source << 160 | int.from_bytes(sender, "big")).to_bytes(32, "big")
 
 
 def _staking(parameters: Parameters) -> tuple[GenesisAccount, ...]:

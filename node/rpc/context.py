@@ -15,6 +15,7 @@ from node.rpc.faucet import Faucet
 from node.rpc.limits import CLIENT_EXECUTIONS_MAX, EXECUTIONS_QUEUED_MAX
 from node.rpc.rate_limits import ClientUsage
 from node.rpc.remote_shards import RemoteShards
+from node.rpc.render import DeliveryFormat
 from node.rpc.subscriptions.hub import SubscriptionHub
 from node.rpc.subscriptions.session import Notifier
 from primitives.forks import ChainConfig
@@ -85,6 +86,10 @@ class Context:
     def chain_config(self) -> ChainConfig:
         """The chain id and the fork schedule of this endpoint's chain."""
         return self.backend.genesis.parameters.chain_config(self.chain)
+
+    @property
+    def deliveries(self) -> DeliveryFormat:
+        return DeliveryFormat(self.backend.genesis.parameters, self.nonce_base)
 
     def shard(self) -> ShardBackend:
         """Return the backend of this endpoint's shard. Raise `RpcError` if this node does not host it."""

@@ -3,34 +3,37 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from dataclasses import dataclass
 
 import msgspec
 import trio
-from eth_abi import decode as abi_decode
 
 from node.backend.values import PooledTransaction
 from node.rpc.limits import ITEMS_PER_TURN, RENDERED_BYTES_PER_TURN
 from node.rpc.params.forms import data, quantity
 from primitives.headers import ShardHeader
-from primitives.receipts import ReceiptKind
+from primitives.parameters import Parameters
+from primitives.receipts import CrossShardReceipt, ReceiptKind
 from primitives.rules import RECEIPT_TYPES, VERSIONS
+from shard.deliveries import delivered_call, unique_nonce
 from shard.transactions import Transaction, read_transaction
 from shard.transactions.model import REPLAY_PROTECTED_V
 from shard.views import BlockView, LogView, ReceiptView, TransactionView, small
 
 Json = dict[str, object]
-_RECEIPT_ABI = ("uint256", "uint32", "uint64", "uint8", "address", "address", "uint256", "uint64", "uint256", "address", "bytes")
-_CREDIT_GAS = 21_000
 _RELEASED_TYPE = VERSIONS[1].receipt_type
 _NO_SIGNATURE = (1, 1)
 """Placeholder signature (r, s) for a cross-shard message shown as a legacy transaction. Clients reject zeros, and (1, 1) is never valid."""
-DEPOSIT_NONCE_BASE = 2**52
-"""Offset added to a rollup deposit's index to form the `nonce` of the transaction that represents the deposit.
-
-Without it, a wallet could mistake a deposit for a replacement of its own transaction with the same `from` and `nonce`. The offset is above
-any real nonce, but small enough to be exact as a JavaScript number.
-"""
 _encode = msgspec.json.Encoder().encode
+
+
+@dataclass(frozen=True, slots=True)
+class DeliveryFormat:
+    """The settings that decide how a chain shows a delivered cross-shard message as a transaction."""
+
+    parameters: Parameters
+    nonce_base: int = 0
+    """Offset added to a message's position in its channel to form its `nonce`, under rules that do not make that nonce unique."""
 
 
 def transaction_type(raw: bytes) -> int:
@@ -47,8 +50,8 @@ def shown_type(raw: bytes) -> int:
     return 0 if kind in RECEIPT_TYPES and kind != _RELEASED_TYPE else kind
 
 
-def render_transaction(view: TransactionView, nonce_base: int = 0) -> Json:
-    """Render a transaction that is in a block. If it is a delivered cross-shard message, `nonce_base` is added to its nonce."""
+def render_transaction(view: TransactionView, form: DeliveryFormat) -> Json:
+    """Render a transaction that is in a block. `form` applies if it is a delivered cross-shard message."""
     place: Json = {
         "blockHash": data(view.block_hash),
         "blockNumber": hex(view.block_number),
@@ -59,7 +62,7 @@ def render_transaction(view: TransactionView, nonce_base: int = 0) -> Json:
     }
     base_fee = small(view.base_fee)
     if view.raw[0] in RECEIPT_TYPES:
-        return place | _delivered(view, base_fee, nonce_base)
+        return place | _delivered(view, base_fee, form)
     transaction = read_transaction(view.raw)
     return place | _signed(transaction, base_fee + transaction.effective_tip(base_fee))
 
@@ -109,27 +112,32 @@ def _signed(transaction: Transaction, price: int) -> Json:
     return body
 
 
-def _delivered(view: TransactionView, base_fee: int, nonce_base: int) -> Json:
+def _delivered(view: TransactionView, base_fee: int, form: DeliveryFormat) -> Json:
     """Render a delivered cross-shard message as a transaction, with every field that clients expect. Its signature is a placeholder."""
-    chain_id, source, nonce, kind, _, to, amount, gas, fee, _, calldata = abi_decode(_RECEIPT_ABI, view.raw[1:])
-    is_credit = kind == ReceiptKind.CREDIT
+    parameters, rules = form.parameters, form.parameters.rules
+    receipt = CrossShardReceipt.from_transaction_bytes(view.raw, parameters.receipt_form)
+    chain_id, call = parameters.chain_id(receipt.destination), delivered_call(receipt, parameters)
     v, r, s = (0, 0, 0) if view.raw[0] == _RELEASED_TYPE else (REPLAY_PROTECTED_V + 2 * chain_id, *_NO_SIGNATURE)
-    return {
+    body: Json = {
         "type": hex(shown_type(view.raw)),
         "chainId": hex(chain_id),
-        "nonce": hex(nonce_base + nonce),
-        "gas": hex(_CREDIT_GAS if is_credit else gas),
+        "nonce": hex(unique_nonce(receipt) if rules.has_unique_delivery_nonces else form.nonce_base + receipt.nonce),
+        "gas": hex(call.gas),
         "gasPrice": hex(base_fee),
-        "to": str(to).lower(),
-        "value": hex(amount + fee if is_credit else amount),
-        "input": data(calldata),
+        "to": data(receipt.to),
+        "value": hex(call.value),
+        "input": data(call.data if rules.shows_executed_calls else receipt.data),
         "v": hex(v),
         "r": hex(r),
         "s": hex(s),
-        "sourceShard": hex(source),
+        "sourceShard": hex(receipt.source),
+        "channelPosition": hex(receipt.nonce),
         "receiptId": data(view.hash),
-        "kind": hex(kind),
+        "kind": hex(receipt.kind),
     }
+    if receipt.kind == ReceiptKind.RESULT and rules.shows_executed_calls:
+        body |= {"refund": hex(receipt.amount + receipt.fee), "refundTo": data(receipt.refund_to)}
+    return body
 
 
 def render_log(log: LogView) -> Json:
@@ -220,13 +228,13 @@ def render_header(block_hash: bytes, header: ShardHeader) -> Json:
     }
 
 
-async def render_block(view: BlockView, full: bool, nonce_base: int = 0) -> Json:
+async def render_block(view: BlockView, full: bool, form: DeliveryFormat) -> Json:
     """Render a block with its transaction hashes, or with whole transactions if `full`."""
     header = ShardHeader.decode(view.header)
     transactions: list[object] = []
     for start in range(0, len(view.transactions), ITEMS_PER_TURN):
         part = view.transactions[start : start + ITEMS_PER_TURN]
-        transactions.extend(render_transaction(t, nonce_base) if full else data(t.hash) for t in part)
+        transactions.extend(render_transaction(t, form) if full else data(t.hash) for t in part)
         if full:
             await trio.lowlevel.checkpoint()
     return render_header(view.hash, header) | {"size": hex(view.size), "uncles": [], "withdrawals": [], "transactions": transactions}

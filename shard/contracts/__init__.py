@@ -50,6 +50,9 @@ OUTBOX_CONTRACT = artefact("outbox")
 OUTBOX_CODES = {1: artefact("outbox_v1").code, 2: OUTBOX_CONTRACT.code, 3: OUTBOX_CONTRACT.code}
 """Runtime code of the Outbox contract for each version of the protocol rules."""
 INBOX_CONTRACT = artefact("inbox")
+"""The compiled Inbox contract for the newest protocol rules. Its ABI and storage layout extend those of the older Inbox."""
+INBOX_V2_CODE = artefact("inbox_v2").code
+"""Runtime code of the Inbox contract under versions 1 and 2 of the protocol rules."""
 STAKING_CONTRACT = artefact("staking")
 """The compiled Staking system contract. It exists from version 2 of the protocol rules."""
 MOVER_CONTRACT = artefact("mover")

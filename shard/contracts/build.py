@@ -17,7 +17,7 @@ from pathlib import Path
 from typing import Any
 
 HERE = Path(__file__).parent
-CONTRACTS = ("outbox", "outbox_v1", "inbox", "staking", "mover")
+CONTRACTS = ("outbox", "outbox_v1", "inbox", "inbox_v2", "staking", "mover")
 READY_MADE = ("token", "nft")
 """Names of the bundled token contracts that users can deploy. Both import the Vyper module peer.vy."""
 KIT = HERE / "kit"

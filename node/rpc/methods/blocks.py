@@ -15,7 +15,7 @@ async def _block(context: Context, selector: BlockSelector, full: bool) -> objec
     view = await context.shard().request(Block(selector))
     if view is None:
         return None
-    return await render_block(view, full, context.nonce_base)
+    return await render_block(view, full, context.deliveries)
 
 
 async def get_block_by_number(context: Context, arguments: list[object]) -> object:

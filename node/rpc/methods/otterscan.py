@@ -79,8 +79,8 @@ async def internal_operations(context: Context, arguments: list[object]) -> obje
     return await _traced(context, arguments[0], "internal")
 
 
-async def _summary(view: BlockView) -> Json:
-    block = await render_block(view, full=False)
+async def _summary(context: Context, view: BlockView) -> Json:
+    block = await render_block(view, full=False, form=context.deliveries)
     return block | {"transactionCount": len(view.transactions), "logsBloom": None}
 
 
@@ -90,7 +90,7 @@ async def _details(context: Context, selector: BlockSelector) -> object:
     receipts = None if view is None else await shard.request(BlockReceipts(view.hash))
     if view is None or receipts is None:
         return None
-    block = await _summary(view)
+    block = await _summary(context, view)
     del block["transactions"]
     fees = sum(receipt.gas_used * small(receipt.effective_gas_price) for receipt in receipts)
     issuance = {"blockReward": "0x0", "uncleReward": "0x0", "issuance": "0x0"}
@@ -108,7 +108,7 @@ async def block_details_by_hash(context: Context, arguments: list[object]) -> ob
 
 
 def _listed(context: Context, view: TransactionView) -> Json:
-    body = render_transaction(view, context.nonce_base)
+    body = render_transaction(view, context.deliveries)
     return body | {"input": str(body["input"])[:SELECTOR_CHARACTERS]}
 
 
@@ -123,7 +123,7 @@ async def block_transactions(context: Context, arguments: list[object]) -> objec
         return None
     end = max(0, len(view.transactions) - page * size)
     part = slice(max(0, end - size), end)
-    block = await _summary(view)
+    block = await _summary(context, view)
     block["transactions"] = [_listed(context, transaction) for transaction in view.transactions[part]]
     rendered = [await render_receipt(receipt) | {"logs": None, "logsBloom": None} for receipt in receipts[part]]
     return {"fullblock": block, "receipts": rendered}
@@ -131,7 +131,7 @@ async def block_transactions(context: Context, arguments: list[object]) -> objec
 
 async def _found(context: Context, receipts: Sequence[ReceiptView], *, is_first: bool, is_last: bool) -> Json:
     return {
-        "txs": [render_transaction(receipt.transaction, context.nonce_base) for receipt in receipts],
+        "txs": [render_transaction(receipt.transaction, context.deliveries) for receipt in receipts],
         "receipts": [await render_receipt(receipt) | {"timestamp": receipt.transaction.timestamp} for receipt in receipts],
         "firstPage": is_first,
         "lastPage": is_last,

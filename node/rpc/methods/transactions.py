@@ -30,7 +30,7 @@ async def get_transaction_by_hash(context: Context, arguments: list[object]) -> 
             return render_pooled(pooled)
         # It may have moved from the pool into a block between the two lookups.
         view = await shard.transaction(transaction_hash)
-    return None if view is None else render_transaction(view, context.nonce_base)
+    return None if view is None else render_transaction(view, context.deliveries)
 
 
 async def _at(context: Context, selector: BlockSelector, index: object) -> TransactionView | None:
@@ -40,13 +40,13 @@ async def _at(context: Context, selector: BlockSelector, index: object) -> Trans
 async def by_number_and_index(context: Context, arguments: list[object]) -> object:
     """eth_getTransactionByBlockNumberAndIndex: Transaction at a position in a block."""
     view = await _at(context, parse_number_or_tag(arguments[0], "argument 0"), arguments[1])
-    return None if view is None else render_transaction(view, context.nonce_base)
+    return None if view is None else render_transaction(view, context.deliveries)
 
 
 async def by_hash_and_index(context: Context, arguments: list[object]) -> object:
     """eth_getTransactionByBlockHashAndIndex: Transaction at a position in a block."""
     view = await _at(context, parse_hash(arguments[0], "argument 0"), arguments[1])
-    return None if view is None else render_transaction(view, context.nonce_base)
+    return None if view is None else render_transaction(view, context.deliveries)
 
 
 async def raw_by_number_and_index(context: Context, arguments: list[object]) -> object:

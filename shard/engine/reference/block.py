@@ -48,6 +48,10 @@ class ReferenceBlock:
             messages.system_call(self._state, OUTBOX, begin)
 
     @property
+    def parameters(self) -> Parameters:
+        return self._parameters
+
+    @property
     def gas_used(self) -> int:
         return self._gas_used
 

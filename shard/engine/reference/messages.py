@@ -13,7 +13,9 @@ from eth.vm.forks.cancun.transaction_context import CancunTransactionContext
 from eth.vm.message import Message
 from eth_typing import Address
 
-from shard.contracts import SYSTEM_ADDRESS
+from primitives.rules import Rules
+from shard import system
+from shard.contracts import INBOX, SYSTEM_ADDRESS
 from shard.engine.interface import Log
 from shard.engine.reference.account import DELEGATION_PREFIX, is_delegation
 from shard.engine.reference.computation import ShardComputation
@@ -59,6 +61,12 @@ def mint(state: ShardState, to: bytes, amount: int) -> None:
     # Adding zero would create an empty account.
     if amount:
         state.accounts.set_balance(to, state.accounts.get_balance(to) + amount)
+
+
+def announce_message(state: ShardState, rules: Rules, source: int, sender: bytes) -> None:
+    """Make `Inbox.messageSender` return this source shard and sender until the current delivery ends, if the rules have that function."""
+    if rules.has_message_context:
+        state.accounts.set_transient_storage(INBOX, system.CURRENT_MESSAGE_SLOT, system.message_word(source, sender))
 
 
 def created_address(sender: bytes, nonce: int) -> Address:

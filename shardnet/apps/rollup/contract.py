@@ -10,6 +10,7 @@ from typing import Any, NamedTuple
 from primitives.callbacks import CALLBACK_GAS_BYTES
 from primitives.errors import UserError
 from primitives.receipts import CrossShardReceipt, ReceiptKind
+from primitives.rules import NEWEST, VERSIONS, Rules
 from shard.contracts import REPLAY
 from shard.contracts.artefacts import DEPLOYER, artefact, created_address
 from shard.rollup.rules import CONTRACT, ROLLUP
@@ -188,10 +189,15 @@ class Settlement:
             last -= LOG_BLOCKS
         return None
 
+    @cached_property
+    def _rules(self) -> Rules:
+        """The protocol rules of the shard that holds the rollup's contract."""
+        return VERSIONS.get(int(self.rpc.call("beacon_getParameters").get("rulesVersion", "0x1"), 16), VERSIONS[NEWEST])
+
     def _batch(self, index: int, transaction: str) -> Batch:
         call = self.rpc.call("eth_getTransactionByHash", transaction)
         data = bytes.fromhex(call["input"][2:])
-        if call.get("kind") == hex(ReceiptKind.CALL_WITH_CALLBACK):
+        if call.get("kind") == hex(ReceiptKind.CALL_WITH_CALLBACK) and not self._rules.shows_executed_calls:
             data = data[CALLBACK_GAS_BYTES:]  # the contract does not see the callback's gas
         return read_post(index, call["from"], data)
 

@@ -11,10 +11,10 @@ from pathlib import Path
 import trio
 
 from node.executors.inline import InlineExecutor
-from node.rpc.render import DEPOSIT_NONCE_BASE
 from node.rpc.transport.server import serve
 from primitives.errors import Busy, InvalidTransaction, UserError
 from shard.database import LevelDatabase
+from shard.deliveries import NONCE_BASE
 from shard.engine.engines import ROLLUP_ENGINE
 from shard.rollup.rules import ROLLUP, Output, PostedBlock
 from shardnet.apps.rollup.backend import NullObserver, RollupBackend, RollupFeed
@@ -172,7 +172,7 @@ async def run(
             backend = RollupBackend(ledger.genesis, chain, executor, feed)
             listeners = [(host, port, f"/shard/{ROLLUP}")]
             name = f"shardnet/v{version('shardnet')}"
-            serving = partial(serve, backend, listeners, nonce_base=DEPOSIT_NONCE_BASE, port_option="--port")
+            serving = partial(serve, backend, listeners, nonce_base=NONCE_BASE, port_option="--port")
             # All these tasks finish before the executor closes the database.
             async with trio.open_nursery() as tasks:
                 ports = await tasks.start(partial(serving, version=name, allowed_hosts=(), observe=NullObserver()))

@@ -1,5 +1,7 @@
 """A network that one node has alone, and what its developer may do to it."""
 
+from concurrent.futures import ThreadPoolExecutor
+
 import pytest
 
 from shard.transactions import encode_impersonated
@@ -96,8 +98,22 @@ def test_transactions_are_held_until_blocks_are_mined(solo):
     assert int(mined["blockNumber"], 16) == newest(client)[0] - 1 == height + 4
     assert client.call("eth_getBlockByNumber", mined["blockNumber"], False)["baseFeePerGas"] == hex(10**10)
     assert client.call("eth_getTransactionReceipt", dropped) is None
+    assert client.call("shard_getDroppedTransaction", dropped)["reason"] == "dropped"
+    assert client.call("shard_getDroppedTransaction", sent) is None
     client.call("dev_setAutomine", False)
     require_sound(solo)
+
+
+def test_send_stops_waiting_when_a_revert_empties_the_pool(solo):
+    client, sender = solo.client(), known_account(6).address
+    snapshot = client.call("evm_snapshot")
+    with ThreadPoolExecutor(1) as threads:
+        sending = threads.submit(solo.command, "send", "--from", "6", "--to", SOMEBODY, "--value", "1", "--nonce", "1000")
+        (queued,) = wait_for("the queued transaction", lambda: client.call("txpool_contentFrom", sender)["queued"] or None).values()
+        client.call("evm_revert", snapshot)
+        done = sending.result()
+    reason = "the chain was reset or reverted to a snapshot: send it again if you still need it"
+    assert (done.returncode, done.stderr) == (1, f"error: {queued['hash']} was dropped because {reason}\n")
 
 
 def test_the_next_epoch_begins_when_it_is_asked_for(solo):

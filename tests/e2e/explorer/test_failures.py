@@ -4,7 +4,7 @@ import pytest
 
 from primitives.dev_accounts import COIN
 from shard.contracts import OUTBOX_CONTRACT
-from tests.e2e.accounts import known_account
+from tests.e2e.accounts import GWEI, known_account, next_nonce, sign
 from tests.e2e.explorer.browser import Page
 from tests.e2e.explorer.hostile import HOSTILE, NAME, init_code
 from tests.e2e.explorer.sending import LATE, OUTBOX, late_contract, send
@@ -29,7 +29,7 @@ def test_a_failed_delivery_shows_the_reason_of_its_trace(page: Page, cluster: Cl
     page.open(f"{home}#/message/{message}")
     page.wait_text("The call failed: execution reverted: " + HOSTILE, "On Shard 1 in block")
     page.click(".notice a", message[:8])
-    page.wait_text("Delivery of a message", "It failed: execution reverted: " + HOSTILE)
+    page.wait_text("Delivery of a message", "Position in its channel", "It failed: execution reverted: " + HOSTILE)
     assert "insufficient funds" not in page.text()
     assert page.evaluate("window.hacked === undefined && !document.querySelector('main img, main script')")
 
@@ -59,3 +59,17 @@ def test_errors_without_a_text_are_named(page: Page, cluster: Cluster, home: str
     starved = send(cluster, 7, to=OUTBOX, value=COIN, data="0x" + short.hex(), gas=25_000)
     page.open(f"{home}#/shard/0/tx/{starved['transactionHash']}")
     page.wait_text("It failed: out of gas")
+
+
+def test_a_dropped_transaction_is_found_and_shows_its_reason(page: Page, cluster: Cluster, home: str) -> None:
+    client, account = cluster.client(0, 0), known_account(7)
+    behind_a_gap = next_nonce(client, account) + 1_000
+    replaced, replacement = (
+        client.call("eth_sendRawTransaction", sign(account, 735_700, behind_a_gap, to=OUTBOX, maxFeePerGas=fee, maxPriorityFeePerGas=fee))
+        for fee in (GWEI, 2 * GWEI)
+    )
+    client.close()
+    page.open(f"{home}#/search/{replaced}")
+    page.wait_text("Dropped", "This transaction was dropped because it was replaced", "follow that one instead")
+    page.click("main .facts a[href*='/tx/']", replacement[:8])
+    page.wait_text("In the pool")

@@ -94,7 +94,8 @@ def check_delivery(cluster: Cluster, message: Any, name: str, to: str, word: byt
     place = {"blockHash": receipt["blockHash"], "blockNumber": receipt["blockNumber"], "transactionIndex": receipt["transactionIndex"]}
     expected = place | {
         "type": "0x0", "hash": name, "receiptId": name, "sourceShard": "0x0", "kind": "0x2", "from": alias, "to": to, "value": "0x0",
-        "input": "0x" + word.hex(), "gas": hex(GAS), "nonce": hex(message.nonce), "chainId": hex(735_701),
+        "input": "0x" + word.hex(), "gas": hex(GAS), "nonce": hex(2**52 + message.nonce), "channelPosition": hex(message.nonce),
+        "chainId": hex(735_701),
         "v": hex(35 + 2 * 735_701), "r": "0x1", "s": "0x1",
     }  # fmt: skip
     assert {key: transaction[key] for key in expected} == expected

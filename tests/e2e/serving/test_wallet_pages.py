@@ -6,16 +6,23 @@ import subprocess
 import sys
 from collections.abc import Mapping
 from pathlib import Path
+from typing import Any
 
 import pytest
+from eth_abi import encode
 
+from primitives.dev_accounts import COIN
+from primitives.hashing import keccak256
 from shard.contracts import OUTBOX, OUTBOX_CONTRACT
 from tests.e2e.accounts import known_account, next_nonce, sign
 from tests.e2e.clients import PACKAGES, require_installed
 from tests.e2e.harness import ROOT, Cluster, wait_for
+from tests.e2e.serving.test_calls import ORDERS, receipt_of
 
 SCRIPTS = ROOT / "docs" / "wallets"
 SECONDS_MAX = 120.0
+SHOP_INIT = "0x60328060095f395ff360203614600a575f5ffd5b63637ed92460e01b5f526020604060045f615a025afa505f355f523460205260605fa060605ff3"
+"""A contract that reverts unless its call data has 32 bytes. It logs and returns that word, the value, and `Inbox.thisShard()`."""
 
 
 def transcript(script: str) -> str:
@@ -79,6 +86,36 @@ def test_cast_replays_a_transaction_beside_a_delivery(cluster: Cluster) -> None:
     replayed = wait_for("block with a delivery and a transfer", found)
     command = [str(PACKAGES / ".bin" / "cast"), "run", replayed, "--rpc-url", cluster.options.url(0, 0)]
     assert "successfully executed" in subprocess.run(command, capture_output=True, text=True, timeout=SECONDS_MAX, check=False).stdout
+
+
+def test_cast_replays_a_call_with_a_callback_and_its_result(cluster: Cluster) -> None:
+    require_installed("cast", PACKAGES / ".bin" / "cast")
+    account, clients = known_account(6), [cluster.client(0, shard) for shard in (0, 1)]
+
+    def send(shard: int, **fields: Any) -> Any:
+        raw = sign(account, 735_700 + shard, next_nonce(clients[shard], account), gas=2_000_000, **fields)
+        return receipt_of(clients[shard], clients[shard].call("eth_sendRawTransaction", raw))
+
+    def called_back() -> Any:
+        status = clients[0].call("shard_getCrossShardTransaction", sent["transactionHash"])["receipts"][0]
+        return status if status["callback"]["outcome"] and status["delivery"] else None
+
+    orders, shop = send(0, data=ORDERS["bytecode"])["contractAddress"], send(1, data=SHOP_INIT)["contractAddress"]
+    kinds = ("uint32", "address", "uint64", "bytes")
+    order = keccak256(f"order({','.join(kinds)})".encode())[:4] + encode(kinds, (1, shop, 100_000, b"\x07" * 32))
+    sent = send(0, to=orders, data="0x" + order.hex(), value=COIN // 100)
+    status = wait_for("the callback", called_back)
+    assert (status["callback"]["callSucceeded"], status["callback"]["outcome"]) == (True, "success")
+    for shard, step in ((1, "delivery"), (0, "callback")):
+        name = status[step]["transactionHash"]
+        log = receipt_of(clients[shard], name)["logs"][0]
+        command = [str(PACKAGES / ".bin" / "cast"), "run", name, "--disable-labels", "--rpc-url", cluster.options.url(0, shard)]
+        offline = {**os.environ, "FOUNDRY_OFFLINE": "true"}
+        ran = subprocess.run(command, env=offline, capture_output=True, text=True, timeout=SECONDS_MAX, check=False)
+        assert "successfully executed" in ran.stdout, ran.stdout + ran.stderr
+        assert log["data"] in ran.stdout, "the replay logs what the delivery logged"
+    for client in clients:
+        client.close()
 
 
 def test_the_transcript_of_forge_is_what_it_prints(cluster: Cluster, tmp_path: Path) -> None:

@@ -9,8 +9,9 @@ from node.executors.requests.reads import Account, Storage
 from node.rpc.methods.controls import ALIASES
 from node.rpc.methods.registry import SHARD
 from node.rpc.methods.signatures import SIGNATURES, summary
-from node.rpc.render import render_transaction
+from node.rpc.render import DeliveryFormat, render_transaction
 from primitives.hashing import keccak256
+from primitives.parameters import Parameters
 from primitives.receipts import ReceiptForm
 from shard.transactions import decode_transaction
 from shard.views import LogFilter, TransactionView, big
@@ -108,6 +109,7 @@ async def test_delivered_receipts_carry_all_common_fields():
         "type": "0x7d", "hash": "0x" + RECEIPT_ID.hex(), "from": "0x" + RECEIPT.sender.hex(), "to": "0x" + RECEIPT.to.hex(),
         "nonce": "0x4", "gas": "0x5208", "gasPrice": hex(BASE_FEE), "value": hex(1005), "input": "0x", "chainId": "0xb39d4",
         "v": "0x0", "r": "0x0", "s": "0x0", "sourceShard": "0x1", "receiptId": "0x" + RECEIPT_ID.hex(), "kind": "0x0",
+        "channelPosition": "0x4",
         "blockNumber": "0x5", "blockHash": delivered["blockHash"], "blockTimestamp": hex(GENESIS_TIME + 5), "transactionIndex": "0x0",
     }  # fmt: skip
 
@@ -115,8 +117,9 @@ async def test_delivered_receipts_carry_all_common_fields():
 def test_a_delivery_of_version_2_looks_like_a_legacy_transaction():
     raw = RECEIPT.transaction_bytes(ReceiptForm(0x5A, 735_700))
     released = TransactionView(RECEIPT_ID, RECEIPT.transaction_bytes(FORM), RECEIPT.sender, 5, b"", 0, big(BASE_FEE), 0)
-    shown = render_transaction(msgspec.structs.replace(released, raw=raw))
-    assert shown == render_transaction(released) | {"type": "0x0", "v": hex(35 + 2 * 735_700), "r": "0x1", "s": "0x1"}
+    form = DeliveryFormat(Parameters())
+    shown = render_transaction(msgspec.structs.replace(released, raw=raw), form)
+    assert shown == render_transaction(released, form) | {"type": "0x0", "v": hex(35 + 2 * 735_700), "r": "0x1", "s": "0x1"}
 
 
 async def test_receipts():

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Container, Iterator, Sequence
 
-from primitives.callbacks import call_data_of
+from primitives.parameters import Parameters
 from primitives.receipts import CrossShardReceipt, ReceiptKind
+from shard.deliveries import delivered_call
 from shard.engine.interface import Meter, TransactionOutcome
 from shard.engine.reference import calls
 from shard.engine.reference.block import ReferenceBlock
@@ -15,7 +16,6 @@ from shard.engine.reference.tracing.state import TracedState
 from shard.engine.reference.tracing.steps import StructLogTracer
 from shard.engine.reference.tracing.tracer import TraceBudget, TracedTransaction, Tracer
 from shard.engine.reference.tracing.validation import ValidationTracer
-from shard.inbound import CREDIT_GAS
 from shard.transactions import Transaction
 from shard.views import CallRequest, TraceConfig, small
 
@@ -49,7 +49,7 @@ def trace_items(
         tracer = _tracer(state, config, budget) if place in indices else None
         state.set_tracer(tracer)
         if isinstance(item, CrossShardReceipt):
-            traced = _traced_receipt(item, block.deliver(item))
+            traced = _traced_receipt(item, block.deliver(item), block.parameters)
         else:
             transaction, sender = item
             traced = _traced_transaction(transaction, block.apply(transaction, sender, meter))
@@ -64,13 +64,11 @@ def _traced_transaction(transaction: Transaction, outcome: TransactionOutcome) -
     )  # fmt: skip
 
 
-def _traced_receipt(receipt: CrossShardReceipt, outcome: TransactionOutcome) -> TracedTransaction:
-    is_credit = receipt.kind == ReceiptKind.CREDIT
-    value = receipt.amount + receipt.fee if is_credit else receipt.amount
-    gas = CREDIT_GAS if is_credit else receipt.gas_limit
+def _traced_receipt(receipt: CrossShardReceipt, outcome: TransactionOutcome, parameters: Parameters) -> TracedTransaction:
+    value, data, gas = delivered_call(receipt, parameters)
     what = "callback" if receipt.kind == ReceiptKind.RESULT else "call"
     error = "" if outcome.status else f"{what} not run: it offers too little for its gas, or is not one that runs"
-    return TracedTransaction(outcome.sender, outcome.to, value, call_data_of(receipt), gas, outcome.gas_used, bool(outcome.status), error)
+    return TracedTransaction(outcome.sender, outcome.to, value, data, gas, outcome.gas_used, bool(outcome.status), error)
 
 
 def trace_request(state: TracedState, request: CallRequest, config: TraceConfig, meter: Meter) -> bytes:

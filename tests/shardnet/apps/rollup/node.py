@@ -2,8 +2,10 @@
 
 import re
 
-from node.rpc.render import render_transaction
+from node.rpc.render import DeliveryFormat, render_transaction
 from primitives.errors import InvalidTransaction
+from primitives.parameters import Parameters
+from primitives.rules import VERSIONS
 from shard.transactions import decode_transaction, recover_sender
 from shard.views import CallRequest, TransactionView
 from shardnet.apps.rollup.contract import Settlement
@@ -21,6 +23,7 @@ class Node:
 
     def __init__(self, world):
         self.world, self.tip_min, self.logs_max = world, 0, 10_000
+        self.rules_version = world.shard.parameters.rules_version
         self.logs, self.transactions, self.asked = [], {}, []
         finish = world.shard.finish
 
@@ -85,7 +88,16 @@ class Node:
 
     def get_transaction_by_hash(self, transaction):
         outcome = self.transactions[bytes.fromhex(transaction[2:])]
-        return render_transaction(TransactionView(outcome.hash, outcome.raw, outcome.sender, 0, bytes(32), 0, b"", 0))
+        view = TransactionView(outcome.hash, outcome.raw, outcome.sender, 0, bytes(32), 0, b"", 0)
+        return render_transaction(view, DeliveryFormat(self._shown_parameters()))
+
+    def _shown_parameters(self):
+        """Return the parameters that JSON-RPC follows. A test can set `rules_version` to get another version's output."""
+        version = self.rules_version
+        return Parameters(rules_version=version, rules_draft=VERSIONS[version].draft)
+
+    def beacon_get_parameters(self):
+        return {"rulesVersion": hex(self.rules_version)}
 
     def send_raw_transaction(self, raw):
         transaction = decode_transaction(bytes.fromhex(raw[2:]))

@@ -132,8 +132,10 @@ def test_more_deposits_than_fit_into_an_answer(lab):
 
 
 @pytest.mark.parametrize(("kind", "head"), [(ReceiptKind.CALL, b""), (ReceiptKind.CALL_WITH_CALLBACK, (50_000).to_bytes(8, "big"))])
-def test_a_lie_that_is_posted_from_another_shard_is_found(lab, monkeypatch, kind, head):
-    """After an hour of silence anybody can post. The input of a call with a callback begins with the callback's gas."""
+@pytest.mark.parametrize("version", [2, 3])
+def test_a_lie_that_is_posted_from_another_shard_is_found(lab, monkeypatch, kind, head, version):
+    """After an hour of silence anybody can post. Under version 2, the input of a call with a callback begins with the callback's gas."""
+    lab.node.rules_version = version
     lab.skip(3601)
     entry = lab.block(deposits=lab.queue)
     false = entry.output._replace(hash=b"\x66" * 32)

@@ -107,6 +107,9 @@ class Network:
     def eth_getTransactionReceipt(self, chain, name):  # noqa: N802
         return chain.receipts.get(name)
 
+    def shard_getDroppedTransaction(self, chain, name):  # noqa: N802
+        return None
+
     def eth_getLogs(self, chain, wanted):  # noqa: N802
         addresses, (firsts, *_) = {address.lower() for address in wanted["address"]}, wanted["topics"]
         found = (log for height, log in chain.logs if height >= int(wanted["fromBlock"], 16))

@@ -76,7 +76,9 @@ function asked(one, receipt) {
     ["Kind", isDelivery ? "Delivery of a message" : TYPES[one.type] ?? one.type],
     ["Message", isDelivery ? [messageLink(one.receiptId), ` · ${kindName(int(one.kind))} from `, chainName(int(one.sourceShard))] : null],
     ["From", addressLink(one.from, true)], ["To", addressLink(one.to, true)], ["Value", amount(one.value)],
-    ["Nonce", count(int(one.nonce))], ["Most per gas", !receipt && one.maxFeePerGas ? gasPrice(one.maxFeePerGas) : null],
+    ["Refund", one.refundTo && [amount(one.refund), " to ", addressLink(one.refundTo, true)]],
+    isDelivery ? ["Position in its channel", count(int(one.channelPosition ?? one.nonce))] : ["Nonce", count(int(one.nonce))],
+    ["Most per gas", !receipt && one.maxFeePerGas ? gasPrice(one.maxFeePerGas) : null],
     [`Data (${count(sizeOf(one.input))} bytes)`, bytes(one.input)]]);
 }
 

@@ -1,0 +1,55 @@
+"""shard_getDroppedTransaction reports a drop only while the transaction is neither pooled nor mined."""
+
+import msgspec
+import pytest
+
+from node.rpc.errors import Unhosted
+from node.rpc.transport.app import Application
+from shard.pool import Dropped, DropReason
+from shard.transactions import decode_transaction
+from tests.node.rpc.fake import ALICE, POOLED, RECEIPT_ID, Client
+
+METHOD = "shard_getDroppedTransaction"
+GONE, OTHER = b"\1" * 32, b"\2" * 32
+REPLACED = Dropped(ALICE, 3, DropReason.REPLACED, "", OTHER)
+
+
+async def test_a_dropped_transaction_has_its_reason():
+    client = Client()
+    client.shard.dropped[GONE] = REPLACED
+    assert await client.result(METHOD, "0x" + GONE.hex()) == {
+        "hash": "0x" + GONE.hex(), "from": "0x" + ALICE.hex(), "nonce": "0x3", "reason": "replaced", "message": REPLACED.explain(),
+        "replacedBy": "0x" + OTHER.hex(),
+    }  # fmt: skip
+    assert await client.result(METHOD, "0x" + OTHER.hex()) is None
+
+
+@pytest.mark.parametrize("known", [RECEIPT_ID, decode_transaction(POOLED).hash], ids=["mined", "pooled"])
+async def test_a_transaction_that_the_node_has_is_not_dropped(known):
+    client = Client()
+    client.shard.dropped[known] = REPLACED
+    assert await client.result(METHOD, "0x" + known.hex()) is None
+
+
+class Peer:
+    def __init__(self, result):
+        self.result = result
+
+    async def call(self, shard, name, calls):
+        if isinstance(self.result, Exception):
+            raise self.result
+        return [msgspec.Raw(msgspec.json.encode(self.result))]
+
+
+@pytest.mark.parametrize(
+    ("is_proposer", "at_peer", "is_reported"),
+    [
+        (False, {"reason": "too_slow"}, True), (True, {"reason": "too_slow"}, False), (False, {"reason": "evicted"}, False),
+        (False, None, False), (False, [1], False), (False, Unhosted("no peer"), False),
+    ],
+)  # fmt: skip
+async def test_a_node_that_builds_no_blocks_reports_what_a_proposer_found(is_proposer, at_peer, is_reported):
+    client = Client()
+    client.app = Application(client.node, version="test", allowed_hosts=[], observe=client.observer, remote=Peer(at_peer))
+    client.shard.is_proposer = is_proposer
+    assert await client.result(METHOD, "0x" + decode_transaction(POOLED).hash.hex()) == (at_peer if is_reported else None)
