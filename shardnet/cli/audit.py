@@ -103,7 +103,7 @@ def _number(value: int | str) -> int:
 
 
 def _add_up(supply: dict[str, Any]) -> dict[str, int]:
-    """Return the supply in wei, broken down by where the coins are and by where they came from. `imbalance` is the gap between the sums."""
+    """Itemize the coin supply in wei. `imbalance` is the sum of all holdings minus (genesis + issued - burned), and should be 0."""
     terms = {
         "shards": sum(int(value, 16) for value in supply["shards"]),
         "in_flight": sum(int(channel["value"], 16) for channel in supply["inFlight"]),

@@ -32,7 +32,7 @@ FILE = click.Path(dir_okay=False, path_type=Path)
 def economy(context: click.Context, epochs: int, data_dir: Path, node: int, rpc: str | None, as_json: bool) -> int:
     """Show where the coins of past epochs went. To try out policies without a network, use economy simulate.
 
-    Each part of the supply, such as the treasury, must end an epoch at its starting balance plus its flows. If not, the exit code is 1.
+    The exit code is 1 if a balance, such as the treasury's, changed by an amount that the recorded inflows and outflows do not explain.
     """
     if context.invoked_subcommand is not None:
         return 0
@@ -77,7 +77,7 @@ def simulate(policy: Path | None, years: int, table: Path | None, chart: Path | 
 
 
 Measure = Callable[["Row", "Row"], float]
-"""Function that computes one charted value, such as supply growth. Its arguments are the simulation's first row and the row to plot."""
+"""A function (first row, current row) -> value to plot. For example, it computes supply growth from two rows of a simulation."""
 MEASURES: dict[str, Measure] = {
     "Supply, change in %": lambda first, row: 100 * (row.supply / first.supply - 1),
     "Staked, % of all coins": lambda first, row: 100 * (row.owners + row.delegators) / row.supply,

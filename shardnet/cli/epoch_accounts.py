@@ -32,7 +32,7 @@ def show_accounts(client: Client, epochs: int, as_json: bool) -> int:
 
 
 def _wrong_terms(accounts: dict[str, Any]) -> list[str]:
-    """Return the parts of the supply, such as the treasury, whose change in balance over an epoch does not match the recorded flows."""
+    """Check an epoch's accounts. Return the names, such as "treasury", where opening balance + inflows - outflows != closing balance."""
     terms = {name: int(value, 16) for name, value in accounts["opening"].items()}
     for flow in accounts["flows"]:
         for name, sign in ((flow["from"], -1), (flow["to"], 1)):

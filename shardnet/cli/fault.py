@@ -33,8 +33,8 @@ def fault(
 ) -> None:
     """Temporarily disrupt the messages that one shard sends to another. For development networks only.
 
-    Messages travel in bundles of receipts. The fault affects a bundle when a node reads it from its own shard, gossips it, or serves
-    it to a peer. It ends after the time given with --for, or at Ctrl-C. The nodes then fetch what they missed.
+    The fault applies wherever a node handles these messages: when it reads them from its own shard, gossips them, or serves them to a
+    peer. The fault ends after the time given with --for, or at Ctrl-C. The nodes then fetch what they missed.
     """
     layout, options = require_devnet(data_dir)
     order = parse_channel(channel, options.shards) | parse_match(match) | {"kind": kind}

@@ -67,7 +67,7 @@ def _write_manifests(folder: Path, options: Options, image: str, as_json: bool) 
 
 
 def _odds(options: Options) -> dict[str, object]:
-    """Return the JSON field with the odds of a shard committee being a third byzantine, or {} if committees are not sampled."""
+    """Return, for JSON output, the probability that a third of a random shard committee is byzantine. Return {} without random sampling."""
     if not options.is_sampled:
         return {}
     from shardnet.cluster.odds import chances_of_bad_committee

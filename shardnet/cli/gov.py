@@ -85,7 +85,7 @@ def propose(
 
 
 def _proposed(client: Client, steps: Iterable[Step], validator: int, pay: int | None) -> Iterator[Step]:
-    """Yield the progress of opening a governance proposal, then its number. Warn if it asks for more than the treasury may pay now."""
+    """Yield the steps of submitting a governance proposal, adding its number to the last. Warn if `pay` exceeds the treasury's limit."""
     for done in steps:
         if done.name != "done":
             yield done

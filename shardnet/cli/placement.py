@@ -176,7 +176,7 @@ def apply(
     advice: int | None, moves: tuple[tuple[str, int], ...], assets: tuple[str, ...], only_assets: bool, key: str, epochs: int,
     timeout: float, data_dir: Path, node: int, rpc: str | None, as_json: bool,
 ) -> None:  # fmt: skip
-    """Move contracts to another shard, following advice NUMBER or --move, and show the load before and after."""
+    """Move contracts to another shard, and show the load before and after. Give a NUMBER from placement advise, or use --move."""
     from shardnet.cli.placement_apply import ContractMove, await_epochs
 
     if (advice is None) != bool(moves):
@@ -193,7 +193,7 @@ def apply(
 
 
 def _select_move(client: Client, advice: int | None, moves: Sequence[tuple[str, int]]) -> tuple[list[str], int]:
-    """Return the contracts to move and their target shard. They come from a numbered suggestion of `placement advise`, or from --move."""
+    """Return the contracts to move and their target shard. Use suggestion number `advice` of `placement advise` if given, else `moves`."""
     if advice is None:
         if len({shard for _, shard in moves}) > 1:
             raise click.BadParameter("contracts of one move go to one shard: move the others with another command", param_hint="'--move'")

@@ -13,9 +13,9 @@ from shardnet.client.sender import POLL_SECONDS, NotCompleted
 from shardnet.client.tracker import Step, TransactionRequest, TransactionTracker
 
 RETRY_SECONDS = 1.0
-"""Delay before resending a rejected transaction of a contract move. The target shard rejects it until the contract's storage arrives."""
+"""Delay between attempts to finish moving a contract. Attempts fail until the contract's storage has reached the target shard."""
 TOKEN_SETTINGS_BYTES = 224
-"""Size of the immutable variables at the end of the standard token's code. They differ per token, so we skip them when comparing code."""
+"""Size of the immutables that end a token's deployed code. We ignore these bytes when checking that a token has the standard code."""
 STEP_TEXTS = {
     "requested": "requested on shard {shard} in block {block}", "closed": "closed on shard {shard} in block {block}",
     "left": "left shard {shard} in block {block}", "arrived": "arrived on shard {shard} in block {block}",
@@ -33,11 +33,11 @@ REFUSALS = {
     "NoToken": "a token that it takes along is not on the new shard",
     "DepositShort": "the deposit is too small: the node may run another version",
 }
-"""User-facing explanation for each error of Mover, the system contract that moves contracts between shards, by error name."""
+"""Maps the error names of the Mover system contract to messages that tell the user why a contract cannot move to another shard."""
 
 
 class ContractMove:
-    """Drives the move of a group of contracts to another shard, signing with the user's key."""
+    """Moves a group of contracts to another shard, by sending the necessary transactions with the user's key."""
 
     def __init__(self, client: Client, key: str, timeout_seconds: float) -> None:
         from eth_account import Account
@@ -46,9 +46,9 @@ class ContractMove:
         self._address = str(Account.from_key(key).address).lower()
 
     def steps(self, group: Sequence[str], target: int, assets: Sequence[str], *, finds_tokens: bool = True) -> Iterator[Step]:
-        """Request that the contracts in `group` move to shard `target`, or resume such a move. Yield each step as it completes.
+        """Move the contracts in `group` to shard `target`, or resume an interrupted move. Yield each step as it completes.
 
-        The contracts' balances of the tokens in `assets` move too. With `finds_tokens`, other standard tokens that they use are added.
+        The contracts take along their balances of the tokens in `assets`. If `finds_tokens` is set, we also detect the tokens they use.
 
         Raises:
             UserError: another account must sign, or the user must decide whether to trust a token.
@@ -91,7 +91,7 @@ class ContractMove:
         return None
 
     def _tokens_of(self, group: Sequence[str], target: int, given: Sequence[str]) -> list[str]:
-        """Return the tokens that the contracts hold and use, and that can move with them."""
+        """Detect the tokens whose balances should move along with the contracts in `group`. Leave out those already in `given`."""
         from shard.contracts.artefacts import artefact
 
         interface, found = artefact("token"), dict[str, None]()
@@ -117,8 +117,8 @@ class ContractMove:
     def _check_standard(self, token: str, source: int, target: int) -> None:
         """Raise `UserError` unless `token` has the standard token code on both shards.
 
-        Automatically detected tokens need this check, because anyone can make a contract look like a token that the moving contracts use. A
-        hostile token that is included in a move could charge any fee, or keep the moved contracts from accepting calls.
+        This guards against fake tokens, which anyone can deploy to fool our automatic token detection. If a fake token moved along with
+        the user's contracts, it could charge any fee or keep those contracts from accepting calls.
         """
         from shard.contracts.artefacts import artefact
 

@@ -15,13 +15,13 @@ from shard.placement.replay import Outcome, RecordedLoad, join_blocks, replay
 from shardnet.client.rpc import Client
 
 SHARED_MAX = 64
-"""Maximum number of contracts, most-called first, that are checked for having the same code on every shard."""
+"""When looking for contracts that are deployed on every shard, we check only this many of the most-called contracts."""
 _decode = msgspec.msgpack.Decoder(BlockLoad).decode
 
 
 @dataclass(frozen=True, slots=True)
 class ReplayResult:
-    """A network's recorded transactions, and the simulated shard load under both the current and the proposed contract placement."""
+    """The result of replaying recorded transactions twice: with contracts on their current shards, and on the proposed ones."""
 
     recorded: RecordedLoad
     now: Outcome
@@ -88,7 +88,7 @@ def _read(client: Client, shard: int) -> Iterator[BlockLoad]:
 
 
 def _shared(client: Client, recorded: RecordedLoad, shards: int) -> frozenset[bytes]:
-    """Return the most-called addresses that have the same code on all shards."""
+    """Return the addresses of frequently called contracts that are deployed, with identical code, on every shard."""
     called: dict[bytes, int] = {}
     for _, _, calls in recorded.transactions:
         for _, contract, count, _ in calls:

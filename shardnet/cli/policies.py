@@ -20,7 +20,7 @@ FILE_BYTES_MAX = 65_536
 
 Percent = Annotated[float, Field(ge=0, le=90)]
 Point = tuple[Annotated[float, Field(ge=0, le=1000)], Percent]
-"""One point of the simulated staking curve: a yield, and the share of the supply that is staked at that yield. Both are in percent."""
+"""A point (yield, share staked) of the staking curve, in percent. (5, 30) means that a 5 % yield gets 30 % of all coins staked."""
 
 
 def _as_points(value: object) -> object:

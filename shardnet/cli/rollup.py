@@ -170,7 +170,7 @@ def deposit(
 
 
 def _last(settlement: Settlement) -> tuple[int, int] | None:
-    """Return the last posted rollup block's number and the count of deposits included up to it, or None if no block is posted."""
+    """Return (number of the newest posted rollup block, total deposits included so far), or None if nothing is posted."""
     newest = settlement.newest()
     return None if newest is None else (newest.last.number, newest.last.taken)
 

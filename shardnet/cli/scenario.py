@@ -13,12 +13,12 @@ from shardnet.cli.send import timeout_option
 
 ALL = "all"
 LOAD_MAX = 16
-"""Maximum of --load. Copied from `shardnet.apps.scenarios`, which is slow to import."""
+"""Largest value of the --load option. It duplicates a constant in `shardnet.apps.scenarios`, because that package is slow to import."""
 
 
 @click.group(epilog="Example: shardnet scenario run art")
 def scenario() -> None:
-    """Play revenue models on a running network, and check that the money adds up."""
+    """Run example business models (scenarios) on a live network, and check that the money adds up."""
 
 
 @scenario.command("list", epilog="Example: shardnet scenario list")

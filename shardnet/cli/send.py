@@ -59,9 +59,10 @@ def send(
 ) -> None:  # fmt: skip
     """Send a transaction and print its progress, up to the stage given with --wait.
 
-    With --to-shard and --gas, call TO on that shard. Twice the required fee is attached, and the unused part is refunded. With
-    --callback-gas, which is meant for contracts, the call's result is also sent back to the sender. The margin on the fee is then only 25
-    %, and on networks with version 1 of the rules it goes to TO.
+    To call TO on another shard, use --to-shard and --gas. Twice the required fee is attached, and the unused part is refunded.
+
+    With --callback-gas, which is meant for contracts, the call's result is sent back to the sender. Only 25% extra fee is then attached.
+    On networks with version 1 of the rules, TO keeps that extra fee.
     """
     target = shard if to_shard is None else to_shard
     of_calls = {"--gas": gas, "--refund-to": refund_to, "--callback-gas": callback_gas}

@@ -19,7 +19,7 @@ from shardnet.client.tracker import Step
 
 Command = TypeVar("Command", bound=Callable[..., Any])
 Fields = tuple[str, dict[str, Any]]
-"""A validator's staking request before it is signed: the name of its `InstructionKind`, and its field values by name."""
+"""An unsigned staking request, as a pair: (name of an `InstructionKind`, dict of the request's fields)."""
 _KEY = click.option("--from", "key", type=SENDER, required=True, help="Secret key, or number of a test account.")
 _VALIDATOR = click.option("--validator", type=click.IntRange(0, 2**32 - 1), required=True, help="Number of the validator.")
 _SHARD = click.option("--shard", type=SHARD, default=0, show_default=True, help="Shard of the account.")
@@ -208,7 +208,7 @@ def leave(
 
 
 def _instruction(name: str, example: str, *options: Callable[[Any], Any]) -> Callable[[Callable[..., Fields]], click.Command]:
-    """Return a decorator that makes a `stake` subcommand from a function. The command signs and sends the request that it returns."""
+    """Return a decorator that defines a `stake` subcommand. The decorated function builds a request; the command signs and sends it."""
 
     def wrap(fields: Callable[..., Fields]) -> click.Command:
         def run(
@@ -243,7 +243,7 @@ def commission(percent: float) -> Fields:
 
 
 def _owner_call(staking: StakingClient, steps: Iterable[Step], what: str) -> Generator[Step, None, Step]:
-    """Yield the progress of a validator owner's transaction until the beacon chain has processed it. Also return the last step."""
+    """Yield the steps of a staking transaction, then wait for the beacon chain to process it. Yield and return that final step."""
     sent = ""
     for step in steps:
         sent = str(step.details["hash"]) if step.name == "sent" else sent

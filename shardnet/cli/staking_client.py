@@ -33,7 +33,7 @@ REFUSALS = {
 
 
 KEYS = click.option("--keys", type=click.Path(dir_okay=False, path_type=Path), help="File with the key, if no node in the folder has it.")
-"""The --keys option of commands that sign with a validator's key."""
+"""The --keys option, which names a file with a validator's secret key."""
 
 
 class StakingClient:
@@ -69,10 +69,7 @@ class StakingClient:
             raise InvalidConfig("--validator", f"validator {index} has left or was slashed: choose another one of shardnet stake list")
 
     def tickets(self, account: str, validator: int) -> dict[int, bool]:
-        """Return an account's unclaimed delegations and undelegations with a validator, as {request number: whether it is claimable}.
-
-        The validator need not exist.
-        """
+        """Return an account's pending delegations and undelegations as {request number: ready to claim}. `validator` need not exist."""
         from eth_abi import decode
 
         from shard.contracts import STAKING_CONTRACT
@@ -84,7 +81,7 @@ class StakingClient:
         return {order: is_ready for order, _, _, is_ready in decode(["uint256", "(uint32,uint256,uint256,bool)[]"], response)[1]}
 
     def settle_newest(self, key: str, account: str, validator: int) -> Iterator[Step]:
-        """Wait for the account's newest delegation or undelegation, then claim its shares or coins. Raise `NotCompleted` on timeout."""
+        """Finish the account's latest delegation or undelegation: wait, then claim the shares or coins. Raise `NotCompleted` on timeout."""
         order = max(self.tickets(account, validator), default=0)
 
         def ready() -> bool:
@@ -159,7 +156,7 @@ def validator_key(folder: Path, validator: int, keys: Path | None = None) -> byt
 
 
 def release_epochs(client: Client) -> dict[tuple[int, int, int], int]:
-    """Return the epoch after which each pending undelegation is paid out, keyed by (shard, validator, request number)."""
+    """Map each pending undelegation, as (shard, validator, request number), to the epoch at whose end its coins are released."""
     lots = client.call("beacon_getStakes")["unbonding"]
     return {(int(lot["shard"], 16), int(lot["validator"], 16), int(lot["order"], 16)): int(lot["epoch"], 16) for lot in lots}
 
@@ -170,7 +167,7 @@ def approximate_coins(wei: str) -> str:
 
 
 def shares_text(entry: dict[str, Any], released: Mapping[tuple[int, int, int], int]) -> str:
-    """Format an account's stake with one validator, and its unsettled delegations and undelegations, as one line."""
+    """Return one line of text that shows an account's stake with a validator, including pending delegations and undelegations."""
     shard, validator = int(entry["shard"], 16), int(entry["validator"], 16)
     text = f"shard {shard}, validator {validator}: {approximate_coins(entry['value'])} coins"
     for ticket in entry["tickets"]:

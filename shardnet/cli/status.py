@@ -85,7 +85,7 @@ def _show_one(url: str, as_json: bool) -> int:
 
 
 def _report_stopped(data_dir: Path, pids: Mapping[int, int], as_json: bool) -> int:
-    """Report that no node responds, and return the exit code. With --json nothing is printed, as the JSON output already has the error."""
+    """Print an error saying that no node responds, and return the exit code. With --json, the caller has already printed it."""
     if not as_json:
         click.echo(f"error: {_stopped(data_dir, pids)}", err=True)
     return UserError.exit_code

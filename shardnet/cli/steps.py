@@ -14,7 +14,7 @@ from shardnet.client.tracker import ADVICE, Step
 
 
 def print_steps(steps: Iterable[Step], place: CommandTarget, as_json: bool) -> list[Step]:
-    """Print each step of an operation as it completes, and return the steps. Hints for the user go to standard error and are not returned.
+    """Print each step of an operation as it completes, and return the steps. Steps that are only hints go to stderr and are left out.
 
     If the user presses Ctrl-C after a transaction was sent, raise `NotCompleted` to say that the transaction may still be mined.
     """

@@ -174,7 +174,7 @@ def send(
 def balance(contract: str, account: str, data_dir: Path, node: int, rpc: str | None, as_json: bool) -> int:
     """Show the tokens of ACCOUNT on every shard, and check the total supply.
 
-    All shards are read at the blocks that one beacon block crosslinks. The exit code is 1 if the supply does not add up.
+    For a consistent snapshot, each shard is read at its latest crosslinked block. The exit code is 1 if the supply does not add up.
     """
     from shardnet.cli.token_contract import Token, in_flight
 
@@ -214,7 +214,7 @@ def _nft_contract(client: Client, contract: str) -> Token:
 
 
 def _expected_supply(client: Client, asset: Token, blocks: list[int]) -> tuple[int, Callable[[int], str]]:
-    """Return the token's expected supply across all shards, and the function that formats its amounts."""
+    """Return the total supply that a token should have across all shards, and a function that formats an amount of this token."""
     if not asset.is_nft():
         return asset.read(0, [("supplyEverywhere",)], hex(blocks[0]))[0], show_coins
     nfts = _nft_contract(client, asset.address)
@@ -223,7 +223,7 @@ def _expected_supply(client: Client, asset: Token, blocks: list[int]) -> tuple[i
 
 
 def _shard_count(client: Client, **named: int) -> int:
-    """Return the number of shards. `named` maps command-line options to shard numbers: raise `InvalidConfig` if one is out of range."""
+    """Return the number of shards. Also validate the shard options passed as keywords: raise `InvalidConfig` if one is out of range."""
     count = int(client.call("shard_getNetwork")["shardCount"], 16)
     for option, shard in named.items():
         if shard >= count:

@@ -16,15 +16,16 @@ REVERTED = 3
 
 @dataclass(frozen=True, slots=True)
 class Holding:
-    """One account's token balance on one shard, with that shard's supply and cross-shard transfer counts, in the token's smallest unit."""
+    """A token's figures on one shard: an account's balance, the supply, and cross-shard transfer totals. All are in the smallest unit."""
 
     shard: int
     block: int
     balance: int
     supply: int
     sent: tuple[int, ...]
-    """Total tokens sent to each shard. `arrived` has the total received from each shard, and `returned` the total refunded."""
+    """Total tokens that this shard has sent, indexed by destination shard. `returned` is the part of that total that was refunded."""
     arrived: tuple[int, ...]
+    """Total tokens that this shard has received, indexed by source shard."""
     returned: tuple[int, ...]
 
 
@@ -50,7 +51,7 @@ class Token:
         return [int(result, 16) for result in results]
 
     def require_same_code(self, shards: list[int], block: str = "latest") -> None:
-        """Raise `UserError` unless the token's code is the same on all `shards`. Each copy trusts transfers from the other copies."""
+        """Raise `UserError` unless the token has the same code on all `shards`. A tampered copy could mint tokens on the other shards."""
         codes = [ShardClient(self._client, shard).call("eth_getCode", self.address, block) for shard in shards]
         for shard, code in zip(shards, codes, strict=True):
             if code == "0x":
@@ -93,7 +94,7 @@ class Token:
 
 
 def in_flight(holdings: list[Holding]) -> dict[tuple[int, int], int]:
-    """Return the token amounts in transit or being refunded, by source and destination shard."""
+    """Return the tokens in transit between shards, as {(source, destination): amount}. Refunds on their way back are included."""
     amounts = {}
     for a in holdings:
         for b in holdings:

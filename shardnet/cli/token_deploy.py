@@ -1,7 +1,7 @@
-"""Deploys a contract at the same address on every shard, as the first transaction of a single-purpose key.
+"""Deploys a contract at the same address on every shard, by sending the creation from a one-off account with nonce 0.
 
-The key is derived from the payer's key and the creation code. So an interrupted deployment resumes when it is run again, and the coins
-already sent to that key are not lost.
+That account's key is derived from the payer's key and the creation code. Rerunning an interrupted deployment therefore uses the same
+account, and the coins already sent to it are not lost.
 """
 
 from __future__ import annotations
@@ -17,15 +17,15 @@ from shardnet.client.sender import Fees, NotCompleted, TransactionSender, load_a
 from shardnet.client.tracker import Step, TransactionRequest, TransactionTracker, run_steps
 
 FUNDS_MULTIPLE = 2
-"""Funds for the deploying account, as a multiple of the estimated deployment cost. The margin covers a rise of the base fee."""
+"""The deploying account is funded with this multiple of the estimated deployment cost, in case the base fee rises."""
 DUPLICATES_MAX = 64
-"""Maximum number of times that one payer can deploy the same code with the same arguments. Each deployment derives a new key."""
+"""Maximum number of identical contracts (same code and arguments) that one payer can deploy."""
 
 
 def deploy_everywhere(client: Client, payer: str, data: bytes, shards: int, timeout: float) -> Iterator[Step]:
     """Deploy the creation code `data` on every shard. `payer` is the paying account's secret key, and `timeout` applies per shard.
 
-    Yield a `deployed` step per shard, with the address and, if just deployed, the block. Raise NotCompleted on failure or timeout.
+    Yield a progress step with the contract's address for each shard. Raise NotCompleted on failure or timeout.
     """
     deployer, address, done = _deployer(client, payer, data, shards)
     for shard in range(shards):
@@ -55,9 +55,9 @@ def deploy_everywhere(client: Client, payer: str, data: bytes, shards: int, time
 
 
 def _deployer(client: Client, payer: str, data: bytes, shards: int) -> tuple[Any, str, set[int]]:
-    """Choose the key to deploy with: the first one derived from `payer` and `data` that has neither finished deploying nor failed.
+    """Derive a one-off account for deploying `data`. Skip accounts whose deployment has already completed or failed.
 
-    Return the key's account, the address of its contract, and the shards that already have the contract.
+    Return the account, the address that the contract will have, and the shards where it is already deployed.
     """
     import rlp
 

@@ -19,9 +19,9 @@ from shardnet.client.tracker import TransactionRequest, TransactionTracker
 TRANSACTION_TIMEOUT_SECONDS = 120.0
 """Time to wait for a transaction to be included in a block."""
 SHORT_TIMEOUT_SECONDS = 30.0
-"""Time to wait for a bridge transaction to be included, if the call can be retried as a cross-shard message.
+"""Time to wait for a bridge transaction to be mined before we retry the call as a cross-shard message.
 
-Block producers skip a transaction that executes too slowly, without reporting an error. A cross-shard message has no such time limit.
+Block producers silently skip a transaction that executes too slowly. A cross-shard message has no limit on its execution time.
 """
 GAS_PERCENT = 120
 """Gas limit as a percentage of the estimate, because the state may change before the transaction is included."""
@@ -31,7 +31,7 @@ TIMEOUT_CODE = -32002
 TOO_SLOW = "execution too slow"
 """Error text with which a shard's node rejects a transaction that ran for too long."""
 PERMISSIONLESS = frozenset({"update", "change", "prove", "receive", "retry"})
-"""Bridge functions that anybody may call. Only these can be sent from another shard, because that changes the call's `msg.sender`."""
+"""Bridge functions that anybody may call. A call via another shard has a different `msg.sender`, so only these can take that route."""
 
 
 class Reverted(UserError):
@@ -52,7 +52,7 @@ class Chain:
             if error.code in BUSY_CODES:
                 raise  # a busy shard must not be mistaken for a foreign chain
             self.parameters = None
-        """The result of `beacon_getParameters`, or None if the chain is not part of a shardnet network."""
+        # `parameters` is None if the chain is not part of a shardnet network.
 
     @property
     def shard(self) -> int:
@@ -145,7 +145,7 @@ class Chain:
         return 1 if self.parameters is None else int(self.parameters["shardCount"], 16)
 
     def _resend(self, name: str, raw: str) -> dict[str, Any] | None:
-        """Resend a transaction if the pool dropped it. Return {} if the node rejects it as too slow to execute, and None otherwise."""
+        """Resend a transaction if the pool dropped it. Return an empty receipt ({}) if the node rejects it as too slow, else None."""
         if self.rpc.call("eth_getTransactionByHash", name) is None:
             try:
                 self._sender.send(raw)
@@ -154,7 +154,7 @@ class Chain:
         return None
 
     def _send_from_another_shard(self, key: str, to: str, data: bytes, gas: int, action: str) -> dict[str, Any]:
-        """Make a call as a cross-shard message, which has no execution time limit. `gas` is the call's gas estimate, or 0 if unknown."""
+        """Send a slow call from another shard, to avoid the execution time limit of transactions. `gas` is its estimate, 0 if unknown."""
         gas_max = 0 if self.parameters is None else int(self.parameters["receiptGasMax"], 16)
         if self._shards == 1 or gas > gas_max or action not in PERMISSIONLESS:
             raise NotCompleted(f"{action} takes too long for a transaction on {self.name}, and no other shard can call it")

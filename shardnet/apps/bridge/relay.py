@@ -35,8 +35,8 @@ class Route:
     """Relays the messages of one direction of a bridge."""
 
     def __init__(self, source: Side, destination: Side, *, is_back: bool = False) -> None:
-        """Prepare to relay one way; `is_back` means towards our network. Raise UserError if the bridge is not set up on `destination`."""
-        self.source, self.destination, self._is_back = source, destination, is_back
+        """Create a relay from `source` to `destination`. Raise UserError if the bridge is not set up on `destination`."""
+        self.source, self.destination, self._is_back = source, destination, is_back  # `is_back`: towards our network
         self.witness: Witness = load_witness(source, destination.chain, self._witness_address())
         self._count_max = BATCH_MAX
 

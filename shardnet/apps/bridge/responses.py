@@ -1,4 +1,4 @@
-"""Turns malformed JSON-RPC responses into user errors. Every bridge command loads this module, so it avoids slow imports."""
+"""Turns malformed JSON-RPC responses into user errors. Keep its imports fast, because every bridge command loads this module."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ def catch_malformed_responses() -> Iterator[None]:
 
 
 def _parse_errors() -> tuple[type[Exception], ...]:
-    """Return the exception types that malformed responses cause. This is a function so that `eth_abi` loads only after an error."""
-    from eth_abi.exceptions import DecodingError
+    """Return the exception types that parsing a malformed response can raise."""
+    from eth_abi.exceptions import DecodingError  # slow to import, so it loads only after an error
 
     return ArithmeticError, AttributeError, DecodingError, LookupError, TypeError, ValueError

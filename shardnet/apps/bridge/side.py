@@ -1,4 +1,4 @@
-"""The contracts of a bridge on one chain. Their addresses follow from the bridge's settings, so no file has to store them."""
+"""Client of a bridge's contracts on one chain. The contract addresses are computed from the bridge's settings, not stored."""
 
 from __future__ import annotations
 

@@ -31,7 +31,7 @@ class Transfer:
     amount: int
     """The amount as a fixed-point number with 18 decimals, regardless of how many decimals the token has."""
     is_back: bool
-    """True if the transfer returns bridged funds from the external chain to the shard that they came from."""
+    """True if bridged funds are going back from the external chain to their original shard. False if they are leaving the shard."""
 
 
 def send_transfer(source: Side, destination: Side, key: str, transfer: Transfer, timeout: float) -> Iterator[Step]:

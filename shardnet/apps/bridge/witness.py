@@ -18,7 +18,7 @@ from shardnet.client.tracker import wait_for_value
 
 LIGHT, HOLDERS = "kit/beacon_light", "kit/holders"
 FINALITY_TIMEOUT_SECONDS = 20.0
-"""Time to wait for the node to return a final beacon block signed by the committee that the bridge's light client contract knows."""
+"""Time to wait for a node to return a finality proof (`beacon_getFinality`) for the bridge's light client contract."""
 
 
 class Witness(Protocol):
@@ -29,18 +29,18 @@ class Witness(Protocol):
         ...
 
     def refresh(self, key: str) -> Iterator[str]:
-        """Keep the contract that verifies bridge messages up to date, even with nothing to relay. Yield a line of text per action."""
+        """Update the contract that verifies bridge messages, so that it does not go stale while idle. Yield progress messages."""
         ...
 
     def vouch(self, key: str, first: int, count_max: int) -> int:
-        """Prove up to `count_max` bridge messages to the destination chain, starting at number `first`. Return the last number proven.
+        """Prove to the destination chain that bridge messages were sent. Cover at most `count_max` messages, from number `first` on.
 
-        If none was proven, return `first - 1`.
+        Return the number of the last proven message, or `first - 1` if none was proven.
         """
         ...
 
     def trust(self) -> str:
-        """Return a text that says whom users of the bridge must trust not to forge messages."""
+        """Describe the bridge's trust assumption for users: who could forge its messages."""
         ...
 
     def warning(self) -> str | None:
@@ -49,7 +49,7 @@ class Witness(Protocol):
 
 
 def create_witness(key: str, source: Chain, there: Chain, holders: Sequence[str], needed: int) -> str:
-    """Deploy on chain `there` the contract that verifies bridge messages from chain `source`, and return its address.
+    """Deploy the contract that verifies bridge messages from `source`, and return its address. `there` is the destination chain.
 
     Raise NotCompleted if the source network finalizes no beacon block in time, and UserError if its committee is too large to verify.
     """
@@ -67,7 +67,7 @@ def create_witness(key: str, source: Chain, there: Chain, holders: Sequence[str]
 
 
 def load_witness(source: Side, there: Chain, address: str) -> Witness:
-    """Return a client for the contract at `address` that verifies messages from `source`. Raise UserError if it is not genuine."""
+    """Return a client for the contract at `address`, which verifies bridge messages. Raise UserError if its code or chain is wrong."""
     witness = AttesterWitness(source, there, address) if source.chain.parameters is None else LightClientWitness(source, there, address)
     try:
         # Both gateways have the same address.
@@ -82,7 +82,7 @@ def load_witness(source: Side, there: Chain, address: str) -> Witness:
 
 
 def _last_vouched(source: Side, there: Chain, contract: str, address: str, first: int, last: int) -> int | None:
-    """Return the highest message number from `first` to `last` that is already proven on the destination chain, or None."""
+    """Return the number of the newest bridge message in `first`..`last` that the destination chain has verified, or None."""
     for number in range(last, first - 1, -1):
         word = there.read(contract, address, "word", source.chain.id, source.gateway, accumulator_slot(number))
         if word == source.read("accumulators", number):
@@ -119,13 +119,13 @@ class LightClientWitness:
         )
 
     def _age(self) -> int:
-        """Return the number of epochs since the light client last verified its committee."""
+        """Return how many epochs the light client contract lags behind the beacon chain."""
         head = self._source.chain.rpc.call("beacon_getHead")
         known: int = max(self._read("epoch"), self._read("height") // self._length)
         return int(head["epoch"], 16) - known
 
     def creation(self) -> bytes:
-        """Return the init code that must have deployed this light client contract. It is used to check that the contract is genuine."""
+        """Return the light client's expected init code. Callers derive an address from it to check that the contract is genuine."""
         first = self._read("FIRST_EPOCH")
         return artefact(LIGHT).creation(creation_arguments(self._parameters, first, self._finality(first).committee))
 
@@ -135,7 +135,10 @@ class LightClientWitness:
             raise UserError(f"{why}: make another bridge with {own_command('bridge up --name NAME')}")
 
     def refresh(self, key: str) -> Iterator[str]:
-        """Update the light client contract every few epochs, before the committee it trusts can unstake and forge messages for free."""
+        """Update the light client contract if it lags by several epochs.
+
+        A stale light client is unsafe: it trusts validators that may have unstaked, and so can no longer be slashed for forging messages.
+        """
         if self._unbonding is not None and self._age() >= self._refresh_epochs:
             height = self._follow(key).height
             yield f"the light client on {self._there.name} knows beacon block {height} and the committee of epoch {self._read('epoch')}"
@@ -154,7 +157,7 @@ class LightClientWitness:
                 raise UserError(f"the node of {self._source.chain.name} proves neither its shard nor a new committee: ask another node")
 
     def vouch(self, key: str, first: int, count_max: int) -> int:
-        """Prove sent messages to the light client contract with a storage proof of a final shard block. Return the last number proven."""
+        """Submit a storage proof that bridge messages were sent to the light client. Return the last proven message's number."""
         last = min(self._source.read("sent"), first + count_max - 1)
         known = _last_vouched(self._source, self._there, LIGHT, self._address, first, last)
         if known is not None:
@@ -197,23 +200,23 @@ class LightClientWitness:
 
 
 class AttesterWitness:
-    """A contract that accepts a bridge message once enough accounts from a fixed list have attested to it."""
+    """Client of a multisig contract that accepts a bridge message once enough of its signers (attesters) have confirmed it."""
 
     def __init__(self, source: Side, there: Chain, address: str) -> None:
         self._source, self._there, self._address = source, there, address
 
     def creation(self) -> bytes:
-        """Return the init code that must have deployed this contract. It is used to check that the contract is genuine."""
+        """Return the contract's expected init code. Callers derive an address from it to check that the contract is genuine."""
         return artefact(HOLDERS).creation((self._holders(), self._there.read(HOLDERS, self._address, "needed")))
 
     def check(self) -> None:
-        """Do nothing, because named accounts never lose the ability to attest."""
+        """Do nothing: a fixed list of attesters never expires, so there is nothing to check."""
 
     def refresh(self, key: str) -> Iterator[str]:
         return iter(())
 
     def vouch(self, key: str, first: int, count_max: int) -> int:
-        """Attest to bridge messages with `key` if its account is a listed attester. Return the last number with enough attestations."""
+        """Confirm bridge messages as the attester with `key`. Return the number of the last message that has enough confirmations."""
         from eth_account import Account
 
         last = min(self._source.read("sent"), first + count_max - 1)

@@ -69,7 +69,7 @@ class Home:
         return State((one[0], other[0]), (one[1], other[1]), until, until_block, is_over)
 
     def deposit(self, key: str, terms: Terms, party: int, value: int, from_shard: int) -> Iterator[Step]:
-        """Deposit `value` wei for a party, from this shard or by a message from `from_shard`."""
+        """Deposit `value` wei into a channel for `party`. If `from_shard` is another shard, send the coins in a cross-shard message."""
         data = artefact(CONTRACT).call("deposit", (terms.as_arguments(), party))
         if from_shard == self.shard:
             yield from self._send(key, self._to, SourceTransaction(self.address, value, data))
@@ -84,14 +84,14 @@ class Home:
         yield from self._call(key, "close", terms.as_arguments(), party, split(sign(signer, close_digest(terms))))
 
     def claim(self, key: str, terms: Terms, signed: Signed, taken: bytes) -> Iterator[Step]:
-        """Submit a payment voucher to the contract on behalf of its payee. `taken` is the payee's countersignature of the voucher."""
+        """Submit a payment voucher to the contract, so that its payee gets paid. `taken` is the payee's signature of the voucher."""
         voucher = signed.voucher
         locks = [(lock.amount, lock.hash, lock.expiry) for lock in voucher.locks]
         numbers = (voucher.payer, voucher.version, voucher.total, locks)
         yield from self._call(key, "claim", terms.as_arguments(), *numbers, split(signed.signature), split(taken))
 
     def reveal(self, key: str, secret: bytes) -> Iterator[Step]:
-        """Publish a secret on chain, so that the contract pays the hash-locked amounts that depend on it."""
+        """Publish a hash lock's secret on chain. The contract then honours the payments that are locked to this secret's hash."""
         yield from self._call(key, "reveal", secret)
 
     def finish(self, key: str, terms: Terms, amounts: tuple[int, int], signatures: tuple[bytes, bytes]) -> Iterator[Step]:
@@ -167,6 +167,6 @@ class Home:
 
 
 def require_contract(home: Home, terms: Terms) -> None:
-    """Raise UserError unless a payment channel's `terms` name the same chain and contract that `home` is connected to."""
+    """Raise UserError if a payment channel's `terms` name a different chain or contract than the client `home` uses."""
     if (terms.home, terms.chain_id, terms.contract) != (home.shard, home.chain_id, home.address):
         raise UserError("the other party uses another network or another version of shardnet: use the same for both parties")

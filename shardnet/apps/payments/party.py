@@ -17,11 +17,11 @@ from shardnet.apps.payments.wire import VOUCHERS_MAX, Ack, Agreed, Bill, Finish,
 from shardnet.client.format import show_coins
 
 LAST_LOCK_SECONDS = FIRST_LOCK_SECONDS - 60
-"""Maximum lifetime of the hash lock that an intermediary (hub) offers to the final payee when it forwards a payment."""
+"""Maximum lifetime of the hash lock on the last hop of a forwarded payment, from the intermediary to the payee."""
 HUB_SECONDS = 60
-"""Minimum time by which a payment intermediary's incoming hash lock outlasts its outgoing one, so that it can still collect."""
+"""When forwarding a payment, our outgoing hash lock expires at least this long before the incoming one, so we have time to collect."""
 RECHECK_SECONDS = 5
-"""Maximum age of a channel's cached on-chain state when accepting a voucher. Older state is read again, in case the channel is closing."""
+"""How long a payee caches a channel's on-chain state. After that, it checks that the channel is still open before accepting a voucher."""
 
 
 class Party(Payer):
@@ -31,7 +31,7 @@ class Party(Payer):
         self, key: coincurve.PrivateKey, shard: int, store: Store, homes: Callable[[int], Home], *, forwards: bool = False, tower: str = "",
         rechecks: bool = True,
     ) -> None:  # fmt: skip
-        """Create a party whose payouts go to its account on `shard`. `tower` is the URL of an optional watchtower.
+        """Create a payment channel participant. Closed channels pay out to its account on `shard`. `tower` is a watchtower's URL, if any.
 
         If `rechecks` is set, the party re-reads the contract before it accepts vouchers. Turn that off when running without a chain.
         """
@@ -40,7 +40,7 @@ class Party(Payer):
         self._tower = Peer(tower) if tower else None
         self._rechecks = rechecks
         self._checked: dict[bytes, int] = {}
-        """When each channel's contract state was last read before accepting a voucher, by channel id."""
+        """Maps a channel id to the Unix time at which we last checked on chain that the channel is still open."""
 
     @property
     def handlers(self) -> Handlers:
@@ -83,13 +83,13 @@ class Party(Payer):
         return Ack(channel.newest(1 - channel.me).version)
 
     def promise(self, bill: Bill) -> Promise:
-        """Create a hash lock secret for a payment that will arrive through an intermediary (hub), and return the secret's hash."""
+        """Create the secret for a hash-locked payment that we are about to receive, and return its hash to the payer."""
         if not 0 < bill.amount < 2**256:
             raise Refused("a bill needs an amount above 0")
         return Promise(self.store.add_secret(secrets.token_bytes(32), bill.amount))
 
     def open_lock(self, message: Locked) -> Secret:
-        """Accept a hash-locked payment and return its secret. An intermediary (hub) obtains the secret by paying the next party."""
+        """Accept a hash-locked payment and return its secret. If we are only an intermediary, first pay the next hop to get the secret."""
         lock = next((lock for lock in message.signed.voucher.locks if lock.hash == message.hash), None)
         if lock is None:
             raise Refused("the voucher has no lock with this hash")
@@ -119,7 +119,7 @@ class Party(Payer):
         return Secret(secret)
 
     def agree_to_finish(self, message: Finish) -> Agreed:
-        """Sign a channel's final balances if they match this party's records. No payments are possible afterwards."""
+        """Agree to close a channel: sign the proposed final balances if they match our records. The channel then takes no payments."""
         channel = self.store.channel(message.channel)
         if not has_signed(channel.terms.parties[1 - channel.me], close_digest(channel.terms), message.signature):
             raise Refused("only the other party can end this payment channel: use pay close with its account")
@@ -134,9 +134,9 @@ class Party(Payer):
         return Agreed(sign(self.key, finish_digest(channel.terms, *message.amounts)))
 
     def claim_of(self, channel: Channel) -> Claim | None:
-        """Return the newest received voucher, countersigned for claiming on chain, or None if it pays nothing.
+        """Build the claim that collects the newest received voucher on chain. Return None if there is nothing to collect.
 
-        Claiming publishes the secrets of hash locks. So the claim omits the secret of any lock whose amount differs from the billed amount.
+        The claim includes a hash lock's secret only if the lock pays exactly what we billed, because claiming makes the secret public.
         """
         if channel.taken is None or not channel.taken.voucher.total + channel.taken.voucher.locked:
             return None
@@ -145,7 +145,7 @@ class Party(Payer):
         return Claim(channel.terms, channel.taken, signature, tuple(each[0] for lock, each in known if each and each[1] == lock.amount))
 
     def _accept(self, id: bytes, vouchers: list[Signed]) -> Channel:
-        """Validate and store the other party's vouchers. If this party uses a watchtower, send the newest voucher there first."""
+        """Validate and store incoming vouchers. If we use a watchtower, send it the newest voucher before storing them."""
         channel, newest = self.store.channel(id), vouchers[-1].voucher
         payer = 1 - channel.me
         is_short = newest.total + newest.locked > channel.deposits[payer] + channel.newest(channel.me).total

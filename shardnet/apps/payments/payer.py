@@ -40,7 +40,7 @@ from shardnet.apps.payments.wire import Ack, Agreed, Bill, Finish, Hello, Locked
 from shardnet.client.format import show_coins
 
 FIRST_LOCK_SECONDS = 90
-"""Lifetime of the hash lock that a payer offers to an intermediary (hub) in order to pay a third party."""
+"""Lifetime of the hash lock on the first hop of a forwarded payment, from the payer to the intermediary."""
 BATCH = 50
 """Number of payment vouchers sent to the other party in one HTTP request."""
 SILENT_CLOSE_HINT = "pay close --silent ends it without the other party"
@@ -48,7 +48,7 @@ SILENT_CLOSE_HINT = "pay close --silent ends it without the other party"
 
 @contextmanager
 def _with_progress(done: int, count: int) -> Iterator[None]:
-    """Wrap a payment so that a Refused error from it also says that `done` of `count` payments were already made."""
+    """Add the progress so far, such as "3 of 10 payments are made", to any Refused error raised in the `with` block."""
     try:
         yield
     except Refused as error:
@@ -61,7 +61,7 @@ class Payer:
     """An account that opens payment channels, pays through them and closes them."""
 
     def __init__(self, key: coincurve.PrivateKey, shard: int, store: Store, homes: Callable[[int], Home]) -> None:
-        """Create a payer whose payouts go to its account on `shard`."""
+        """Create a payer. When one of its channels closes, its balance is paid to its account on `shard`."""
         self.key, self.shard, self.store, self.homes = key, shard, store, homes
         self.address = address_of(key.public_key)
         self._peers: dict[str, Peer] = {}
@@ -73,9 +73,9 @@ class Payer:
         self.store.close()
 
     def open(self, url: str, home: int, period: int | None) -> Channel:
-        """Return a payment channel with the party at `url`, creating one if needed. `period` is its dispute period, or None for any.
+        """Find or create a payment channel with the party at `url`. `period` is the required dispute period; None accepts any.
 
-        Raise Refused if the party declines, or if a funded channel with that party already exists and has a different period.
+        Raise Refused if the party declines, or if we already have a funded channel with it whose dispute period is different.
         """
         other = self._peer(url).request("hello", Hello(), Hello)
         place = self.homes(home)
@@ -96,7 +96,7 @@ class Payer:
         return self.store.add(Channel(terms, 0, url))
 
     def pay(self, id: bytes, amount: int, count: int = 1) -> Iterator[int]:
-        """Pay `amount` wei `count` times, with one voucher each, if the deposit covers them all. Yield the number delivered so far."""
+        """Make `count` payments of `amount` wei each, yielding the count delivered so far. Raise Refused unless the deposit covers all."""
         self._resume(id)
         done = 0
         while done < count:
@@ -118,7 +118,7 @@ class Payer:
             yield done
 
     def send_through(self, id: bytes, amount: int, url: str, count: int = 1) -> None:
-        """Pay the party at `url` `count` times, through the hub at the other end of channel `id`. The deposit must cover all payments."""
+        """Make `count` payments to the party at `url`, forwarded by our counterparty in channel `id`. Our deposit must cover them all."""
         payee = self._peer(url)
         for done in range(count):
             with _with_progress(done, count):
@@ -129,7 +129,7 @@ class Payer:
                 self.pay_locked(id, amount, promise.hash, self._now() + FIRST_LOCK_SECONDS, address)
 
     def pay_locked(self, id: bytes, amount: int, hash: bytes, expiry: int, onward: bytes | None = None) -> bytes:
-        """Offer a payment locked to `hash`, and return the secret received for it. `onward` is the final payee if it must be forwarded.
+        """Offer a hash-locked payment, and return the secret that we get in exchange. To have it forwarded, name the payee in `onward`.
 
         Coins are locked only once per hash. Raise Refused if no secret arrives; the amount then stays locked until the lock expires.
         """
@@ -168,7 +168,7 @@ class Payer:
         return channel, amounts, (mine, theirs) if channel.me == 0 else (theirs, mine)
 
     def refresh(self, id: bytes) -> Channel:
-        """Update a stored channel from the chain: its deposits in final blocks, and whether it is closing or settled."""
+        """Read a channel's finalized deposits and its status (open, closing or settled) from the chain, and store them."""
         terms = self.store.channel(id).terms
         home = self.homes(terms.home)
         final, latest = home.state(id, "finalized"), home.state(id)
@@ -184,7 +184,7 @@ class Payer:
             return self._change(id, deposits=deposits, is_closing=is_closing, is_over=known.is_over or final.is_over)
 
     def mark_closing(self, id: bytes) -> Channel:
-        """Stop signing and accepting vouchers on a payment channel, so that the voucher claimed on chain stays the newest."""
+        """Mark a channel as closing, which stops all payments. A later voucher would make the one submitted on chain out of date."""
         return self._change(id, is_closing=True)
 
     # Helpers
@@ -202,7 +202,7 @@ class Payer:
         return channel
 
     def _unlock(self, id: bytes, hash: bytes, amount: int, onward: bytes | None) -> bytes:
-        """Ask the payee for the secret of a hash lock that we offered, then replace the lock with a plain payment. Return the secret."""
+        """Complete a hash-locked payment: get the secret from the payee, then send a voucher that pays the amount. Return the secret."""
         channel = self.store.channel(id)
         lock = next((lock for lock in channel.newest(channel.me).locks if lock.hash == hash and lock.amount == amount), None)
         if lock is None or channel.given is None:
@@ -241,7 +241,7 @@ class Payer:
         return amounts
 
     def _resume(self, id: bytes) -> None:
-        """Finish payments that an interrupted command left: resend the last voucher if needed, and request open hash locks' secrets."""
+        """Finish interrupted payments: resend an unacknowledged voucher, and complete any pending hash-locked payments."""
         self._resend(id)
         channel = self.store.channel(id)
         with suppress(Refused):
@@ -250,7 +250,7 @@ class Payer:
                     self._unlock(id, lock.hash, lock.amount, None)
 
     def _resend(self, id: bytes) -> None:
-        """Resend the newest voucher if it was not acknowledged. Raise Refused if the other party's URL is unknown."""
+        """Resend our newest voucher if the payee has not acknowledged it. Raise Refused if we do not know the payee's URL."""
         channel = self.store.channel(id)
         self._other(channel)
         if channel.given is not None and channel.given.voucher.version > channel.acknowledged:

@@ -13,11 +13,11 @@ from shardnet.client.format import show_coins
 PERIOD_SECONDS = 600
 """Default dispute period of new payment channels."""
 PERIOD_SECONDS_MIN, PERIOD_SECONDS_MAX = 20, 30 * 24 * 3600
-"""Shortest and longest accepted dispute period. A shorter one leaves a payee no time to claim, and a longer one ties up coins."""
+"""Limits of a channel's dispute period. Too short a period leaves a payee no time to claim, and too long a period ties up coins."""
 LOCK_SECONDS_MIN = 20
-"""Minimum time left on a hash lock for the payee to disclose its secret. The payee may need this time to claim the payment on chain."""
+"""A payee discloses a hash lock's secret only if the lock lasts at least this much longer. That leaves time to claim on chain."""
 CLAIM_SECONDS = 15
-"""If a hash-locked payment is still unpaid this long before it expires, the payee reveals the secret on chain to collect it."""
+"""This many seconds before an unpaid hash lock expires, the payee reveals the secret on chain to collect the payment."""
 CLOCK_SECONDS = 10
 """Allowed clock skew between two parties. A payer keeps an expired hash lock in its vouchers for this long."""
 
@@ -87,9 +87,9 @@ def require_covered(channel: Channel, amount: int, count: int, now: int) -> None
 
 
 def next_voucher(channel: Channel, amount: int, now: int, *, lock: Lock | None = None, paid: bytes | None = None) -> Voucher:
-    """Return this party's next voucher, which pays `amount` more wei and adds the hash lock `lock`, if given.
+    """Build our next voucher: add `amount` wei to the total paid, and add the hash lock `lock` if one is given.
 
-    It drops the lock whose hash is `paid`, and locks that expired at least `CLOCK_SECONDS` before Unix time `now`.
+    Remove the lock whose hash is `paid`. Also remove locks that have been expired for at least `CLOCK_SECONDS` at Unix time `now`.
     Raise Refused if the deposit is too small or the channel is closing.
     """
     if channel.is_over:
@@ -113,9 +113,9 @@ def next_voucher(channel: Channel, amount: int, now: int, *, lock: Lock | None =
 
 
 def accept_voucher(channel: Channel, signed: Signed, known: Mapping[bytes, int], now: int) -> Channel:
-    """Return the channel updated with the other party's voucher. Raise Refused if this party could lose money by accepting it.
+    """Check an incoming voucher and return the updated channel. Raise Refused if accepting the voucher could lose us money.
 
-    Receiving the newest voucher again is harmless. `known` maps the hash of each known lock secret to its billed wei. `now` is Unix time.
+    A repeat of the newest voucher changes nothing. `known` maps each hash whose secret we hold to the wei we billed. `now` is Unix time.
     """
     if signed == channel.taken:
         return channel
@@ -145,13 +145,13 @@ def accept_voucher(channel: Channel, signed: Signed, known: Mapping[bytes, int],
 
 
 def require_promised(lock: Lock, amount: int | None) -> None:
-    """Raise Refused if a hash lock pays other than the billed `amount`. Otherwise a payer could obtain the lock's secret for less."""
+    """Raise Refused unless a hash lock pays exactly the billed `amount`. This keeps a payer from getting the secret by underpaying."""
     if amount is not None and amount != lock.amount:
         raise Refused(f"the secret was promised for {show_coins(amount)} coins: pay exactly that")
 
 
 def balances_at_end(channel: Channel, now: int) -> tuple[int, int]:
-    """Return the wei that each party gets if both agree to close now. Raise Refused while a lock may still be paid."""
+    """Return each party's payout in wei for a cooperative close. Raise Refused if a hash-locked payment is still pending."""
     if any(lock.expiry + CLOCK_SECONDS > now for payer in (0, 1) for lock in channel.newest(payer).locks):
         raise Refused("a payment through this payment channel waits for its secret: try again in two minutes")
     return channel.balances()

@@ -21,7 +21,7 @@ BUSY_TIMEOUT_SECONDS = 10.0
 SECRETS_MAX = 100_000
 """Maximum number of hash lock secrets stored. The oldest are evicted first, unless a pending payment still needs them."""
 CHANNELS_MAX = 1000
-"""Maximum number of active payment channels in the store. Up to as many settled channels are kept in addition."""
+"""Maximum number of active payment channels in the store. The same limit applies separately to settled channels."""
 OFFERS_MAX = 100
 """Maximum number of stored payment channels that other parties have proposed but not funded yet. The oldest is evicted first."""
 CLAIMS_MAX = 1000
@@ -40,7 +40,7 @@ class Claim(msgspec.Struct, frozen=True):
     terms: Terms
     signed: Signed
     taken: bytes
-    """The payee's countersignature of the payment voucher, which the contract requires for a claim."""
+    """The payee's signature of the voucher. The contract accepts a claim only if both payer and payee have signed."""
     secrets: tuple[bytes, ...] = ()
 
 
@@ -132,7 +132,7 @@ class Store:
         return channel
 
     def add_secret(self, secret: bytes, amount: int = 0) -> bytes:
-        """Store a hash lock's secret with the amount in wei that must be paid for its disclosure. Return the secret's hash."""
+        """Store a hash lock's secret and its price, `amount` wei. Return the secret's hash."""
         hash = hashlib.sha256(secret).digest()
         with self.transaction():
             self._rows("insert or ignore into secrets values (?, ?, ?)", hash, secret, str(amount))
@@ -142,7 +142,7 @@ class Store:
         return hash
 
     def _evict_secrets(self, last: int) -> None:
-        """Delete the hash lock secrets with row ids up to `last`, except those that pending payments still need."""
+        """Delete old hash lock secrets, up to row id `last`. Keep those that pending payments still need."""
         needed = [lock.hash for each in self.channels() if not each.is_over for payer in (0, 1) for lock in each.newest(payer).locks]
         retained = [row for hash in needed for row in self._rows("select hash, secret, amount from secrets where hash = ?", hash)]
         self._rows("delete from secrets where rowid <= ?", last)
@@ -150,26 +150,26 @@ class Store:
             self._rows("insert or ignore into secrets values (?, ?, ?)", *row)
 
     def secret(self, hash: bytes) -> tuple[bytes, int] | None:
-        """Return the hash lock secret with this hash and the wei that must be paid for its disclosure, or None if it is unknown."""
+        """Look up a hash lock's secret by its hash. Return (secret, its price in wei), or None if it is unknown."""
         rows = self._rows("select secret, amount from secrets where hash = ?", hash)
         return (rows[0][0], int(rows[0][1])) if rows else None
 
     def locked(self, hash: bytes) -> tuple[bytes, int] | None:
-        """Return the channel id and the amount of this party's outgoing payment that is locked to `hash`, or None if there is none."""
+        """Look up our outgoing hash-locked payment by its hash. Return (channel id, amount), or None if there is none."""
         rows = self._rows("select id, amount from locked where hash = ?", hash)
         return (rows[0][0], int(rows[0][1])) if rows else None
 
     def add_locked(self, hash: bytes, id: bytes, amount: int) -> None:
-        """Record an outgoing lock, so that coins are never locked twice for one hash."""
+        """Record an outgoing hash-locked payment, so that a retry does not lock coins for the same hash again."""
         with self.transaction():
             self._rows("insert into locked values (?, ?, ?)", hash, id, str(amount))
             self._rows("delete from locked where rowid <= (select max(rowid) from locked) - ?", SECRETS_MAX)
 
     def add_claim(self, claim: Claim) -> None:
-        """Store a voucher for the watchtower to claim. Raise `Refused` if its channel is new and `CLAIMS_MAX` channels are watched.
+        """Store a voucher that the watchtower is to claim. Raise `Refused` if that would exceed `CLAIMS_MAX` watched channels.
 
-        The watchtower stores one claim per channel and payer. A new claim replaces the stored claim only if it has a higher voucher
-        version, or the same version and more secrets.
+        Only the best claim per channel and payer is kept: the one with the highest voucher version. On a tie, the claim with more hash
+        lock secrets wins.
         """
         id, payer = claim.terms.id, claim.signed.voucher.payer
         with self.transaction():

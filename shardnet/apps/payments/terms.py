@@ -27,7 +27,7 @@ class Terms(msgspec.Struct, frozen=True, array_like=True):
     shards: tuple[int, int]
     """For each of the two parties, the shard on which it receives its payout when the channel is settled."""
     period: int
-    """Length of the dispute period in seconds. After one party closes the channel, both have this long to claim their vouchers."""
+    """The dispute period in seconds: after one party closes the channel, both have this long to submit their vouchers on chain."""
     salt: int
     home: int
     """The shard whose contract holds the deposits."""
@@ -98,7 +98,7 @@ def hash_locks(locks: Sequence[Lock]) -> bytes:
 
 
 def voucher_digest(terms: Terms, id: bytes, voucher: Voucher) -> bytes:
-    """Return a voucher's digest. The payer signs it to pay, and the payee signs it to claim on chain. `id` is the channel's id."""
+    """Return the digest to sign for a voucher of channel `id`. The payer signs it when paying, and the payee when claiming on chain."""
     numbers = b"".join(number.to_bytes(32, "big") for number in (voucher.payer, voucher.version, voucher.total))
     return _digest(terms, _VOUCHER + id + numbers + hash_locks(voucher.locks))
 

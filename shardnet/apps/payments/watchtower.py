@@ -19,24 +19,24 @@ from shardnet.client.tracker import Step, run_steps
 
 POLL_SECONDS = 1.0
 TOWER_SECONDS = 10
-"""A watchtower reveals a hash lock's secret on chain this long before the lock expires, if the payee has not done so."""
+"""This many seconds before a hash lock expires, the watchtower reveals its secret on chain, unless the payee already has."""
 LATE_SECONDS = 2
-"""Minimum time left on a hash lock for its secret to be revealed on chain. A late transaction would leak the secret and earn nothing."""
+"""We do not reveal a secret on chain if its hash lock expires within this time. Mined too late, it would be given away for nothing."""
 CLAIM_GAS = 300_000
 """Estimated total gas that a watchtower spends on one payment channel: revealing a secret, claiming a voucher and settling."""
 REPORTED_MAX = 10_000
-"""Maximum number of reported errors that the watchtower remembers in order not to report them again."""
+"""Maximum size of the cache that keeps the watchtower from reporting the same error twice."""
 
 
 class Watchtower:
-    """Claims and settles payment channels on behalf of payees, paying the gas from one account."""
+    """Guards payment channels for payees: submits their vouchers on chain in time, and settles closed channels. It pays the gas itself."""
 
     def __init__(self, key: str, homes: Callable[[int], Home], store: Store, party: Party | None) -> None:
-        """Create a watchtower that claims the vouchers in `store` for other payees, and also those of `party` unless it is None."""
+        """Create a watchtower for the payees whose claims are in `store`. If `party` is given, guard that party's own channels too."""
         self._key, self._homes, self._store, self._party = key, homes, store, party
         self._reported: dict[str, str] = {}
         self._closing: dict[tuple[bytes, int], int] = {}
-        """Version of the voucher being claimed in each closing channel, by (channel id, payer). Newer ones are rejected, to save gas."""
+        """For channels that are closing: (channel id, payer) -> the voucher version that we claim. We reject later versions to save gas."""
 
     @property
     def handlers(self) -> Handlers:
@@ -44,7 +44,7 @@ class Watchtower:
         return {"keep": (Claim, self.accept_claim)}
 
     def accept_claim(self, claim: Claim) -> Agreed:
-        """Store a payee's claim, after checking that the contract would accept it."""
+        """Store a voucher that a payee wants us to claim for it. Raise Refused if the contract would reject the voucher."""
         terms, voucher = claim.terms, claim.signed.voucher
         check_terms(terms)
         hashes = {lock.hash for lock in voucher.locks}
@@ -91,7 +91,7 @@ class Watchtower:
                 yield from self._report_errors(_name(claim.terms.id), self._check_claim(claim, now))
 
     def _check_if_known(self, id: bytes, now: int) -> Iterator[str]:
-        """Run `check_channel`, unless the channel is no longer stored. An unfunded channel may be evicted at any time by newer offers."""
+        """Run `check_channel`, and ignore its error if the channel has meanwhile been evicted from the store, as unfunded ones can be."""
         try:
             yield from self.check_channel(id, now)
         except Refused:
@@ -99,7 +99,7 @@ class Watchtower:
                 raise
 
     def _report_errors(self, name: str, steps: Iterator[str]) -> Iterator[str]:
-        """Run `steps`. An exception is reported once as a line of text, not raised, so that one failing channel cannot block the rest."""
+        """Yield from `steps`, turning an exception into a message so that other channels still get checked. Skip repeated messages."""
         try:
             yield from steps
             self._reported.pop(name, None)
@@ -119,7 +119,7 @@ class Watchtower:
                 return
 
     def check_channel(self, id: bytes, now: int) -> Iterator[str]:
-        """Claim or settle one of this party's own channels if that is due. Yield a line of text for each action."""
+        """Check one of our own channels, and claim its voucher or settle it on chain when necessary. Yield progress messages."""
         party, channel = self._party, self._store.channel(id)
         assert party is not None, "a watchtower has none"
         home = self._homes(channel.terms.home)
@@ -133,7 +133,7 @@ class Watchtower:
             return
         claim = claim if channel.is_closing else party.claim_of(party.mark_closing(id))  # the payer can no longer replace it
         if claim is not None and self._is_worth_it(home, claim, state):
-            yield from self._defend(claim, state, now)
+            yield from self._collect(claim, state, now)
         elif state.until and home.is_period_over(state) and channel.balances()[channel.me] >= home.fee(CLAIM_GAS):
             yield from self._settle(home, channel.terms)
 
@@ -158,7 +158,7 @@ class Watchtower:
             time.sleep(POLL_SECONDS)
 
     def _check_claim(self, claim: Claim, now: int) -> Iterator[str]:
-        """Submit or settle a claim held for another party if that is due, and delete it once the settlement is final."""
+        """Check a channel that we guard for a payee, and claim or settle it when necessary. Forget it once its settlement is final."""
         home, id = self._homes(claim.terms.home), claim.terms.id
         state, voucher = home.state(id), claim.signed.voucher
         if state.until:
@@ -168,24 +168,24 @@ class Watchtower:
             if home.state(id, "finalized").is_over:
                 self._store.drop_claims(claim)
         elif (state.until or self._is_due(home, claim, now, TOWER_SECONDS)) and self._is_worth_it(home, claim, state):
-            yield from self._defend(claim, state, now)
+            yield from self._collect(claim, state, now)
 
     def _is_due(self, home: Home, claim: Claim, now: int, seconds: int) -> bool:
-        """Return whether one of the claim's hash locks should be collected now: it expires within `seconds`, and is worth the gas.
+        """Return whether the claim has a hash-locked payment that must be collected now.
 
-        Only locks whose secret is known are considered.
+        Such a payment expires within `seconds` and covers the gas cost, and we know its secret.
         """
         known = {_hash(secret) for secret in claim.secrets}
         due = [lock for lock in claim.signed.voucher.locks if lock.hash in known and now + LATE_SECONDS < lock.expiry <= now + seconds]
         return bool(due) and max(lock.amount for lock in due) >= home.fee(CLAIM_GAS)
 
     def _is_worth_it(self, home: Home, claim: Claim, state: State) -> bool:
-        """Return whether a claim pays at least its gas cost. Otherwise strangers could drain the watchtower's funds with tiny claims."""
+        """Return whether a claim is worth its gas cost. This check keeps strangers from draining the watchtower with tiny claims."""
         voucher = claim.signed.voucher
         return min(voucher.total + voucher.locked, sum(state.deposits)) >= home.fee(CLAIM_GAS)
 
-    def _defend(self, claim: Claim, state: State, now: int) -> Iterator[str]:
-        """Collect a voucher on chain: reveal its hash lock secrets and submit it. After the dispute period, settle the channel instead."""
+    def _collect(self, claim: Claim, state: State, now: int) -> Iterator[str]:
+        """Submit a voucher and its hash lock secrets on chain. If the dispute period is already over, settle the channel instead."""
         home, voucher, name = self._homes(claim.terms.home), claim.signed.voucher, _name(claim.terms.id)
         if state.until and home.is_period_over(state):
             yield from self._settle(home, claim.terms)

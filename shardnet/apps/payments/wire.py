@@ -39,7 +39,7 @@ VOUCHERS_MAX = 256
 
 
 class Hello(msgspec.Struct, frozen=True):
-    """A request for a party's address and payout shard, and also the response that carries them."""
+    """The handshake message. A client sends it empty, and the server replies with its address and the shard where it wants payouts."""
 
     address: bytes = b""
     shard: int = 0
@@ -65,13 +65,13 @@ class Ack(msgspec.Struct, frozen=True):
 
 
 class Bill(msgspec.Struct, frozen=True):
-    """A request to the final payee of a forwarded payment of `amount` wei. The payee creates a hash lock secret and returns its hash."""
+    """Asks a payee for an invoice over `amount` wei. The payee creates a secret, and replies with the hash to lock the payment to."""
 
     amount: int
 
 
 class Promise(msgspec.Struct, frozen=True):
-    """The payee's response to a `Bill` request: the hash of a secret that it will disclose once it is offered the billed amount."""
+    """A payee's invoice: the hash of a secret. The payee discloses the secret in exchange for a payment locked to this hash."""
 
     hash: bytes
 
@@ -84,7 +84,7 @@ class Locked(msgspec.Struct, frozen=True):
     hash: bytes
     """The hash of the lock whose secret is requested."""
     onward: bytes | None = None
-    """The final payee's address, if the recipient of this request is a hub that must forward the payment. Otherwise None."""
+    """The address to forward the payment to, or None if the recipient of this request is the final payee."""
 
 
 class Secret(msgspec.Struct, frozen=True):
@@ -207,7 +207,7 @@ class Server(ThreadingHTTPServer):
         self.url = f"http://{host}:{self.server_address[1]}"
 
     def service_actions(self) -> None:
-        """Abort connections whose next request is overdue."""
+        """Abort connections that have not sent a complete request by their deadline."""
         now = time.monotonic()
         for connection, deadline in list(self.deadlines.items()):
             if deadline < now:

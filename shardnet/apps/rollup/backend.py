@@ -40,7 +40,7 @@ class RollupFeed:
 
 
 class RollupReads(ShardReads):
-    """Read access to a rollup's blocks and transaction pool. `safe` means posted to the shard, and `finalized` means past challenge."""
+    """Read access to a rollup's blocks and transaction pool. A block is `safe` once posted, and `finalized` once unchallengeable."""
 
     def __init__(self, chain: Chain, executor: Executor) -> None:
         self._rollup = chain
@@ -94,7 +94,7 @@ class _Pooled:
 
 
 class RollupBackend:
-    """Presents a sequencer as a `node.backend.interface.NetworkBackend` that has no beacon chain, validators or peers."""
+    """Lets the node's JSON-RPC server serve a rollup, by presenting it as a network with no beacon chain, validators or peers."""
 
     def __init__(self, genesis: Genesis, chain: Chain, executor: Executor, feed: RollupFeed) -> None:
         self.genesis, self.feed = genesis, feed
@@ -104,7 +104,7 @@ class RollupBackend:
         return self._reads if shard == ROLLUP else None
 
     def beacon_head(self) -> BeaconHead:
-        """Return the newest rollup block whose challenge window has passed. It stands in for the beacon head, which a rollup lacks."""
+        """Return the newest finalized rollup block in place of a beacon head, because a rollup has no beacon chain."""
         heads = self._reads.heads()
         crosslinks = (CrosslinkView(BlockRef(0, ZERO_ROOT), 0), CrosslinkView(heads.finalized, heads.base_fee))
         return BeaconHead(heads.finalized, 0, 0, 0, 0, ZERO_ROOT, ZERO_ROOT, crosslinks)

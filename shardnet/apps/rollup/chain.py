@@ -27,11 +27,11 @@ from shardnet.apps.rollup.ledger import Entry, Ledger
 UNPOSTED_MAX = 256
 """Maximum number of rollup blocks waiting to be posted to the shard. At this limit, the sequencer takes no more transactions."""
 CANDIDATES_MAX = 64
-"""Maximum number of pending transactions tried for one rollup block. Few are needed, because a block fits only 19 plain transfers."""
+"""Maximum number of pending transactions tried for one rollup block. This is plenty, as a block fits only 19 plain transfers."""
 DEPOSITS_MAX = 8
 """Maximum number of deposits included in one block."""
 CROWDED_BLOCK_BYTES_MAX = 6_000
-"""Maximum size of a rollup block while deposits are backlogged. Small blocks let one batch hold more blocks, and so more deposits."""
+"""Size limit of a rollup block while deposits are queueing. With smaller blocks a batch fits more blocks, and the queue clears sooner."""
 BUILD_MS = 1000.0
 HEAD_READS_MAX = 16
 _TOO_LARGE = "it is too large, or reads too much state, for a shard to replay its block"
@@ -53,14 +53,14 @@ class Chain:
         self._latest: BlockResult
         self.safe = self.finalized = BlockRef(0, b"")
         self.deposits: Sequence[CrossShardReceipt] = ()
-        """Deposits from the shard that await a rollup block, oldest first. The list may be stale, and start with some already included."""
+        """Deposits waiting to be included in a rollup block, oldest first. The first few may have been included since the last poll."""
         self.posted = 0
         """The number of the newest rollup block that has been posted to the shard."""
         self.is_due = False
-        """True if the next rollup block must be built even if it would be empty, so that the sequencer has something to post."""
+        """True if the next rollup block must be built even if it is empty. An idle sequencer posts such blocks as a heartbeat."""
 
     async def open(self, latest: BlockResult) -> None:
-        """Roll the block executor back or forward until it has the same head as the stored blocks. `latest` is its current head."""
+        """Bring the block executor in line with the stored chain at startup, by undoing or replaying blocks. `latest` is its head."""
         while latest.number > self._ledger.head or latest.header != self._ledger.entry(latest.number).header:
             parent = await self._executor.request(ResultOf(latest.parent))
             assert parent is not None, "both begin with the same genesis"
@@ -182,7 +182,7 @@ class Chain:
         return PostedBlock(built.result.timestamp, self.coinbase, block.inbound, block.transactions).encode()
 
     async def _adopt(self, entry: Entry) -> None:
-        """Run a stored rollup block in the executor that serves JSON-RPC reads, and make that block the chain's head."""
+        """Make a stored rollup block the chain's head, and execute it so that JSON-RPC clients see its state."""
         posted, parent = PostedBlock.decode(entry.data), self._latest.hash
         block = ShardBlock(entry.header, posted.receipts, posted.transactions).encode()
         result = await self._executor.request(Execute(block, reference_of(parent).encode(), posted.coinbase, None, None))

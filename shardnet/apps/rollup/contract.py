@@ -26,7 +26,7 @@ SALT = bytes(32)
 TRANSACTION_TIMEOUT_SECONDS = 120.0
 """Time to wait for a transaction to be included in a block."""
 RETRY_SECONDS, RETRY_POLL_SECONDS = 6.0, 0.25
-"""Two intervals for an urgent transaction, such as a challenge: between resends with twice the tip, and between polls for its receipt."""
+"""How often an urgent transaction, such as a challenge, is resent with a doubled tip, and how often we poll for its receipt."""
 LOG_BLOCKS = 5_000
 """Largest range of shard blocks covered by one `eth_getLogs` request."""
 
@@ -99,7 +99,7 @@ class Settlement:
         return gas_limit_on(self.client, self.shard)
 
     def require(self, genesis: bytes) -> None:
-        """Raise UserError unless the contract's address proves that it was deployed with our rollup code and this genesis hash."""
+        """Raise UserError unless the contract is a genuine rollup with this genesis hash. We check by recomputing its address."""
         if address_of(self.terms._replace(genesis=genesis)) != self.address.lower():
             raise UserError(f"{self.address} is not a rollup of this version of shardnet: copy the address from rollup start")
 
@@ -130,7 +130,7 @@ class Settlement:
             first, size = end + 1, min(2 * size, LOG_BLOCKS)
 
     def deposits(self, first: int = 0) -> Sequence[CrossShardReceipt]:
-        """Return the deposits and calls sent from the shard to the rollup, from nonce `first` on. Drop older ones from the cache."""
+        """Return the deposits and calls sent to the rollup whose nonce is at least `first`. Earlier ones are dropped from the cache."""
         last = int(self.rpc.call("eth_blockNumber"), 16)
         for log in self._logs("Deposited", self._deposits_from, last):
             nonce = int(log["topics"][1], 16)
@@ -145,7 +145,7 @@ class Settlement:
         return self._deposits
 
     def waits_since(self, deposit: int) -> float | None:
-        """Return the seconds since the deposit with this nonce was made, or None if there is no such deposit."""
+        """Return the age in seconds of the deposit with nonce `deposit`, or None if there is no such deposit."""
         posted = int(self.read("times", deposit), 16)
         return self._now() - posted if posted else None
 
@@ -154,7 +154,8 @@ class Settlement:
         return self._now() - int(self.read("postedAt"), 16)
 
     def _now(self) -> float:
-        """Return the later of local time and the latest block's time. Block time lags on an idle shard, and may run ahead on a devnet."""
+        """Return the current Unix time: the local clock or the latest block's timestamp, whichever is later."""
+        # Block time lags on an idle shard, and may run ahead on a devnet.
         return max(time.time(), int(self.rpc.call("eth_getBlockByNumber", "latest", False)["timestamp"], 16))
 
     def posted(self) -> tuple[dict[int, str], State]:
@@ -222,14 +223,14 @@ class Settlement:
         gas: int | None = None,
         timeout: float = TRANSACTION_TIMEOUT_SECONDS,
     ) -> Iterator[Step]:
-        """Call a function of the rollup's contract in a transaction, yielding its steps."""
+        """Send a transaction that calls the rollup's contract, and yield its progress until it is mined."""
         yield from self.send(key, self.address, value, artefact(NAME).call(method, arguments), gas, timeout)
 
     def call_urgently(self, key: str, method: str, *arguments: object, gas: int, cost_max: int, is_due: Callable[[], bool]) -> bool:
-        """Call the contract, resending with higher tips while `is_due()` is true. Return whether the call succeeded.
+        """Call the contract, resending with higher tips while `is_due()` is true. Spend at most `cost_max` wei. Return True on success.
 
-        The cost is capped at `cost_max` wei. Tips matter because a shard block can re-execute only one rollup block. A dishonest sequencer
-        could take that place in every shard block to keep a challenge out, so the challenger must outbid it.
+        Challenges need this, because a shard block has room to re-execute only one rollup block. A dishonest sequencer could use up that
+        room in every shard block, so a challenger must outbid it.
         """
         receipt = TransactionSender(self.rpc).send_with_rising_tip(
             load_account(key), bytes.fromhex(self.address[2:]), artefact(NAME).call(method, arguments), gas,
@@ -244,7 +245,7 @@ def address_of(terms: Terms) -> str:
 
 
 def gas_limit_on(client: Client, shard: int) -> int:
-    """Return the gas limit of the rollup blocks that a shard can replay. Raise UserError if the network does not support rollups."""
+    """Return the block gas limit for rollups that settle on `shard`. Raise UserError if the network does not support rollups."""
     word = ShardClient(client, shard).call("eth_getStorageAt", "0x" + REPLAY.hex(), hex(REPLAY_GAS_SLOT), "latest")
     if not int(word, 16):
         raise UserError("this network follows version 1 of the rules, which has no rollups: make a new network")

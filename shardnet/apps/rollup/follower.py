@@ -15,7 +15,7 @@ from shardnet.client.tracker import run_steps
 CHALLENGE_GAS = 9_000_000
 """Gas limit of a challenge transaction. It covers re-executing a rollup block, and the calldata for the largest state proof."""
 COST_PART = 4
-"""A challenger spends at most the batch's bond divided by this number on gas. The reward is half the bond, so a challenge pays off."""
+"""A challenger spends at most 1/4 of the batch's bond on gas. The reward is 1/2 of the bond, so a successful challenge pays off."""
 PAYMENTS_MAX = 32
 """Maximum number of withdrawals paid in one transaction, as in rollup.vy."""
 SETTLE_TIMEOUT_SECONDS = 20.0
@@ -25,7 +25,7 @@ BATCHES_MAX = 64
 
 
 class BlockReplaced(Exception):
-    """The rollup block that was posted to the shard at height `number` differs from the locally stored block at that height."""
+    """Our stored rollup block `number` differs from the one that was posted to the shard."""
 
     def __init__(self, number: int) -> None:
         self.number = number
@@ -51,10 +51,10 @@ class Follower:
         """Index of the oldest rollup batch that still has to be verified, or to have its withdrawals paid."""
         self._checked: dict[int, Checked] = {}
         """Rollup batches that were verified as correct but whose withdrawals are not fully paid yet, by batch index."""
-        self._false = ""
-        """Hash of the transaction that posted the last fraudulent batch found. It is kept so that the batch is reported only once."""
+        self._reported_fraud = ""
+        """Transaction hash of the last fraudulent batch that we reported. It keeps us from reporting that batch twice."""
         self.safe = self.finalized = 0
-        """Two rollup block numbers: the newest that is posted and verified (`safe`), and the newest in a settled batch (`finalized`)."""
+        """`safe` is the number of the newest rollup block that we have verified. `finalized` is that of the newest settled one."""
         self.is_behind = True
         """True if some posted rollup batches were still unverified at the end of the last poll."""
         self.is_paying = False
@@ -76,10 +76,10 @@ class Follower:
         self.is_behind = end < state.batches
         for index in range(first, end):
             batch = self._settlement.batch(index)
-            place = self._first_false(batch)
+            place = self._first_fraudulent(batch)
             if place is not None:
-                if posted[index] != self._false:
-                    self._false = posted[index]
+                if posted[index] != self._reported_fraud:
+                    self._reported_fraud = posted[index]
                     yield f"the output of block {batch.first + place} is false (batch {index})"
                 self.is_behind = False
                 if challenges:
@@ -90,7 +90,7 @@ class Follower:
         yield from self._settle(state)
 
     def _first_unknown(self, settled: int) -> int:
-        """Return the index of the batch at which verification resumes after a restart: the first that is unsettled or not stored here."""
+        """Return the index of the first batch to verify after a restart. Batches that are settled and already stored are skipped."""
         low, high = 0, settled if self._ledger.head else 0
         while low < high:
             middle = (low + high) // 2
@@ -102,7 +102,7 @@ class Follower:
         return low
 
     def _advance(self, state: State) -> None:
-        """Move past the batches that are verified and settled, and update `safe` and `finalized`."""
+        """Stop tracking batches that are both verified and settled, and update the `safe` and `finalized` block numbers."""
         assert self._next is not None, "a look has begun"
         while self._next < state.settled and self._next in self._checked:
             self.finalized = self._checked.pop(self._next).last
@@ -111,8 +111,8 @@ class Follower:
         # Keep the newest settled batch, because the next one may build on it.
         self._settlement.forget(min(self._next, state.batches - 1))
 
-    def _first_false(self, batch: Batch) -> int | None:
-        """Return the index in `batch` of the first block that is invalid or whose posted result differs from ours, or None."""
+    def _first_fraudulent(self, batch: Batch) -> int | None:
+        """Re-execute a batch and return the index of its first fraudulent block (invalid, or posted with a wrong result), or None."""
         for place, (data, output) in enumerate(zip(batch.blocks, batch.outputs, strict=True)):
             number = batch.first + place
             if number <= self._ledger.head:
@@ -170,7 +170,7 @@ class Follower:
 
 
 def follow(follower: Follower, ledger: Ledger, report: Callable[[str], None], *, challenges: bool = True) -> None:
-    """Verify newly posted rollup batches. If they conflict with locally stored blocks, delete the local ones and verify again."""
+    """Verify newly posted rollup batches. If a posted block conflicts with our stored chain, roll our chain back and start over."""
     while True:
         try:
             for text in follower.poll(challenges=challenges):

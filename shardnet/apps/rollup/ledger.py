@@ -1,4 +1,4 @@
-"""Stores a rollup's blocks, after executing each one exactly as the shard would if the block were challenged."""
+"""Executes and stores a rollup's blocks. Execution follows exactly the rules that the shard applies to a challenged block."""
 
 from __future__ import annotations
 
@@ -46,8 +46,8 @@ class Ledger:
     """Stores a rollup's blocks and the state after each of them."""
 
     def __init__(self, database: Database, chain_id: int, gas_limit: int) -> None:
-        """Open or create a rollup's block store. It can share `database` with the block executor, as both write the same trie nodes."""
-        self._database, self._reader = database, StateReader(database)
+        """Open or create a rollup's block store in `database`. The block executor may use the same database."""
+        self._database, self._reader = database, StateReader(database)  # safe to share: the executor writes the same trie nodes
         self._chain_id, self._gas_limit = chain_id, gas_limit
         self.genesis: Genesis = genesis_of(parameters_of(chain_id, gas_limit), PREDEPLOYED)
         found = [key for key, _ in database.iterate(BLOCK_TABLE, b"Z", reverse=True)][:1]
@@ -75,7 +75,7 @@ class Ledger:
         return msgspec.msgpack.decode(found, type=Entry)
 
     def judge(self, number: int, data: bytes, note: Callable[[WitnessRecorder], None] = lambda _: None) -> ReplayedBlock | None:
-        """Execute `data` as block `number` without storing it. Return None if it is invalid. `note` is called with the trie nodes read."""
+        """Execute `data` as block `number` without storing it, or return None if it is invalid. Pass the trie nodes read to `note`."""
         parent = self.entry(number - 1)
         reader = WitnessRecorder(self._reader, len(data))
         try:
@@ -103,7 +103,7 @@ class Ledger:
         return entry
 
     def witness(self, number: int, data: bytes) -> bytes:
-        """Return the trie nodes and code that the shard needs to re-execute `data` as block `number`, even if that block is invalid."""
+        """Return the trie nodes and code that a fraud proof needs to re-execute block `number`. `data` is the block, valid or not."""
         read: list[WitnessRecorder] = []
         self.judge(number, data, read.append)
         return encode_witness(self.entry(number - 1).header, read[0].found)

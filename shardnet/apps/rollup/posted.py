@@ -12,7 +12,7 @@ from shard.rollup.rules import Output
 WORD = 32
 SELECTOR_BYTES = 4
 HASHES = (2, 4, 5)
-"""Positions of the hash fields in a rollup block's execution result (`Output`). Its other fields are numbers."""
+"""Indices of the fields of the `Output` tuple that are hashes. All its other fields are integers."""
 
 
 class Batch(NamedTuple):
@@ -43,10 +43,10 @@ class Batch(NamedTuple):
 
 
 def read_post(place: int, poster: str, data: bytes) -> Batch:
-    """Decode the batch in the calldata of a successful call to the contract's `post` function.
+    """Decode a rollup batch from the calldata of a successful call to the contract's `post` function.
 
-    Decoding is exactly as lenient as the contract's: offsets wrap modulo 2^256, bytes past the end are zero, and padding may be anything.
-    A stricter decoder would let a poster hide a false output from verifiers.
+    We must accept any malformed calldata that the contract accepts. Otherwise a fraudulent batch could be made unreadable to verifiers.
+    So offsets wrap modulo 2^256, bytes past the end read as zero, and padding is ignored.
     """
 
     def take(at: int, size: int = WORD) -> bytes:
@@ -61,7 +61,7 @@ def read_post(place: int, poster: str, data: bytes) -> Batch:
         return Output(*(word if i in HASHES else int.from_bytes(word, "big") for i, word in enumerate(words)))  # type: ignore[arg-type]
 
     def items(at: int) -> list[int]:
-        """Return the offsets of the words of the ABI array at offset `at`."""
+        """Return the byte offset of each element of the ABI array that starts at `at`."""
         return [at + WORD * (1 + i) for i in range(number(at))]
 
     arguments = SELECTOR_BYTES

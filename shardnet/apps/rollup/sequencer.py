@@ -32,17 +32,17 @@ BLOCKS_MAX = 16
 BATCH_BYTES_MAX = 100_000
 POST_GAS = 8_000_000
 PAYMENTS_MAX = 4
-"""Maximum number of withdrawal payout transactions that the sequencer sends before it posts its next batch."""
+"""Maximum number of transactions that the sequencer sends to pay out withdrawals between two batches."""
 DEPOSITS_MIN = 16
-"""Minimum number of deposits in a rollup batch, unless the batch leaves no overdue deposit waiting. rollup.vy enforces this."""
+"""While deposits are overdue, a rollup batch must include all of them or at least this many. rollup.vy enforces this."""
 DEPOSIT_SECONDS = 600
 """Age at which a deposit into the rollup becomes overdue, which forces the sequencer to include it. rollup.vy has the same constant."""
 HEARTBEAT_SECONDS = 3000.0
-"""Idle time after which the sequencer posts an empty block. It must post once an hour, or anybody else may post in its place."""
+"""Idle time after which the sequencer posts an empty block. After an hour without posts, the contract lets anybody post blocks."""
 
 
 class PostingAborted(UserError):
-    """The sequencer's unposted blocks can no longer be posted, so it has to restart."""
+    """The sequencer must restart, because the blocks that it has built can no longer be posted to the shard."""
 
 
 class UnverifiedBatch(UserError):
@@ -61,7 +61,7 @@ class Poster:
         """True if nothing was posted to the shard for so long that the sequencer must post a block, even an empty one."""
 
     def catch_up(self) -> list[bytes]:
-        """Import the batches posted while the sequencer was down. Return transactions to resubmit if unposted blocks had to be dropped."""
+        """Import the batches posted while we were down. If our unposted blocks must be rebuilt, drop them and return their transactions."""
         while self.follower.is_behind:
             follow(self.follower, self._ledger, self._report, challenges=False)
         try:
@@ -81,10 +81,10 @@ class Poster:
         return transactions
 
     def _previous(self) -> Output:
-        """Return the execution result (`Output`) of the newest posted block, on which our next batch builds.
+        """Return the execution result of the newest posted block. Our next batch builds on this result.
 
-        Raise UnverifiedBatch if another account posted a result that we cannot confirm. If we built on a false result, that account could
-        challenge our batch and win half of our bond.
+        Raise UnverifiedBatch if another account posted the result and we cannot confirm it. Building on a false result is dangerous: that
+        account could challenge our batch and win half of our bond.
         """
         _, state = self._settlement.posted()
         if not state.batches:
@@ -97,17 +97,17 @@ class Poster:
         return batch.last
 
     def _leaves_out(self, previous: Output, last: Output, seconds: float) -> bool:
-        """Return whether a batch both omits a deposit that is at least `seconds` old and includes fewer than `DEPOSITS_MIN` deposits.
+        """Return whether a batch neglects deposits: it includes fewer than `DEPOSITS_MIN`, although one has been waiting for `seconds`.
 
-        `previous` is the execution result of the block before the batch, and `last` is that of the batch's last block.
+        `previous` and `last` are the execution results just before and just after the batch.
         """
         waits = self._settlement.waits_since(last.taken)
         return waits is not None and waits >= seconds and last.taken < previous.taken + DEPOSITS_MIN
 
     def step(self) -> None:
-        """Poll the shard, pay due withdrawals and post the next batch.
+        """Poll the shard, pay due withdrawals and post the next batch. Raise UserError if a call to the shard fails.
 
-        Raise PostingAborted if another account has posted, or the batch omits an overdue deposit. Raise UserError if a shard call fails.
+        Raise PostingAborted if another account has posted a conflicting block, or if our batch leaves out an overdue deposit.
         """
         try:
             for _ in range(PAYMENTS_MAX):

@@ -13,7 +13,7 @@ class Account:
     earned: int = 0
     spent: int = 0
     moved: int = 0
-    """Net amount received through deposits, trades and gifts. These change a balance but do not count as income or spending."""
+    """Net amount received in transfers that count as neither income nor spending: deposits, trades and gifts."""
     costs: int = 0
     """Fees paid for gas and cross-shard messages."""
     change: int = 0

@@ -73,7 +73,7 @@ class Books:
         return found
 
     def _payments(self, money: str) -> Iterator[Payment]:
-        """Yield all payments in one currency: those that the scenario's contracts log, and direct token transfers between actors."""
+        """Yield all payments in currency `money`, both from the contracts' payment events and from token transfers between actors."""
         for chain in self.stage.chains if self.stage.contracts else ():
             addresses = [contract.address for contract in self.stage.contracts]
             logs = self._logs(chain, addresses, [PAID, MOVED])
@@ -90,19 +90,19 @@ class Books:
 
 
 def with_network(actors: Accounts, others: Accounts) -> Accounts:
-    """Merge the actors' books with those of validators, treasury and other users. Gas fees become spending, as those parties earn them."""
+    """Merge the actors' accounts with the network's (validators, treasury, other users). The actors' gas fees then count as spending."""
     paid = {name: replace(account, spent=account.spent + account.costs, costs=0) for name, account in actors.items()}
     return paid | dict(others)
 
 
 def is_sound(accounts: Accounts) -> bool:
-    """Return whether every balance matches the events, and total earnings equal total spending."""
+    """Return whether the books balance: recorded payments explain every balance change, and total earnings equal total spending."""
     whole = sum(accounts.values(), Account())
     return not any(account.error for account in accounts.values()) and whole.earned == whole.spent
 
 
 def summary(accounts: Accounts, money: str) -> Table:
-    """Return the table of all accounts in one currency, with which every scenario's report ends."""
+    """Return a table of every party's earnings and spending in one currency. Each scenario's report ends with this table."""
     rows: list[tuple[Cell, ...]] = [
         (name, account.earned, account.spent, account.moved, account.costs, account.change)
         for name, account in accounts.items() if account != Account()

@@ -66,7 +66,7 @@ class Receipt:
 
     @property
     def paid(self) -> int:
-        """The sum of the transaction's payments that count as income (`Paid` events), over all currencies."""
+        """The total of the transaction's `Paid` events, which record income. Amounts in different currencies are simply added."""
         return sum(payment.amount for payment in self.payments if payment.is_income)
 
     def paid_to(self, payee: HasAddress) -> int:
@@ -74,7 +74,7 @@ class Receipt:
         return sum(payment.amount for payment in self.payments if payment.is_income and payment.payee == payee.address)
 
     def moved_to(self, payee: HasAddress, money: str) -> int:
-        """Return how much of currency `money` the transaction gave `payee` as deposits, refunds or trades, which are not income."""
+        """Return the amount of `money` that `payee` received in `Moved` events. These record deposits, refunds and trades, not income."""
         mine = (payment for payment in self.payments if payment.payee == payee.address and payment.token == money)
         return sum(payment.amount for payment in mine if not payment.is_income)
 
@@ -83,7 +83,7 @@ class Chain:
     """A scenario's client for one shard. It retries while the node is busy or unreachable."""
 
     def __init__(self, client: BatchClient, shard: int, seconds_max: float) -> None:
-        """Connect to `shard`. `seconds_max` is the timeout for one request, transaction or message."""
+        """Connect to `shard`. Each wait for a response, a receipt or a cross-shard message times out after `seconds_max`."""
         self.shard, self._timeout = shard, seconds_max
         self._rpc = RetryingClient(client, shard, seconds_max, self.pause)
         self.chain_id = int(self.ask("eth_chainId"), 16)
@@ -131,7 +131,7 @@ class Chain:
         return NotPlayed(f"shard {self.shard} {problem} for {self._timeout:g} s: {advice}")
 
     def _reason(self, failed: Transaction, receipt: dict[str, Any]) -> str:
-        """Return a failed transaction's revert reason in parentheses, found by repeating the call at its block, or "" if unknown."""
+        """Replay a failed transaction as a call to find its revert reason. Return " (reason)", or "" if there is none."""
         refusal = self.refusal(failed.account.address, failed.to, failed.value, failed.data, receipt["blockNumber"])
         return f" ({refusal})" if refusal else ""
 

@@ -10,14 +10,14 @@ from shardnet.apps.scenarios.chain import Transaction, WrongNetwork
 from shardnet.apps.scenarios.stage import Actor, Stage
 
 NOTE = b"\x01" * 1_024
-"""Calldata that pads each generated payment, so that 32 payments fill a block of 2,000,000 gas."""
+"""Filler calldata that makes each load-test payment use more gas, so that 32 payments fill a block of 2,000,000 gas."""
 NOTE_GAS = 70_000
 FEE_MAX, TIP = 500 * 10**9, 2 * 10**9
 """Fee cap and tip of the generated payments, in wei per gas. They stay pending while the base fee is above the cap."""
 FEE_START = 100 * 10**9
 """The base fee at which a scenario starts, in wei per gas."""
 PER_BLOCK = 0.8
-"""Average number of payments that each payer sends per block. A block's gas target fits 16 payments, so more raise the base fee."""
+"""Average number of payments that each payer sends per block. The base fee rises once all payers together send more than 16."""
 WAITING_MAX = 6
 """Maximum number of pending payments per payer. At this limit the payer sends no more."""
 GAS_LIMIT_MAX, EPOCH_SECONDS_MAX = 4_000_000, 30
@@ -63,11 +63,11 @@ class Crowd:
         """The payments sent so far, by transaction hash."""
 
     def is_waiting(self, shard: int) -> bool:
-        """Return whether a shard's base fee plus the tip exceeds the fee cap of the generated payments."""
+        """Return whether the generated payments must wait on `shard`, because its base fee plus their tip exceeds their fee cap."""
         return int(self._stage.chain(shard).ask("eth_getBlockByNumber", "latest", False)["baseFeePerGas"], 16) > FEE_MAX - TIP
 
     def pay(self, phase: str, places: Mapping[Actor, int], is_over: Callable[[], bool]) -> None:
-        """Have each payer pay repeatedly until `is_over()`, then wait for all pending payments. `places` maps each payer to its shard.
+        """Send payments from every payer until `is_over()` is true, then wait until they are mined. `places` maps payers to shards.
 
         Raise NotPlayed if the shards stop making blocks.
         """
@@ -95,7 +95,7 @@ class _Lane:
         """The number of payments sent on this shard that are not yet in a block."""
 
     def step(self, is_open: bool) -> list[str]:
-        """Send the payments due for the blocks made since the last call, unless `is_open` is False. Return their hashes."""
+        """Send each payer's next payments, in proportion to the new blocks, and return their hashes. Send none if `is_open` is False."""
         counts = [("eth_getTransactionCount", (actor.address, "latest")) for actor in self._payers]
         self.height, *taken = (int(answer, 16) for answer in self._chain.ask_many([("eth_blockNumber", ()), *counts]))
         due, self.waiting, payments = int((self.height - self._start + 1) * PER_BLOCK) if is_open else 0, 0, []

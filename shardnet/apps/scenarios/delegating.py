@@ -32,7 +32,7 @@ class Delegators:
         self._call((actor, "undelegate", (self._choices[actor], owned), 0) for actor, owned in shares)
 
     def settle(self, actors: Iterable[Actor]) -> None:
-        """Wait until the beacon chain has processed the actors' requests to delegate or undelegate, then collect their shares or coins.
+        """Finish the actors' pending delegations and undelegations: wait for the beacon chain, then claim the shares or coins.
 
         Raise NotPlayed if the beacon chain stalls.
         """

@@ -21,12 +21,12 @@ BLOCKS_AT_ONCE = 16
 """Number of shard blocks fetched per request. It is small because full blocks make large responses."""
 STAKERS = ("stakes", "delegated", "queued", "unbonding", "unclaimed")
 OWNERS = {"treasury": "treasury"} | dict.fromkeys(STAKERS, "stakers")
-"""Maps parts of the coin supply, such as "unbonding", to the row of a scenario's report that shows them, such as "stakers".
+"""Maps each pool of coins on the beacon chain to its owner in a scenario's report. For example, "unbonding" belongs to "stakers".
 
-Parts that are not listed are either balances on shards or coins that have no owner yet.
+Balances on shards, and coins that have no owner yet, are not listed.
 """
 SHARE, NEW, LOST = "fees", "issued", "slashed"
-"""Name prefixes of the beacon chain's fee, issuance and slashing records. Reports count these as income and spending, not transfers."""
+"""Beacon chain coin flows whose names start with one of these prefixes count as income or spending in a scenario's report."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -36,7 +36,7 @@ class Fee:
     hash: str
     payer: str
     shard: int
-    """The shard's number in the network, which may differ from the number that the scenario's script uses for it."""
+    """The real number of the transaction's shard. A scenario's script may number the shards differently."""
     block: int
     gas: int
     price: int
@@ -62,20 +62,20 @@ class Period:
     """The network's fees, issuance, burns and final balances over a range of completed epochs."""
 
     epochs: list[dict[str, Any]]
-    """The coin supply record of each epoch in the period, as returned by `beacon_getEconomyHistory`."""
+    """Each epoch's opening balances and coin flows, as returned by `beacon_getEconomyHistory`."""
     closing: Mapping[str, int]
-    """The wei in each part of the coin supply, such as stakes or treasury, at the end of the last epoch covered."""
+    """The balances at the end of the period, in wei, keyed by where the coins are held, such as "stakes" or "treasury"."""
     fees: list[Fee]
-    """The fee of every transaction in the shard blocks that were crosslinked during the covered epochs."""
+    """The fee of every transaction in the period. A transaction belongs to the epoch in which its block was crosslinked."""
     staked: int
     """Net wei that moved from shards to the beacon chain as delegated stake during the covered epochs."""
 
     def flow(self, *names: str, epochs: slice = slice(None)) -> int:
-        """Return the total wei that the beacon chain recorded under `names`, such as "feesBurned", in all epochs or a slice of them."""
+        """Sum the beacon chain's coin flows with the given `names`, such as "feesBurned", in wei. `epochs` selects part of the period."""
         return sum(int(flow["value"], 16) for epoch in self.epochs[epochs] for flow in epoch["flows"] if flow["name"] in names)
 
     def accounts(self, stage: Stage) -> Accounts:
-        """Return the income and spending of all who are not actors, with entries for other users, issuance, burning, stakers and so on."""
+        """Return the income and spending of the network outside the scenario: other users, stakers, the treasury, issuance and burning."""
         known = {actor.address for actor in stage.actors}
         opening = {name: int(value, 16) for name, value in self.epochs[0]["opening"].items()}
         rest = sum(fee.cost for fee in self.fees if fee.payer not in known) + self.flow("callFees", "burnedOnShards")
@@ -95,7 +95,7 @@ class Period:
 
 
 def _book(accounts: dict[str, Account], flow: dict[str, Any]) -> None:
-    """Book a coin movement recorded by the beacon chain, such as issuance to stakers, for both its payer and its recipient."""
+    """Add one of the beacon chain's coin flows, such as issuance to stakers, to `accounts`: debit its source and credit its recipient."""
     name, wei = flow["name"], int(flow["value"], 16)
     source = "new coins" if flow["from"] is None else OWNERS.get(flow["from"])
     target = "burned" if flow["to"] is None else OWNERS.get(flow["to"])
@@ -111,7 +111,7 @@ def _book(accounts: dict[str, Account], flow: dict[str, Any]) -> None:
 
 
 def _staked(chain: Chain, first: int, last: int) -> int:
-    """Return the wei delegated minus the wei paid back to delegators, in a shard's blocks `first` + 1 through `last`."""
+    """Return the net wei delegated on a shard (delegations minus payouts) after block `first`, up to and including block `last`."""
     sums = []
     for event in ("Delegated", "Settled"):
         query = {"address": STAKING_ADDRESS, "topics": ["0x" + STAKING_CONTRACT.topics[event].hex()]}
@@ -122,17 +122,17 @@ def _staked(chain: Chain, first: int, last: int) -> int:
 
 
 class Epochs:
-    """Tracks the epochs that a scenario spans. Create it before any actor pays a fee."""
+    """Measures the network's fees and issuance over the epochs of a scenario run. Create it before the scenario's first transaction."""
 
     def __init__(self, stage: Stage) -> None:
         self._stage, self._beacon = stage, stage.chains[0]
         rules = self._beacon.ask("beacon_getParameters")
         self._length = int(rules["epochLength"], 16)
-        self._free = "0x" + alias_of(int(rules["shardCount"], 16), bytes(20)).hex()
-        """The sender address of the beacon chain's messages to delegators. These messages pay no fee, so fee totals skip them."""
-        self.first = self._settled()
+        self._beacon_sender = "0x" + alias_of(int(rules["shardCount"], 16), bytes(20)).hex()
+        """The address from which the beacon chain sends messages to delegators. These messages are free, so we omit them from fees."""
+        self.first = self._await_crosslinks()
         """The first epoch whose fees count for the scenario."""
-        self._opening = {chain.shard: self._place(chain, self.first) for chain in stage.network}
+        self._opening = {chain.shard: self._epoch_start(chain, self.first) for chain in stage.network}
 
     @property
     def now(self) -> int:
@@ -140,14 +140,14 @@ class Epochs:
         return int(self._beacon.ask("beacon_getHead")["epoch"], 16)
 
     def close(self) -> Period:
-        """Wait for the beacon chain to record all payments so far and end that epoch. Return fees and issuance since tracking began."""
-        end = self._settled()
+        """End the measurement and return its fees and issuance. First wait for the end of the epoch that records the last transaction."""
+        end = self._await_crosslinks()
         epochs = self._beacon.ask("beacon_getEconomyHistory", hex(self.first), hex(end - self.first))
         closing = self._beacon.ask("beacon_getEconomy", hex(end))["opening"]
         fees: list[Fee] = []
         staked = 0
         for chain in self._stage.network:
-            (first, before), (last, after) = self._opening[chain.shard], self._place(chain, end)
+            (first, before), (last, after) = self._opening[chain.shard], self._epoch_start(chain, end)
             fees += self._fees(chain, first, last)
             staked += _staked(chain, first, last) - (after - before)
         return Period(epochs, {name: int(value, 16) for name, value in closing.items()}, fees, staked)
@@ -161,8 +161,8 @@ class Epochs:
                 known, deadline = now, time.monotonic() + self._stage.seconds_max
             self._beacon.pause(deadline, "sees no new epoch")
 
-    def _settled(self) -> int:
-        """Wait until all current shard blocks are crosslinked and that epoch has ended. Return the number of the next epoch."""
+    def _await_crosslinks(self) -> int:
+        """Wait until every shard's current head is crosslinked, then until the next epoch starts. Return the new epoch's number."""
         heights = [int(chain.ask("eth_blockNumber"), 16) for chain in self._stage.network]
         deadline = time.monotonic() + self._stage.seconds_max
         while True:
@@ -174,9 +174,9 @@ class Epochs:
         self.wait_for(epoch)
         return epoch
 
-    def _place(self, chain: Chain, epoch: int) -> tuple[int, int]:
-        """Return a shard's last block crosslinked before `epoch`, and the Staking contract's balance at that block."""
-        number = self._recorded(chain, epoch * self._length)
+    def _epoch_start(self, chain: Chain, epoch: int) -> tuple[int, int]:
+        """Return a shard's crosslinked block number at the start of `epoch`, and the Staking contract's balance in that block."""
+        number = self._last_crosslinked(chain, epoch * self._length)
         return number, int(chain.ask("eth_getBalance", STAKING_ADDRESS, hex(number)), 16)
 
     def _fees(self, chain: Chain, first: int, last: int) -> Iterator[Fee]:
@@ -188,12 +188,12 @@ class Epochs:
             receipts = chain.ask_many([("eth_getBlockReceipts", (block["number"],)) for block in full]) if full else []
             for block, found in zip(full, receipts, strict=True):
                 base, number = int(block["baseFeePerGas"], 16), int(block["number"], 16)
-                for receipt in (receipt for receipt in found if receipt["from"] != self._free):
+                for receipt in (receipt for receipt in found if receipt["from"] != self._beacon_sender):
                     gas, price = int(receipt["gasUsed"], 16), int(receipt["effectiveGasPrice"], 16)
                     yield Fee(receipt["transactionHash"], receipt["from"], chain.shard, number, gas, price, base, block["miner"])
 
-    def _recorded(self, chain: Chain, height: int) -> int:
-        """Return the number of the newest shard block that was crosslinked at or below beacon height `height`."""
+    def _last_crosslinked(self, chain: Chain, height: int) -> int:
+        """Return the number of a shard's newest crosslinked block, as of beacon block `height`."""
         while height > 0:
             start = max(1, height - CROSSLINKS_MAX + 1)
             links = self._beacon.ask("beacon_getCrosslinks", hex(chain.shard), hex(start), hex(height - start + 1))

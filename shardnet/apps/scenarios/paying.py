@@ -8,13 +8,13 @@ from shardnet.apps.scenarios.contracts import COINS
 from shardnet.apps.scenarios.stage import Actor, Contract, Order, Party, Stage
 
 HOME = 0
-"""The shard on which revenue-splitting contracts pay out, in the scenario's own numbering of shards."""
+"""Revenue-splitting contracts make their payouts on the scenario's first shard."""
 
 
 def pay_out(stage: Stage, hand: Actor) -> None:
-    """Withdraw all coins and tokens that contracts owe to any party. Raise NotPlayed if a withdrawal fails.
+    """Withdraw all coins and tokens that contracts owe to the scenario's participants. Raise NotPlayed if a withdrawal fails.
 
-    A payee that is itself a contract cannot send transactions, so the actor `hand` sends its withdrawal.
+    `hand` is the actor that withdraws on behalf of payees that are contracts, since contracts cannot send transactions.
     """
     monies: tuple[str | Contract, ...] = (COINS, *(contract for contract in stage.contracts if contract.name == "token"))
     stage.together(_earnings(stage, hand, monies))
@@ -35,7 +35,7 @@ def _who(payee: Party, hand: Actor) -> Actor:
 
 
 def _shards(stage: Stage) -> list[int]:
-    """Return the scenario's shard numbers without duplicates: on a small network, several of them stand for the same shard."""
+    """Return one scenario shard number per real shard in use. On a small network, several scenario shards map to the same real shard."""
     found: dict[int, int] = {}
     for shard in range(len(stage.chains)):
         found.setdefault(stage.number(shard), shard)
@@ -43,7 +43,7 @@ def _shards(stage: Stage) -> list[int]:
 
 
 def _earnings(stage: Stage, hand: Actor, monies: tuple[str | Contract, ...]) -> Iterator[Order]:
-    """Yield an unsent withdrawal transaction for each amount that a contract owes to a party."""
+    """Build, but do not send, a withdrawal transaction for every amount that a contract owes to a participant."""
     for contract in (contract for contract in stage.contracts if "owed" in contract.artefact.methods):
         for shard in _shards(stage):
             for payee in stage.parties:

@@ -23,7 +23,7 @@ from shardnet.client.rpc import BatchClient
 ACTOR_COINS = 100 * COIN
 """The wei that each scenario actor receives as initial funding on each shard."""
 START = "shardnet up --data-dir .shardnet-usual"
-"""Command to start a default network. An error suggests it if the current network's gas limit is too low to deploy contracts."""
+"""The command that we suggest when the current network's gas limit is too low for a scenario. It starts a default network."""
 LOAD_MAX = 16
 """Maximum number of copies of a scenario that `--load` may start in parallel on each shard."""
 THREADS_MAX = 32
@@ -43,7 +43,7 @@ class PlayOptions:
     seconds_max: float = 120.0
     """The timeout for one transaction or message, in seconds."""
     validator_key: Callable[[int], bytes] = no_key
-    """Callback that returns a validator's secret key, given its index. Scenarios need it to vote or act as a validator."""
+    """Callback that maps a validator's index to its secret key. Scenarios use it to sign as a validator, for example to vote."""
     agrees: Callable[[str], bool] = lambda question: False
     """Callback that asks the user to confirm an irreversible action, such as slashing a validator."""
 

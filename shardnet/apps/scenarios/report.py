@@ -45,7 +45,7 @@ class Story:
     lesson: str
     notes: Sequence[str] = field(default_factory=tuple)
     others: Accounts = field(default_factory=dict)
-    """Income and spending in wei of parties that are not actors, such as the treasury. Only scenarios about the network itself set it."""
+    """Income and spending, in wei, of the treasury, stakers and others outside the scenario. Empty unless it studies the network itself."""
 
 
 def show(cell: Cell) -> str:

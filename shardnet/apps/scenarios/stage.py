@@ -19,7 +19,7 @@ from shardnet.apps.scenarios.chain import GAS, TRANSFER_GAS, Chain, NotPlayed, R
 from shardnet.client.rpc import BatchClient
 
 QUOTE_PERCENT = 150
-"""Fee attached to a cross-shard message, as a percentage of the quote, in case the base fee rises. The excess is refunded."""
+"""We attach this percentage of the quoted fee to a cross-shard message, in case the base fee rises. The excess is refunded."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -113,13 +113,13 @@ class Stage:
         self, client: BatchClient, shard_count: int, shards_used: int, salt: bytes, seconds_max: float, first: int, lot: Random,
         tell: Callable[[str], None] = lambda sentence: None,
     ) -> None:  # fmt: skip
-        """Set up one run of a scenario. Accounts and addresses derive from `salt`. The run's shard 0 is the network's shard `first`."""
+        """Set up one run of a scenario, starting at network shard `first`. `salt` makes the run's accounts and addresses unique."""
         self._client, self._count, self._first, self._salt, self.seconds_max = client, shard_count, first, salt, seconds_max
         self._chains = {chain: Chain(client, chain, seconds_max) for chain in sorted({self.number(s) for s in range(shards_used)})}
         self.actors: list[Actor] = []
         self.contracts: list[Contract] = []
         self.lot = lot
-        """A random generator that yields the same numbers in every run with the same seed."""
+        """The run's random number generator. It is seeded, so that runs are reproducible."""
         self.tell = tell
         """Reports one sentence of narration to the user."""
         self.validator_key: Callable[[int], bytes] = no_key
@@ -127,7 +127,7 @@ class Stage:
         """Callback that asks the user to confirm an irreversible action, such as slashing a validator."""
 
     def number(self, shard: int) -> int:
-        """Convert a scenario's shard number to the network's shard number."""
+        """Map a shard number used in the scenario's script, which counts from 0, to the real shard that it runs on."""
         return (self._first + shard) % self._count
 
     def chain(self, shard: int) -> Chain:
@@ -151,7 +151,7 @@ class Stage:
 
     @property
     def first_chain(self) -> int:
-        """The chain id of the network's shard 0, which token contracts take as a constructor argument."""
+        """The chain id of the network's shard 0. Token contracts need this id as a constructor argument."""
         chain = self.chains[0]
         return chain.chain_id - chain.shard
 
@@ -205,7 +205,7 @@ class Stage:
         return Transaction(order.actor.account, nonce, order.to, order.value, order.data, order.words, gas)
 
     def cross(self, moves: Sequence[tuple[Actor, Contract, int]], source: int, target: int) -> None:
-        """Transfer tokens or NFTs to their owners' accounts on another shard, and wait until the source shard learns that they arrived.
+        """Move tokens or NFTs from shard `source` to shard `target`, keeping their owners. Wait until the transfers are acknowledged.
 
         `moves` holds (owner, contract, amount or NFT id). Nothing happens if `source` and `target` are the same network shard.
         """
@@ -241,7 +241,7 @@ class Stage:
         self.arrival(self.together([order])[0].hash)
 
     def arrival(self, name: str) -> dict[str, Any]:
-        """Wait until the cross-shard message sent by the transaction with hash `name` is delivered, and its callback if it has one.
+        """Wait until a cross-shard message and its callback, if any, are delivered. `name` is the hash of the sending transaction.
 
         Return the message's status, or raise NotPlayed on timeout.
         """
@@ -255,7 +255,7 @@ class Stage:
             self.chains[0].pause(deadline, "waits for a message")
 
     def _message_cost(self, name: str) -> int:
-        """Return the wei that a message and its callback cost on both shards. The rest of the attached fee was refunded."""
+        """Return the gas cost in wei of delivering a cross-shard message and its callback. The unused part of its fee is not counted."""
         message = self.arrival(name)
         back = message["returned"]
         if message["delivery"]["status"] != "0x1" or back["delivery"]["status"] != "0x1":

@@ -13,7 +13,7 @@ NOTHING = bytes(32)
 
 
 def drawn_leaf(header: bytes, leaves: int) -> int:
-    """Return the index of the leaf that a provider must prove, derived from the randomness in a block header."""
+    """Pick the Merkle leaf that a storage provider must prove it holds, using a block header's randomness. Return the leaf's index."""
     import rlp
 
     items = rlp.decode(header)

@@ -16,7 +16,7 @@ LIQUIDITY_BP, HOLDERS_BP = 25, 5
 SUPPLY, FILLED, STAKED = 100_000 * COIN, 8_000 * COIN, 1_000 * COIN
 COINS_FILLED = 80 * COIN
 SPREAD_SECONDS = 2
-"""Time that the staking vault takes to release its income. A gradual release keeps anybody from staking briefly to catch a payout."""
+"""The staking vault spreads each payout over this many seconds, so that nobody profits by staking just before a payout."""
 ROUNDS = 3
 TRADE_MAX = 8
 """Maximum size of one trade, in coins."""

@@ -22,7 +22,7 @@ PAYERS = 30
 EPOCHS = 20
 """Number of epochs measured before the fee burn rate changes, and again after it."""
 MORE, LESS = 9000, 5000
-"""The two fee burn rates that are compared, in basis points. Stakers get the fees left after burning and the treasury's 10 %."""
+"""The two policies that the scenario compares: burn 90 % or 50 % of fees, in basis points. The treasury gets 10 %, stakers the rest."""
 YEARS = 10
 COINS, FEES, STAKED = 100_000_000, 5_000, 30.0
 """Inputs of the multi-year simulation: the coin supply, the fees per epoch in coins, and the percentage that is staked."""
@@ -66,12 +66,12 @@ def play(stage: Stage, cast: dict[str, Actor]) -> Story:
 
 
 def _proposal(stage: Stage) -> dict[str, Any] | None:
-    """Return validator 0's proposal that is open or has yet to take effect, or None."""
+    """Return validator 0's pending governance proposal, or None. A proposal is pending while it is open or waits to take effect."""
     return next((each for each in stage.chains[0].ask("beacon_getProposals") if int(each["validator"], 16) == 0), None)
 
 
 def _epochs_without_proposal(stage: Stage) -> Epochs:
-    """Wait until validator 0 has no pending governance proposal, which an interrupted run may have left. Then start tracking epochs."""
+    """Start tracking epochs. If an interrupted run left a governance proposal of validator 0 pending, first wait until it is over."""
     epochs = Epochs(stage)
     earlier = _proposal(stage)
     if earlier is None:
@@ -95,7 +95,7 @@ def _vote(stage: Stage, burned: int) -> int:
 
 
 def _figures(period: Period, epochs: slice, year: int) -> dict[str, Cell]:
-    """Return table cells with the average fees, issuance, burning and staker income per epoch, over the slice `epochs` of `period`."""
+    """Return the average fees, issuance, burned coins and staker income per epoch, as table cells. `epochs` selects part of `period`."""
     count = len(period.epochs[epochs])
     fees, issued, burned = (period.flow(*names, epochs=epochs) // count for names in (
         ("fees", "callFees"), ("issuedToOwners", "issuedToDelegators"), ("feesBurned", "burnedOnShards"),
@@ -110,7 +110,7 @@ def _figures(period: Period, epochs: slice, year: int) -> dict[str, Cell]:
 
 
 def _years(burned: int) -> dict[str, Cell]:
-    """Simulate ten years of a large network that burns `burned` basis points of fees. Return the final supply, its owners and the yield."""
+    """Simulate ten years with a fee burn rate of `burned` basis points. Return the final supply, its distribution and the staking yield."""
     *_, last = simulate(Scenario(EconomyRules(policy=Policy(burn_bp=burned)), COINS, FEES, STAKED), YEARS)
     return {
         "all coins": last.supply, "stakers have": f"{100 * (last.owners + last.delegators) / last.supply:.1f} %",

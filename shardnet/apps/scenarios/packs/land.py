@@ -31,7 +31,7 @@ class World:
     meter: Contract
 
     def pay(self, payer: Actor, payee: Party, amount: int) -> int:
-        """Pay `amount` wei: the payer deposits it in a contract and signs a voucher for it. Return the wei that `payee` earned."""
+        """Pay `amount` wei with a voucher: deposit the coins, sign the voucher and redeem it. Return the wei that `payee` earned."""
         payer.calls(self.meter, "deposit", payer, payee, COINS, amount, value=amount)
         voucher = sign(payer, self.meter, payee, amount)
         return self.owner.calls(self.meter, "redeem", payer, payee, COINS, amount, voucher).paid_to(payee)

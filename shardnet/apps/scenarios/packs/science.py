@@ -14,7 +14,7 @@ HOME, AWAY = 0, 1
 BACKERS = 15
 PLEDGE, GOAL, LOST_PLEDGE = 4 * COIN, 50 * COIN, 1 * COIN
 PARTS = (50, 30, 20)
-"""For each milestone of the research project, the percentage of the raised funds that it releases."""
+"""The percentage of the raised funds that the research project receives at each milestone."""
 OPEN_SECONDS, PATIENCE_SECONDS = 25, 3_600
 LICENCE_PRICE, RESALE_PRICE = 30 * COIN, 40 * COIN
 ROYALTY_BP, MARKET_FEE_BP = 1_000, 250

@@ -32,12 +32,12 @@ DELEGATED = 80 * COIN
 LOW, HIGH = 200, 700
 """Validator Bo's commission in basis points, before and after the raise."""
 QUIET_EPOCHS, LAST_EPOCHS = 8, 3
-"""Two waits in epochs: before the validator named Bo announces a higher commission, and from the raise until Bo is slashed."""
+"""Validator Bo announces a higher commission after `QUIET_EPOCHS` epochs. Bo is slashed `LAST_EPOCHS` epochs after it takes effect."""
 VALIDATORS_MIN = 4
 
 
 def cast(stage: Stage) -> dict[str, Actor]:
-    """Create the delegators. Raise WrongNetwork if the network has too few validators to slash one, or the user declines the slashing."""
+    """Create the delegators. The scenario slashes a validator, so raise WrongNetwork if there are too few or the user does not agree."""
     require_small_blocks(stage)
     working = [each for each in stakes(stage)["validators"] if not each["slashed"] and not each["leaving"]]
     if len(working) < VALIDATORS_MIN or not {ADA, BO} <= {int(each["index"], 16) for each in working}:
@@ -118,7 +118,7 @@ def _providers(stage: Stage, period: Period) -> Table:
 
 
 def _passed_on(accounts: Accounts, gains: Sequence[int]) -> Accounts:
-    """Return `accounts` with the actors' staking gains and losses taken out of the "stakers" entry, so they are not counted twice."""
+    """Return `accounts` with the actors' staking `gains` deducted from the "stakers" total. The actors' own accounts already show them."""
     stakers, won, lost = accounts["stakers"], sum(gain for gain in gains if gain > 0), -sum(gain for gain in gains if gain < 0)
     moved = stakers.moved + won - lost
     return {**accounts, "stakers": replace(stakers, earned=stakers.earned + lost, spent=stakers.spent + won, moved=moved)}

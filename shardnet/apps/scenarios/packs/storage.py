@@ -17,9 +17,9 @@ PRICE, COLLATERAL = COIN, 10 * COIN
 """The price of one storage period and each provider's collateral, in wei."""
 PERIODS = 5
 PERIOD_STEPS = 14
-"""Time that a provider has for each storage proof, as a multiple of the measured time from sending a transaction to its receipt."""
+"""Time that a provider has to submit each storage proof. The unit is the measured time that one transaction takes to be mined."""
 LOST_IN = 2
-"""Index of the first proof period that one storage provider misses, because it has lost the data."""
+"""The period, counted from 0, in which one storage provider loses the data and stops submitting proofs."""
 
 
 def cast(stage: Stage) -> dict[str, Actor]:
@@ -71,7 +71,7 @@ def play(stage: Stage, cast: dict[str, Actor]) -> Story:
 
 
 def _blocks_of_a_step(stage: Stage, actor: Actor) -> int:
-    """Measure how many blocks pass between sending a transaction and getting its receipt. A busy machine gives a higher number."""
+    """Send a transaction and return how many blocks pass until its receipt arrives. The number is higher on a busy machine."""
     before = int(stage.chain(HOME).ask("eth_blockNumber"), 16)
     actor.pays(actor, 0)
     return max(1, int(stage.chain(HOME).ask("eth_blockNumber"), 16) - before)

@@ -15,7 +15,7 @@ HOME, AWAY = 0, 1
 PLAYERS = 6
 SUPPLY, LOCKED, FILLED = 10_000 * COIN, 2_000 * COIN, 6_000 * COIN
 COINS_FILLED, SPENT = 30 * COIN, 5 * COIN
-"""Two amounts in wei: the token creator's deposit in the liquidity pool, and each player's spending on tokens."""
+"""The token's creator puts `COINS_FILLED` wei into the liquidity pool. Each player buys tokens for `SPENT` wei."""
 BURNED = "0x000000000000000000000000000000000000dead"
 """The address that burned tokens are sent to. Nobody has its key."""
 BURN_PERCENT = 10
