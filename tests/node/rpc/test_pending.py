@@ -18,7 +18,7 @@ from tests.node.support import make_core, make_genesis
 from tests.shard.executor.support import GWEI, RICH, address, transfer
 
 PARENT_TIME = 1000
-HEADER, APPROVAL, ONCE, SECONDS, BURST, SLOT = (bytes([0xC0 + i]) * 20 for i in range(6))
+HEADER, APPROVAL, ONCE, SECONDS, BURST, SLOT, CATCHER = (bytes([0xC0 + i]) * 20 for i in range(7))
 CODES = {
     HEADER: "435f52"
     + "42602052"
@@ -31,6 +31,7 @@ CODES = {
     SECONDS: "5f544214600e57" + "425f5560014255" + "5b00",  # writes a checkpoint at its first call in each second
     BURST: f"4261{PARENT_TIME:04x}14600957" + "00" + "5b60015f5500",  # writes a slot only in the second of the genesis block
     SLOT: "335f5500",  # stores its caller
+    CATCHER: f"5f5f5f5f5f73{SECONDS.hex()}5af100",  # calls SECONDS and ignores a failure
 }
 NOBODY = b"\x99" * 20
 
@@ -154,9 +155,10 @@ async def test_other_senders_neither_fail_nor_lower_an_estimate_without_a_block(
     assert (await node.error("eth_estimateGas", call(ONCE), "pending"))[1] == "execution reverted"
 
 
-async def test_an_estimate_covers_the_block_after_the_pooled_transactions(node):
+@pytest.mark.parametrize("to", [SECONDS, CATCHER], ids=["direct", "caught"])
+async def test_an_estimate_covers_the_block_after_the_pooled_transactions(node, to):
     node.pool(0, 0, SECONDS)
-    assert await node.estimate(call(SECONDS)) > 21_000 + 22_100 + 5_000
+    assert await node.estimate(call(to)) > 21_000 + 22_100 + 5_000
 
 
 async def test_an_estimate_covers_a_block_in_the_second_of_its_parent(node):
